@@ -34,6 +34,21 @@ pub trait World {
     fn memory(&self) -> u64 {
         0
     }
+
+    /// Whether anything can still come from outside, such as the bytes of a real socket. By default
+    /// a world is closed.
+    fn is_open(&self) -> bool {
+        false
+    }
+
+    /// When the next input comes from outside, if that is before `until`: until then nothing is
+    /// pending. It may wait in real time to find out. Asked only while the world is open.
+    fn next_input(&mut self, _now: Time, _until: Time) -> Option<Time> {
+        None
+    }
+
+    /// Takes the input that [`World::next_input`] has announced, after all events up to its time.
+    fn take_input(&mut self, _agenda: &mut Agenda<Self::Event>) {}
 }
 
 /// The two turning points of a run.
@@ -194,6 +209,21 @@ impl<E: Copy> Agenda<E> {
                 return Some(stop);
             }
             self.chooser.redraw(future);
+        }
+        while world.is_open() {
+            let next = self.queue.earliest().min(end);
+            if let Some(at) = world.next_input(self.now(), next) {
+                assert!(self.now() <= at && at < next, "time runs forward");
+                self.chooser.now = at;
+                world.take_input(self);
+                if draining && world.settled() {
+                    return Some(Stop::Settled);
+                }
+            } else if next == end {
+                return None;
+            } else if let Some(stop) = self.run_on(world, Time(next.0 + 1), limits, draining) {
+                return Some(stop);
+            }
         }
         self.run_on(world, end, limits, draining)
     }
@@ -380,6 +410,67 @@ mod tests {
         assert_eq!(
             run(&mut world, &limits()),
             (Stop::Settled, Time(3_000_000), 1)
+        );
+    }
+
+    /// Inputs at given times, each of which schedules an event one nanosecond later.
+    struct Open {
+        inputs: Vec<u64>,
+        seen: Vec<(u64, char)>,
+    }
+
+    impl World for Open {
+        type Event = char;
+
+        fn handle(&mut self, event: char, agenda: &mut Agenda<char>) {
+            self.seen.push((agenda.now().0, event));
+        }
+
+        fn enter(&mut self, _: Phase, _: &mut Agenda<char>) {}
+
+        fn settled(&self) -> bool {
+            self.inputs.is_empty()
+        }
+
+        fn backlog(&self) -> u64 {
+            0
+        }
+
+        fn is_open(&self) -> bool {
+            !self.settled()
+        }
+
+        fn next_input(&mut self, _: Time, until: Time) -> Option<Time> {
+            Some(Time(self.inputs[0])).filter(|at| *at < until)
+        }
+
+        fn take_input(&mut self, agenda: &mut Agenda<char>) {
+            self.seen.push((agenda.now().0, 'i'));
+            agenda.schedule(Time(self.inputs.remove(0) + 1), 'r');
+        }
+    }
+
+    #[test]
+    fn an_input_comes_after_the_events_of_its_time_and_before_later_ones() {
+        let mut agenda = Agenda::new(TieBreak::Fifo);
+        agenda.schedule(Time(5), 'e');
+        agenda.schedule(Time(1 << 40), 'e');
+        let mut world = Open {
+            inputs: vec![2, 5, 30],
+            seen: Vec::new(),
+        };
+        let limits = Limits {
+            heal_at: Time(10),
+            load_until: Time(20),
+            deadline: Time(1 << 50),
+            max_events: 100,
+            max_backlog: 100,
+            max_memory: u64::MAX,
+        };
+        assert_eq!(agenda.run(&mut world, &limits), Stop::Settled);
+        assert_eq!(
+            world.seen,
+            [(2, 'i'), (3, 'r'), (5, 'e'), (5, 'i'), (6, 'r'), (30, 'i')]
         );
     }
 }

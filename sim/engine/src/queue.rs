@@ -181,6 +181,15 @@ impl<E: Copy> Queue<E> {
         Some((next.at(), next.event))
     }
 
+    /// The time of the earliest event; [`Time::NEVER`] if nothing is pending.
+    pub(crate) fn earliest(&mut self) -> Time {
+        if self.due.is_empty() && self.late.first().is_none() {
+            self.advance();
+        }
+        let next = self.late.first().into_iter().chain(self.due.last());
+        next.map(Entry::at).min().unwrap_or(Time::NEVER)
+    }
+
     /// Takes the earliest event; events at [`Time::NEVER`] stay.
     #[inline]
     pub fn pop(&mut self) -> Option<(Time, E)> {

@@ -16,6 +16,11 @@ impl<M: Copy> Network<M> {
         self.listening[host.0 as usize] = up;
     }
 
+    /// Whether a process listens, for each server.
+    pub fn listening(&self) -> &[bool] {
+        &self.listening
+    }
+
     /// The process on `host` dies: its kernel aborts all its connections. Calls `gone` for each end
     /// that it had not finished with. (A silent machine sends nothing, but its connections are
     /// reported all the same.)

@@ -63,6 +63,12 @@ impl<M: Copy> Network<M> {
         id
     }
 
+    /// Says that a connection which was just opened is that of `host`. It stays on the path of the
+    /// host that opened it, as the connections of several processes on one machine share a path.
+    pub fn attribute(&mut self, conn: ConnId, host: HostId) {
+        self.connections[conn.index as usize].hosts[Side::Initiator.place()] = host;
+    }
+
     /// Lets the handshake wait, and fail if it waits for too long.
     pub(super) fn await_syn<E: Copy + From<NetEvent>>(
         &mut self,
