@@ -222,9 +222,13 @@ fn of_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> O
             let place = words.iter().rposition(|word| word.parse::<u16>().is_ok());
             let known = place.filter(|place| *place > 0);
             let known = known.and_then(|place| node(words[place - 1], words[place]));
+            let primary = known.unwrap_or(NodeId(0));
             Some(Answer::Event {
                 what,
-                primary: known.unwrap_or(NodeId(0)),
+                primary,
+                // No client of the model reads these.
+                about: rebound_sim::sentinel::Party::Node(primary),
+                number: 0,
             })
         }
         // `MASTERS`: a list of fields for each primary, and there is one.
@@ -346,6 +350,7 @@ pub(crate) fn reply_text(reply: Reply, address: impl Fn(Addr) -> String) -> Stri
         Reply::Continue { .. } => "+CONTINUE".to_owned(),
         Reply::FullResync { .. } => "+FULLRESYNC".to_owned(),
         Reply::NewLine => "newline".to_owned(),
+        Reply::Module(_) => "module".to_owned(),
         Reply::DualChannelSync => "+DUALCHANNELSYNC".to_owned(),
         Reply::Reset => "+RESET".to_owned(),
         Reply::ConfigEpoch {

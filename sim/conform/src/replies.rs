@@ -92,6 +92,7 @@ pub(crate) fn modelled(reply: &Reply, words: &Words, members: &Members) -> Strin
         | Reply::Redirect(_)
         | Reply::Continue { .. }
         | Reply::FullResync { .. }
+        | Reply::Module(_)
         | Reply::DualChannelSync
         | Reply::Topology(_)
         | Reply::Reset

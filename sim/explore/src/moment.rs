@@ -233,6 +233,7 @@ impl<'m> Moment<'m> {
             topologies: &mut tools.topologies,
             particulars: &mut tools.particulars,
             chance: &mut NoChance,
+            module: None,
             effects: &mut tools.node_effects,
         };
         act(server, &mut turn);

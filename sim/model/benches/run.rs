@@ -106,6 +106,7 @@ impl Machine {
             topologies: &mut self.topologies,
             particulars: &mut self.particulars,
             chance: &mut First,
+            module: None,
             effects: &mut self.effects,
         });
     }

@@ -2,6 +2,7 @@
 
 pub mod check;
 pub mod client;
+pub mod guests;
 pub mod results;
 pub mod scenario;
 pub mod sentinel;

@@ -98,19 +98,7 @@ pub(super) fn command(names: Names<'_>, command: Command) -> String {
             to,
             force,
             timeout_ms,
-        } => {
-            let mut text = "FAILOVER".to_owned();
-            if let Some(to) = to {
-                text.push_str(&format!(" TO {}", host_and_port(names, to)));
-            }
-            if force {
-                text.push_str(" FORCE");
-            }
-            if let Some(ms) = timeout_ms {
-                text.push_str(&format!(" TIMEOUT {ms}"));
-            }
-            text
-        }
+        } => failover_command(names, to, force, timeout_ms),
         Command::FailoverAbort | Command::ShutdownAbort => format!("{name} ABORT"),
         Command::FailoverMalformed(_) => "FAILOVER with unreadable arguments".to_owned(),
         Command::ReplicaOf(Some(addr)) => format!("REPLICAOF {}", host_and_port(names, addr)),
@@ -203,7 +191,30 @@ pub(super) fn command(names: Names<'_>, command: Command) -> String {
         | Command::ClusterCancelSlotMigrations
         | Command::ClusterBumpEpoch => name.to_owned(),
         Command::Shutdown(how) => shutdown(how),
+        Command::Module(_, call) => {
+            let said = names.visit().and_then(|visit| visit.request(call));
+            said.unwrap_or(name).to_owned()
+        }
     }
+}
+
+fn failover_command(
+    names: Names<'_>,
+    to: Option<Addr>,
+    force: bool,
+    timeout_ms: Option<u32>,
+) -> String {
+    let mut text = "FAILOVER".to_owned();
+    if let Some(to) = to {
+        text.push_str(&format!(" TO {}", host_and_port(names, to)));
+    }
+    if force {
+        text.push_str(" FORCE");
+    }
+    if let Some(ms) = timeout_ms {
+        text.push_str(&format!(" TIMEOUT {ms}"));
+    }
+    text
 }
 
 fn set_slot(names: Names<'_>, what: SetSlot) -> String {
@@ -303,6 +314,10 @@ pub(super) fn reply(names: Names<'_>, reply: Reply) -> String {
         }
         Reply::DualChannelSync => "+DUALCHANNELSYNC".to_owned(),
         Reply::Encoding(encoding) => encoding.name().to_owned(),
+        Reply::Module(call) => {
+            let said = names.visit().and_then(|visit| visit.reply(call));
+            said.unwrap_or("a reply").to_owned()
+        }
         Reply::Sentinel(answer) => sentinels_answer(names, answer),
     }
 }
@@ -345,7 +360,7 @@ fn sentinels_answer(names: Names<'_>, answer: sentinel::Answer) -> String {
             let down = if down { ", which is down" } else { "" };
             format!("\"{}{down}\"", names.node(node))
         }
-        sentinel::Answer::Event { what, primary } => {
+        sentinel::Answer::Event { what, primary, .. } => {
             format!("the event {} {}", what.name(), names.node(primary))
         }
     }

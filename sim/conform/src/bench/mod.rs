@@ -258,6 +258,7 @@ impl Bench {
             topologies: &mut self.topologies,
             particulars: &mut self.particulars,
             chance: &mut self.chance,
+            module: None,
             effects: &mut effects,
         };
         act(&mut place.server, &mut turn, place.primary);

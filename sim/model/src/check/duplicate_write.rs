@@ -134,8 +134,11 @@ impl DuplicateWrite {
             "The counter went up once for each time."
         } else if matches!(kind, CommandKind::LPush | CommandKind::RPush) {
             "The element is in the list once for each time."
-        } else if kind == CommandKind::BlPop {
+        } else if kind.is_blocking_pop() {
             "An element was taken each time, and the application can have got only one."
+        } else if self.plan.visit.is_some() {
+            // A real client's transaction or script can do anything.
+            "It changed the data each time."
         } else {
             "Others had written to its keys in between: that is undone."
         };

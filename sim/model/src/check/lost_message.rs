@@ -67,7 +67,7 @@ impl Check for LostMessage {
 
     fn concerns(plan: &Plan) -> bool {
         let mut groups = plan.groups.iter();
-        groups.any(|group| group.workload.mix.subscribe > 0)
+        plan.visit.is_some() || groups.any(|group| group.workload.mix.subscribe > 0)
     }
 
     fn memory(&self) -> u64 {
@@ -218,7 +218,7 @@ impl LostMessage {
         format!(
             "It took itself for subscribed to channel {} from {} {until}, and did not hear {missed} of \
              {all} messages. {} took the first of them; {then}.",
-            listener.channel,
+            self.plan.names().channel(listener.channel),
             listener.since,
             self.plan.node_name(first.by)
         )

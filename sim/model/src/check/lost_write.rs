@@ -93,11 +93,15 @@ impl Check for LostWrite {
             .collect();
         for acknowledged in &self.acknowledged {
             let WriteRange { first, count } = acknowledged.writes;
-            let is_lost = |write: &u32| !keepers.iter().any(|node| node.data.has(WriteId(*write)));
-            let writes = first.0..first.0 + u32::from(count);
+            let is_lost = |write: &WriteId| !keepers.iter().any(|node| node.data.has(*write));
+            let writes = (first.0..first.0 + u32::from(count)).map(WriteId);
+            let writes = writes.filter_map(|write| match &self.plan.visit {
+                Some(visit) => visit.stored(write),
+                None => Some(write),
+            });
             let lost = writes.clone().filter(is_lost).count();
             if lost > 0 {
-                let write = writes.clone().find(is_lost).map_or(first, WriteId);
+                let write = writes.clone().find(is_lost).unwrap_or(first);
                 let whereabouts = Whereabouts {
                     plan: &self.plan,
                     known,

@@ -110,7 +110,7 @@ impl StaleRead {
             Value::Absent | Value::Number(_) | Value::List(_) | Value::Stream(_) => None,
         };
         let value = value.unwrap_or_else(|| "no value".to_owned());
-        let key = stale.key;
+        let key = self.plan.names().key(stale.key);
         let by = names(stale.overwritten_by).unwrap_or_default();
         let acknowledged = self
             .freshness

@@ -8,7 +8,7 @@ use super::{Cause, Check, Ending, Findings, Found, Known};
 use crate::client::{Note as ClientNote, Waits};
 use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{CommandKind, NodeId};
+use crate::valkey::NodeId;
 use rebound_engine::{Duration, Time};
 
 /// The check.
@@ -37,7 +37,7 @@ impl Check for StuckClient {
         if let Event::Client(client, ClientNote::Ended { command, kind, took, .. }) = *event
             && took > self.within
             // A blocking pop waits for its list, not for a failover.
-            && kind != CommandKind::BlPop
+            && !kind.is_blocking_pop()
         {
             let issued_at = Time(now.0 - took.0);
             let waited = now.since(issued_at.max(self.healed_at));

@@ -57,6 +57,7 @@ fn answer_of(reply: Reply) -> Answer {
         | Reply::ConfigEpoch { .. }
         | Reply::Encoding(_)
         | Reply::Sentinel(_)
+        | Reply::Module(_)
         | Reply::DualChannelSync => Answer::Served,
     }
 }
@@ -85,6 +86,7 @@ fn saw_in(reply: Reply) -> Saw {
         | Reply::ConfigEpoch { .. }
         | Reply::Encoding(_)
         | Reply::Sentinel(_)
+        | Reply::Module(_)
         | Reply::DualChannelSync => Saw::Nothing,
     }
 }

@@ -50,6 +50,9 @@ pub struct Scenario {
     pub cluster: Option<Cluster>,
     /// Configuration of all nodes, by the names of valkey.conf.
     pub config: Option<ConfigOverrides>,
+    /// The password that nodes with `requirepass` want from real clients in `rebound serve`.
+    /// Default: they accept any.
+    pub password: Option<String>,
     /// The network.
     #[serde(default)]
     pub network: Network,

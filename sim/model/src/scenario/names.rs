@@ -1,6 +1,7 @@
 //! What nodes, clients, hosts and addresses are called, by everything that names them to a reader.
 
 use crate::client::ClientId;
+use crate::guests::Visit;
 use crate::scenario::{Plan, SENTINEL};
 use crate::sentinel::{Party, SentinelId};
 use crate::valkey::{Addr, AddressBook, NodeId};
@@ -100,6 +101,23 @@ impl<'a> Names<'a> {
             Some(node) => HostRole::Node(node),
             None => HostRole::Client(ClientId(host.0 - self.plan.servers())),
         }
+    }
+
+    /// What real clients said and were told, if the run is of them.
+    pub fn visit(&self) -> Option<&'a dyn Visit> {
+        self.plan.visit.as_deref()
+    }
+
+    /// A key: its number, or what real clients call it.
+    pub(crate) fn key(&self, key: u32) -> String {
+        let named = self.visit().and_then(|visit| visit.key(key));
+        named.map_or_else(|| key.to_string(), str::to_owned)
+    }
+
+    /// A channel: its number, or what real clients call it.
+    pub fn channel(&self, channel: u32) -> String {
+        let named = self.visit().and_then(|visit| visit.channel(channel));
+        named.map_or_else(|| channel.to_string(), str::to_owned)
     }
 
     /// An address as `host:port`.

@@ -3,6 +3,7 @@
 
 use super::cluster_plan::ClusterPlan;
 use crate::client::{ClientId, Policy, Workload};
+use crate::guests::Visit;
 use crate::results::{CheckConfig, CheckId};
 use crate::sentinel::{Note as SentinelNote, SentinelCommand, SentinelConfig, SentinelId};
 use crate::valkey::{
@@ -40,6 +41,10 @@ pub struct Plan {
     pub cluster: Option<ClusterPlan>,
     /// The client groups. Clients are numbered through all groups.
     pub groups: Vec<ClientGroup>,
+    /// What real clients did, if they are the groups.
+    pub visit: Option<Arc<dyn Visit>>,
+    /// What real clients must say to nodes with `requirepass`; without it, anything will do.
+    pub password: Option<String>,
     /// The Sentinels, if there are any.
     pub sentinel: Option<SentinelPlan>,
     /// What surely happens, in the file's order.
@@ -444,7 +449,7 @@ impl Plan {
     }
 
     /// Where a Sentinel listens: its address follows those of nodes and names.
-    pub(crate) fn sentinel_address(&self, sentinel: SentinelId) -> Addr {
+    pub fn sentinel_address(&self, sentinel: SentinelId) -> Addr {
         let before = self.nodes.len() + self.names.len();
         Addr(before as u16 + u16::from(sentinel.0))
     }

@@ -16,6 +16,8 @@ pub enum NoWords {
     ServersOwn,
     /// It calls a function, and no functions are loaded.
     Functions,
+    /// It is a real client's, and only its module has the words.
+    Modules,
 }
 
 impl NoWords {
@@ -23,6 +25,7 @@ impl NoWords {
     pub const fn reason(self) -> &'static str {
         match self {
             NoWords::ServersOwn => "only servers send it, to each other",
+            NoWords::Modules => "a real client said it",
             NoWords::Functions => "no functions are loaded into real servers",
         }
     }
@@ -134,13 +137,7 @@ pub fn request(
         Command::ClusterMigrateSlots(slots, target) => migrating(slots, target),
         Command::ClusterPeer(how, node) => about(how, node, &address),
         Command::Shutdown(how) => ending(how),
-        Command::ClientUnblock(id, why) => {
-            let why = match why {
-                UnblockReason::Timeout => "TIMEOUT",
-                UnblockReason::Error => "ERROR",
-            };
-            words([&id.to_string(), why])
-        }
+        Command::ClientUnblock(id, why) => unblocking(id, why),
         Command::Multi
         | Command::Exec
         | Command::Discard
@@ -176,8 +173,17 @@ pub fn request(
         | Command::Hello(_)
         | Command::Sentinel(Query::IsPrimaryDown { .. })
         | Command::Psync { .. } => return Err(NoWords::ServersOwn),
+        Command::Module(..) => return Err(NoWords::Modules),
     };
     Ok(name.chain(arguments).collect())
+}
+
+fn unblocking(id: u32, why: UnblockReason) -> Vec<String> {
+    let why = match why {
+        UnblockReason::Timeout => "TIMEOUT",
+        UnblockReason::Error => "ERROR",
+    };
+    words([&id.to_string(), why])
 }
 
 fn host_and_port((host, port): (String, u16)) -> [String; 2] {

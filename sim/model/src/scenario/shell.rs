@@ -8,7 +8,7 @@ use crate::valkey::Behaviour;
 pub fn replay_command(plan: &Plan, behaviour: &Behaviour, seed: u64) -> String {
     format!(
         "rebound replay {} --seed {seed} --behaviour {}",
-        shell_word(&plan.path),
+        shell_word(plan.visit.as_ref().map_or(&plan.path, |visit| visit.file())),
         shell_word(behaviour.name)
     )
 }

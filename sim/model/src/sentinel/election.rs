@@ -26,8 +26,7 @@ impl Sentinel {
     /// agreement.
     pub(super) fn check_objectively_down(&mut self, ctx: &mut Context<'_>) {
         let primary = self.primary_place();
-        let others = self.peers().filter(|peer| peer.ballot.finds_down).count();
-        let down = self.instances[primary].down && 1 + others >= self.config.quorum as usize;
+        let down = self.instances[primary].down && self.finding_down() >= self.config.quorum;
         if down == self.objectively_down {
             return;
         }
@@ -37,6 +36,11 @@ impl Sentinel {
             false => Note::ObjectivelyUp,
         };
         self.tell(what, Party::Node(self.primary), ctx);
+    }
+
+    /// How many find the primary down, if this one does.
+    pub(super) fn finding_down(&self) -> u32 {
+        1 + self.peers().filter(|peer| peer.ballot.finds_down).count() as u32
     }
 
     /// `sentinelAskPrimaryStateToOtherSentinels`: once a second while the primary is down, and at

@@ -15,6 +15,7 @@ mod note;
 mod orders;
 mod release;
 mod service;
+mod survey;
 mod switch;
 mod talk;
 mod timers;
@@ -26,6 +27,7 @@ pub use failover::Way;
 pub use interface::{ConnSlot, Context, Effect, Input, PeerSlot, SentinelCommand};
 pub use note::Note;
 pub use release::Release;
+pub use survey::{Survey, Watched};
 pub use talk::{Answer, Hello, HelloId, Hellos, Party, Query, SentinelId, Vote};
 pub use timers::Timers;
 
@@ -223,7 +225,7 @@ impl Sentinel {
             }
             Input::Reply(slot, tag, reply) => self.replied(slot, tag, reply, ctx),
             Input::Request(peer, request) => self.answer(peer, request, ctx),
-            Input::Left(peer) => self.subscribers.retain(|subscriber| *subscriber != peer),
+            Input::Left(peer) => self.set_subscriber(peer, false),
         }
     }
 
@@ -301,12 +303,16 @@ impl Sentinel {
 
     /// Tells its log, and whoever has subscribed to its events (`sentinelEvent`).
     fn tell(&self, what: Note, about: Party, ctx: &mut Context<'_>) {
+        self.log(what, about, ctx);
+        self.publish(what, about, ctx);
+    }
+
+    fn log(&self, what: Note, about: Party, ctx: &mut Context<'_>) {
         ctx.effects.push(Effect::Note {
             what,
             about,
             epoch: self.epoch,
         });
-        self.publish(what, ctx);
     }
 }
 

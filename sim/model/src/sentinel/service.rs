@@ -2,7 +2,7 @@
 
 use super::interface::{Context, Effect, PeerSlot};
 use super::note::Note;
-use super::talk::{Answer, Query};
+use super::talk::{Answer, Party, Query};
 use super::{EVENTS, Sentinel};
 use crate::valkey::{Command, ErrorKind, Reply, Request, Tag};
 
@@ -55,10 +55,23 @@ impl Sentinel {
         }
     }
 
+    /// Says whether a connection is sent the events.
+    pub(crate) fn set_subscriber(&mut self, peer: PeerSlot, subscriber: bool) {
+        self.subscribers.retain(|other| *other != peer);
+        self.subscribers.extend(subscriber.then_some(peer));
+    }
+
     /// An event goes to all who have subscribed.
-    pub(super) fn publish(&self, what: Note, ctx: &mut Context<'_>) {
-        let primary = self.primary;
-        let event = Reply::Sentinel(Answer::Event { what, primary });
+    pub(super) fn publish(&self, what: Note, about: Party, ctx: &mut Context<'_>) {
+        let event = Reply::Sentinel(Answer::Event {
+            what,
+            primary: self.primary,
+            about,
+            number: match what == Note::ObjectivelyDown {
+                true => self.finding_down(),
+                false => self.epoch,
+            },
+        });
         let messages = self.subscribers.iter();
         ctx.effects
             .extend(messages.map(|peer| Effect::Answer(*peer, Tag::PUSHED, event)));

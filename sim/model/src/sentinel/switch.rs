@@ -26,8 +26,9 @@ impl Sentinel {
             // A Sentinel that was reset learns of it from another.
             self.instances.push(Instance::new(Party::Node(primary)));
         }
-        self.primary = primary;
-        self.tell(Note::SwitchPrimary, Party::Node(primary), ctx);
+        let old = std::mem::replace(&mut self.primary, primary);
+        self.log(Note::SwitchPrimary, Party::Node(primary), ctx);
+        self.publish(Note::SwitchPrimary, Party::Node(old), ctx);
         self.forget_failover();
         for place in 0..self.instances.len() {
             if !self.instances[place].is_sentinel() {

@@ -11,7 +11,7 @@ pub struct SentinelId(pub u8);
 hashed!(struct SentinelId(number));
 
 /// What Sentinel knows of: a node of its primary, or another Sentinel.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Party {
     /// A primary or a replica.
     Node(NodeId),
@@ -84,6 +84,11 @@ pub enum Answer {
         what: Note,
         /// The primary: after `+switch-master` the new one.
         primary: NodeId,
+        /// Whom it is about: after `+switch-master` the old primary. Not in the trace's hash, which
+        /// has the Sentinel's own note.
+        about: Party,
+        /// Its `current_epoch`; for `+odown`, how many find the primary down. Not in the hash either.
+        number: u32,
     },
 }
 
@@ -91,7 +96,7 @@ hashed!(
     enum Answer {
         PrimaryDown { down, vote },
         Primary { node, down },
-        Event { what, primary },
+        Event { what, primary; not about = Party::Node(NodeId(0)), not number = 0 },
     }
 );
 

@@ -13,15 +13,15 @@ impl Flags {
     /// `READONLY`
     pub const READ: Flags = Flags(2);
     /// `MAY_REPLICATE`
-    pub(crate) const MAY_REPLICATE: Flags = Flags(4);
+    pub const MAY_REPLICATE: Flags = Flags(4);
     /// `BLOCKING`
-    pub(crate) const BLOCKING: Flags = Flags(8);
+    pub const BLOCKING: Flags = Flags(8);
     /// `STALE`: allowed on a replica whose link is down and that may not serve stale data.
-    pub(crate) const STALE: Flags = Flags(16);
+    pub const STALE: Flags = Flags(16);
     /// `LOADING`: allowed while a snapshot is being loaded.
-    pub(crate) const LOADING: Flags = Flags(32);
+    pub const LOADING: Flags = Flags(32);
     /// `NO_MULTI`: not allowed inside MULTI.
-    pub(crate) const NO_MULTI: Flags = Flags(64);
+    pub const NO_MULTI: Flags = Flags(64);
     /// Allowed to a RESP2 subscriber.
     pub(crate) const PUBSUB: Flags = Flags(128);
     /// None.
@@ -179,6 +179,38 @@ command_table! {
     ClusterReplicate "CLUSTER REPLICATE"               [STALE]                      Nothing;
     /// Only Sentinels know it.
     Sentinel        "SENTINEL"                         []                           Nothing;
+    // Only real clients say the following.
+    Unknown         "an unknown command"               []                           Nothing;
+    Hello           "HELLO"                            [STALE LOADING]              Nothing;
+    Client          "CLIENT"                           [STALE LOADING]              Nothing;
+    Select          "SELECT"                           [STALE LOADING]              Nothing;
+    Command         "COMMAND"                          [STALE LOADING]              Nothing;
+    Echo            "ECHO"                             [STALE LOADING]              Nothing;
+    Time            "TIME"                             [STALE LOADING]              Nothing;
+    Quit            "QUIT"                             [STALE LOADING PUBSUB]       Nothing;
+    Cluster         "CLUSTER"                          [STALE LOADING]              Nothing;
+    Script          "SCRIPT"                           [STALE]                      Nothing;
+    Unsubscribe     "UNSUBSCRIBE"                      [STALE LOADING PUBSUB]       Nothing;
+    PSubscribe      "PSUBSCRIBE"                       [STALE LOADING PUBSUB]       Nothing;
+    PUnsubscribe    "PUNSUBSCRIBE"                     [STALE LOADING PUBSUB]       Nothing;
+    MSet            "MSET"                             [WRITE]                      Sets;
+    GetDel          "GETDEL"                           [WRITE]                      Removes;
+    IncrBy          "INCRBY"                           [WRITE]                      Otherwise;
+    DecrBy          "DECRBY"                           [WRITE]                      Otherwise;
+    StrLen          "STRLEN"                           [READ]                       Nothing;
+    Exists          "EXISTS"                           [READ]                       Nothing;
+    Type            "TYPE"                             [READ]                       Nothing;
+    Ttl             "TTL"                              [READ]                       Nothing;
+    Persist         "PERSIST"                          [WRITE]                      Otherwise;
+    LPop            "LPOP"                             [WRITE]                      Otherwise;
+    RPop            "RPOP"                             [WRITE]                      Otherwise;
+    BrPop           "BRPOP"                            [WRITE BLOCKING]             Otherwise;
+    LMove           "LMOVE"                            [WRITE]                      Otherwise;
+    BlMove          "BLMOVE"                           [WRITE BLOCKING]             Otherwise;
+    LLen            "LLEN"                             [READ]                       Nothing;
+    LRange          "LRANGE"                           [READ]                       Nothing;
+    LIndex          "LINDEX"                           [READ]                       Nothing;
+    LTrim           "LTRIM"                            [WRITE]                      Otherwise;
 }
 
 hashed!(list CommandKind);
@@ -197,6 +229,12 @@ impl CommandKind {
     #[inline]
     pub const fn flags(self) -> Flags {
         self.spec().flags
+    }
+
+    /// Whether it waits for an element of a list, for as long as that takes.
+    #[inline]
+    pub const fn is_blocking_pop(self) -> bool {
+        self.flags().any(Flags::BLOCKING) && self.flags().any(Flags::WRITE)
     }
 
     /// What it does to its key.

@@ -1,6 +1,9 @@
 //! What a server holds: the keys, and which of the run's writes have reached it.
 
-use super::hash_slot::SlotRange;
+use std::collections::BTreeMap;
+
+use super::expires::Expires;
+use super::hash_slot::{NAMED_KEYS, SlotRange};
 use super::message::{Elements, WriteId};
 use super::replication::ReplOp;
 use rebound_engine::memory;
@@ -68,12 +71,13 @@ impl ElementLog {
 #[derive(Clone, Debug, Default, Hash)]
 pub struct Data {
     values: Vec<Value>,
+    /// The keys of real clients, whose numbers lie far apart.
+    named: BTreeMap<u32, Value>,
     lists: Vec<Vec<WriteId>>,
     free_lists: Vec<u32>,
     /// One bit per write of the run.
     applied: Vec<u64>,
-    /// Keys that expire, and when, in milliseconds since the run's start.
-    expires: Vec<(u32, u32)>,
+    expires: Expires,
     /// Slots whose keys are coming from another shard: clients are sent there for them
     /// (`kvstoreSetIsImporting`, 9.0).
     importing: Vec<SlotRange>,
@@ -89,8 +93,9 @@ impl Data {
     /// Forgets everything but the memory it holds.
     pub fn clear(&mut self) {
         self.values.clear();
+        self.named.clear();
         self.applied.clear();
-        self.expires.clear();
+        self.expires = Expires::default();
         self.importing.clear();
         if let Some(writes) = &mut self.by_key {
             writes.clear();
@@ -110,16 +115,18 @@ impl Data {
             false => self.applied.len() * 64,
         };
         memory::of_list::<Value>(self.values.len())
+            + memory::of_list::<(u32, Value)>(self.named.len())
             + memory::of_list::<Vec<WriteId>>(self.lists.len())
             + memory::of_list::<WriteId>(elements)
             + memory::of_list::<u64>(self.applied.len())
-            + memory::of_list::<(u32, u32)>(self.expires.len())
+            + self.expires.memory()
             + memory::of_list::<(u32, WriteId)>(self.by_key.as_ref().map_or(0, Vec::len))
     }
 
     /// Makes this a copy of `other`, reusing the memory it holds.
     pub(crate) fn copy_from(&mut self, other: &Data) {
         self.values.clone_from(&other.values);
+        self.named.clone_from(&other.named);
         self.lists.clone_from(&other.lists);
         self.free_lists.clone_from(&other.free_lists);
         self.applied.clone_from(&other.applied);
@@ -156,8 +163,9 @@ impl Data {
                 }
             };
             *self.slot(key) = value;
-            let expiry = from.expires.iter().filter(|(of, _)| *of == key);
-            self.expires.extend(expiry);
+            if let Some(at) = from.expires.get(key) {
+                self.expires.set(key, at);
+            }
         }
         let writes = from.by_key.iter().flatten();
         for (key, write) in writes.filter(|(key, _)| is_one(*key)) {
@@ -193,28 +201,27 @@ impl Data {
     /// The value of `key`, whether its time is up or not.
     #[inline]
     pub fn get(&self, key: u32) -> Value {
-        self.values.get(key as usize).copied().unwrap_or_default()
+        let value = self.values.get(key as usize);
+        let value = value.or_else(|| self.named.get(&key));
+        value.copied().unwrap_or_default()
     }
 
     /// The keys that there are.
     pub fn keys(&self) -> impl Iterator<Item = u32> + '_ {
-        let there = |(_, value): &(usize, &Value)| **value != Value::Absent;
-        let all = self.values.iter().enumerate().filter(there);
-        all.map(|(key, _)| key as u32)
+        let named = self.named.iter().map(|(key, value)| (*key, value));
+        let all = (0..).zip(&self.values).chain(named);
+        all.filter_map(|(key, value)| (*value != Value::Absent).then_some(key))
     }
 
-    /// A key whose time is up at `now`, in milliseconds since the run's start; the first that was
-    /// given one.
+    /// A key whose time is up at `now`, in milliseconds since the run's start; the earliest.
     pub(crate) fn first_expired(&self, now: u32) -> Option<u32> {
-        let due = self.expires.iter().find(|(_, at)| *at <= now);
-        due.map(|(key, _)| *key)
+        self.expires.first_due(now)
     }
 
     /// Whether the time of `key` is up (`keyIsExpired`).
     #[inline]
     pub(crate) fn is_expired(&self, key: u32, now: u32) -> bool {
-        let due = |(of, at): &(u32, u32)| *of == key && *at <= now;
-        !self.expires.is_empty() && self.expires.iter().any(due)
+        self.expires.get(key).is_some_and(|at| at <= now)
     }
 
     /// Elements of the list at `key`; zero if there is none.
@@ -265,15 +272,12 @@ impl Data {
     fn slot(&mut self, key: u32) -> &mut Value {
         let index = key as usize;
         if index >= self.values.len() {
+            if key >= NAMED_KEYS {
+                return self.named.entry(key).or_default();
+            }
             self.values.resize(index + 1, Value::Absent);
         }
         &mut self.values[index]
-    }
-
-    fn forget_expiry(&mut self, key: u32) {
-        if !self.expires.is_empty() {
-            self.expires.retain(|(of, _)| *of != key);
-        }
     }
 
     /// The list at `key`, which is created if it does not exist.
@@ -332,7 +336,7 @@ impl Data {
             ReplOp::Set(key, write) => {
                 let old = std::mem::replace(self.slot(key), Value::Text(write));
                 self.drop_list(old);
-                self.forget_expiry(key);
+                self.expires.remove(key);
                 Ok(self.execution(write, old != Value::Text(write)))
             }
             ReplOp::Incr(key, write) => {
@@ -362,7 +366,7 @@ impl Data {
                     if self.lists[list as usize].is_empty() {
                         *self.slot(key) = Value::Absent;
                         self.free_lists.push(list);
-                        self.forget_expiry(key);
+                        self.expires.remove(key);
                     }
                 }
                 Ok(self.execution(write, changed))
@@ -385,12 +389,13 @@ impl Data {
                 for key in 0..self.values.len() as u32 {
                     self.remove(key);
                 }
+                self.named.clear();
+                self.expires = Expires::default();
                 Ok(self.execution(write, changed))
             }
             ReplOp::ExpireAt(key, at) => {
-                self.forget_expiry(key);
                 if self.get(key) != Value::Absent {
-                    self.expires.push((key, at));
+                    self.expires.set(key, at);
                 }
                 Ok(Execution::First)
             }
@@ -420,7 +425,7 @@ impl Data {
     fn remove(&mut self, key: u32) {
         let old = std::mem::take(self.slot(key));
         self.drop_list(old);
-        self.forget_expiry(key);
+        self.expires.remove(key);
     }
 }
 

@@ -234,6 +234,10 @@ errors! {
     UnknownCancelOrArity = "-ERR Unknown subcommand or wrong number of arguments for 'CANCELSLOTMIGRATIONS'. Try CLUSTER HELP.",
     /// A command that Sentinel does not know, or that a server without Sentinel does not.
     UnknownCommand = "-ERR unknown command",
+    /// A real client's command has too few arguments or too many. (The real text names it.)
+    Arity = "-ERR wrong number of arguments",
+    /// What a real client reads before its connection is closed, above `maxclients`.
+    MaxClients = "-ERR max number of clients reached",
 }
 
 hashed!(list ErrorKind);

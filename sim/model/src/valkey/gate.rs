@@ -31,11 +31,10 @@ pub enum Gate {
     /// (`getNodeByQuery`, 8.0.1, cluster.c:978). Standalone servers have no such gate.
     ClusterRedirect,
     /// `requirepass` is set and the connection has not said `AUTH` (8.0.1, `authRequired`). 9.0
-    /// asks before it checks whether the command exists (PR 1475); the model has no unknown
-    /// commands.
+    /// asks before it checks whether the command exists (PR 1475).
     Authentication,
     /// The server has no such command (`lookupCommand`, 6.2.14, server.c:4027). Of those that the model
-    /// has, only 6.2 lacks some.
+    /// has, only 6.2 lacks some; real clients can say anything.
     UnknownCommand,
 }
 

@@ -6,6 +6,9 @@ use rebound_engine::hashed;
 /// How many hash slots there are (`CLUSTER_SLOTS`).
 pub const HASH_SLOTS: u16 = 16_384;
 
+/// The first of the keys that real clients have named. Their numbers carry their slots.
+pub(super) const NAMED_KEYS: u32 = 1 << 31;
+
 /// A hash slot of cluster mode, below [`HASH_SLOTS`]. (A server's or client's `ConnSlot` is a
 /// connection.)
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -43,7 +46,7 @@ impl SlotRange {
     }
 
     /// How many there are.
-    pub(super) fn count(self) -> u32 {
+    pub fn count(self) -> u32 {
         u32::from(self.last.0 - self.first.0) + 1
     }
 
@@ -81,10 +84,20 @@ impl HashSlot {
         HashSlot(crc16(tag.unwrap_or(text)) % HASH_SLOTS)
     }
 
+    /// The number of the `nth` key, from zero, that real clients have named in this slot. A slot
+    /// has room for 131,072.
+    pub fn named_key(self, nth: u32) -> Option<u32> {
+        let before = nth.checked_mul(HASH_SLOTS.into())?;
+        before.checked_add(NAMED_KEYS + u32::from(self.0))
+    }
+
     /// The slot of key number `key`, written `{tag}:key` with the tag `key / keys_per_tag`, so that
     /// this many neighbours share a slot.
     #[inline]
     pub fn of_key(key: u32, keys_per_tag: u32) -> HashSlot {
+        if key >= NAMED_KEYS {
+            return HashSlot(key as u16 % HASH_SLOTS);
+        }
         let mut digits = [0_u8; 10];
         let mut from = digits.len();
         let mut rest = key / keys_per_tag;
@@ -147,8 +160,17 @@ mod tests {
     }
 
     #[test]
+    fn a_named_key_keeps_its_slot() {
+        for slot in [0, 7, HASH_SLOTS - 1].map(HashSlot) {
+            let slot_of = |nth| slot.named_key(nth).map(|key| HashSlot::of_key(key, 10));
+            let slots = [0, 131_071, 131_072].map(slot_of);
+            assert_eq!(slots, [Some(slot), Some(slot), None]);
+        }
+    }
+
+    #[test]
     fn a_numbered_key_has_the_slot_of_its_text() {
-        for key in [0, 1, 9, 10, 99, 12_345, u32::MAX] {
+        for key in [0, 1, 9, 10, 99, 12_345, NAMED_KEYS - 1] {
             for keys_per_tag in [1, 10] {
                 let text = format!("{{{}}}:{key}", key / keys_per_tag);
                 assert_eq!(

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use super::address::Addr;
-use super::command::Command;
+use super::command::{CallId, Command};
 use super::epoch::Epoch;
 use super::error::ErrorKind;
 use super::particulars::ParticularsId;
@@ -299,6 +299,8 @@ pub enum Reply {
     DualChannelSync,
     /// What a Sentinel answers, or publishes.
     Sentinel(Answer),
+    /// What a [`Module`](super::Module) has answered to a request, and keeps.
+    Module(CallId),
 }
 
 hashed!(enum Reply {
@@ -324,6 +326,7 @@ hashed!(enum Reply {
     DualChannelSync,
     ConfigEpoch { bumped, epoch },
     Sentinel(answer),
+    Module(call),
 });
 
 impl Reply {

@@ -7,6 +7,7 @@ mod behaviour;
 mod cluster_rules;
 mod combination;
 mod command;
+mod command_parts;
 mod command_table;
 mod config;
 mod data;
@@ -14,6 +15,7 @@ mod defect;
 mod dropped;
 mod epoch;
 mod error;
+mod expires;
 mod gate;
 mod hash_slot;
 mod load_time;
@@ -47,7 +49,8 @@ pub use cluster_rules::{
 };
 pub use combination::CombinationError;
 pub use command::{
-    ClientType, ClusterFailover, Command, PauseKind, Relation, SetSlot, Shutdown, UnblockReason,
+    CallId, ClientType, ClusterFailover, Command, PauseKind, Relation, SetSlot, Shutdown,
+    UnblockReason,
 };
 pub use command_table::{CommandKind, Flags, Writes};
 pub use config::{Config, Persistence};
@@ -74,7 +77,8 @@ pub use replication::{MessageId, Offset, ReplId, ReplOp, SnapshotId, StreamEntry
 pub use rule::Rule;
 pub use script::Script;
 pub use server::{
-    BusInput, Chance, Clock, ClusterSpec, ConnSlot, Effect, Input, LinkNo, Packets, Server,
+    BusInput, Chance, Clock, ClusterMember, ClusterSpec, ClusterSurvey, ConnSlot, Effect, Input,
+    LinkNo, Module, ModuleContext, Outcome, Packets, ReplicaSurvey, ReplicationSurvey, Server,
     Snapshots, Start, Turn, Way,
 };
 pub use setting::{Parameter, Setting};

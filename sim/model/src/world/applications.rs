@@ -159,7 +159,7 @@ impl Applications {
                 client,
                 ClientNote::Hop { command, kind, .. } | ClientNote::Ignored { command, kind, .. },
             ) => {
-                if kind == CommandKind::BlPop {
+                if kind.is_blocking_pop() {
                     self.clients[client.0 as usize].pop_refused(command, now);
                 }
             }
@@ -173,7 +173,7 @@ impl Applications {
                     ..
                 },
             ) => match verdict {
-                GateVerdict::Passed if command == CommandKind::BlPop => {
+                GateVerdict::Passed if command.is_blocking_pop() => {
                     self.pop_waits(now, peer, number, node);
                 }
                 GateVerdict::Postponed(_) => self.postponed(now, peer, (number, command)),
@@ -237,7 +237,7 @@ impl Applications {
             let queued = Duration::micros(queued_us.into());
             client.queued.push((number, queued));
         }
-        if kind == CommandKind::BlPop {
+        if kind.is_blocking_pop() {
             client.pops.push(Pop {
                 number,
                 at: None,
@@ -268,7 +268,7 @@ impl Applications {
             }
         }
         let was_postponed = client.forget_postponed(number);
-        if kind == CommandKind::BlPop {
+        if kind.is_blocking_pop() {
             client.popped(number, now, code.is_none());
             return;
         }
@@ -309,7 +309,7 @@ impl Applications {
             return;
         };
         let client = &mut self.clients[client.0 as usize];
-        if kind == CommandKind::BlPop {
+        if kind.is_blocking_pop() {
             client.pop_refused(number, now);
         } else if !client.postponed.contains(&number) {
             client.postponed.push(number);
@@ -328,7 +328,7 @@ impl Applications {
         for pending in unfinished {
             group.commands.unfinished += 1;
             let kind = ServiceKind::of(pending.kind);
-            let since = if pending.kind == CommandKind::BlPop {
+            let since = if pending.kind.is_blocking_pop() {
                 let pop = client.pops.iter().find(|pop| pop.number == pending.command);
                 pop.and_then(|pop| pop.unserved_since)
             } else {

@@ -3,7 +3,7 @@
 use super::{Event, Pending, Session};
 use crate::client::{Client, ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{Addr, Message, NodeId};
+use crate::valkey::{Addr, Message};
 use rebound_engine::Time;
 use rebound_net::{ConnId, HostId, Note as NetNote, Side};
 
@@ -43,7 +43,9 @@ impl Session<'_> {
     pub(super) fn client_input(&mut self, id: ClientId, input: Input, agenda: &mut Pending) {
         let now = agenda.now();
         let state = &mut *self.state;
-        let port = &mut state.clients[id.0 as usize];
+        let Some(port) = state.clients.get_mut(id.0 as usize) else {
+            return self.guests_turn(Some(input), agenda);
+        };
         let mut context = Context {
             now,
             chooser: &mut agenda.chooser,
@@ -108,18 +110,10 @@ impl Session<'_> {
         now: Time,
         agenda: &mut Pending,
     ) {
-        let plan = &self.state.plan;
-        let from = plan.client_host(id);
-        let sentinel = plan.sentinel_listening(address);
-        let to = match sentinel {
-            Some(sentinel) => plan.sentinel_host(sentinel),
-            None => match self.reached_at(address) {
-                Some(node) => HostId(u32::from(node.0)),
-                None => {
-                    self.state.unresolved.push(slot);
-                    return;
-                }
-            },
+        let from = self.state.plan.client_host(id);
+        let Some(to) = self.host_at(address) else {
+            self.state.unresolved.push(slot);
+            return;
         };
         let conn = self.state.net.connect(agenda, now, from, to, slot.0);
         let slots = &mut self.state.clients[id.0 as usize].slots;
@@ -128,14 +122,26 @@ impl Session<'_> {
             slots.resize(index + 1, None);
         }
         slots[index] = Some(conn);
-        if sentinel.is_none() {
+        if let Some(node) = self.state.plan.node_at(to) {
             let client = &mut self.state.clients[id.0 as usize].client;
-            client.leads_to(slot, NodeId(to.0 as u16));
+            client.leads_to(slot, node);
         }
         self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
     }
 
+    /// The node or Sentinel that a client's new connection to an address reaches.
+    pub(super) fn host_at(&mut self, address: Addr) -> Option<HostId> {
+        if let Some(sentinel) = self.state.plan.sentinel_listening(address) {
+            return Some(self.state.plan.sentinel_host(sentinel));
+        }
+        let node = self.reached_at(address)?;
+        Some(self.state.plan.node_host(node))
+    }
+
     pub(super) fn forget_client_slot(&mut self, id: ClientId, slot: ConnSlot) {
-        self.state.clients[id.0 as usize].slots[slot.0 as usize] = None;
+        // Guests never use a slot again.
+        if let Some(port) = self.state.clients.get_mut(id.0 as usize) {
+            port.slots[slot.0 as usize] = None;
+        }
     }
 }

@@ -4,7 +4,7 @@
 use super::bus::BusNews;
 use super::{Party, Pending, Session};
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{ConnSlot, Input, LinkNo, Message};
+use crate::valkey::{ConnSlot, ErrorKind, Input, LinkNo, Message, Reply, Tag};
 use crate::{client, sentinel};
 use rebound_net::{
     Arrival, Closing, ConnId, ConnectFailure, More, NetEvent, Note as NetNote, Notice, Side,
@@ -44,6 +44,16 @@ impl Session<'_> {
             }
             None => {
                 let now = agenda.now();
+                // `acceptCommonHandler` (8.0.1, networking.c); the model's clients would not read it.
+                if self.guests.is_some() && matches!(self.party(peer), Party::Client(_)) {
+                    let (tag, reply) = (Tag::PUSHED, Reply::Error(ErrorKind::MaxClients));
+                    self.transmit(
+                        now,
+                        (conn, Side::Acceptor),
+                        Message::Reply { tag, reply },
+                        agenda,
+                    );
+                }
                 self.state.net.close(agenda, now, conn, Side::Acceptor);
             }
         }

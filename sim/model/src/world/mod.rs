@@ -9,6 +9,7 @@ mod clients;
 mod dispatch;
 mod event;
 mod faults;
+mod guests;
 mod memory;
 mod names;
 mod nodes;
@@ -28,6 +29,7 @@ use std::sync::Arc;
 use self::clients::ClientPort;
 use self::event::{Event, Packed};
 use self::faults::Active;
+use self::guests::GuestPort;
 use self::nodes::Node;
 use self::recorder::Recorder;
 use self::sentinel::SentinelPort;
@@ -56,6 +58,7 @@ pub(crate) struct State {
     nodes: Vec<Node>,
     /// Where names lead.
     names: Vec<names::Led>,
+    /// Empty where the clients are guests.
     clients: Vec<ClientPort>,
     specs: Vec<ClientSpec>,
     sentinels: Vec<SentinelPort>,
@@ -88,6 +91,7 @@ pub(crate) struct State {
 pub(crate) struct Session<'a> {
     state: &'a mut State,
     sink: Listener<'a>,
+    guests: Option<GuestPort<'a>>,
 }
 
 impl Session<'_> {
@@ -187,7 +191,23 @@ impl rebound_engine::World for Session<'_> {
     }
 
     fn settled(&self) -> bool {
-        self.state.recorder.tally.open_commands() == 0
+        match &self.guests {
+            None => self.state.recorder.tally.open_commands() == 0,
+            Some(port) => port.guests.are_gone(),
+        }
+    }
+
+    fn is_open(&self) -> bool {
+        (self.guests.as_ref()).is_some_and(|port| !port.guests.are_gone())
+    }
+
+    fn next_input(&mut self, now: Time, until: Time) -> Option<Time> {
+        let port = self.guests.as_mut()?;
+        (port.guests).next_step(now, until, self.state.net.listening())
+    }
+
+    fn take_input(&mut self, agenda: &mut Pending) {
+        self.guests_turn(None, agenda);
     }
 
     fn backlog(&self) -> u64 {

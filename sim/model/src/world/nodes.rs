@@ -1,6 +1,7 @@
 //! The servers in the world: when their turns are, and where their effects go.
 
 use super::bus::{Bus, NodeChance};
+use super::guests::GuestPort;
 use super::{Event, Pending, Session};
 use crate::scenario::{Trigger, TriggerMessage};
 use crate::trace::{Event as TraceEvent, FaultKind};
@@ -187,6 +188,7 @@ impl Session<'_> {
             topologies: &mut state.topologies,
             particulars: &mut state.particulars,
             chance: &mut chance,
+            module: self.guests.as_mut().map(GuestPort::module),
             effects: &mut state.node_effects,
         };
         node.server.boot(primary, start, &mut turn);
@@ -290,6 +292,7 @@ impl Session<'_> {
             topologies: &mut state.topologies,
             particulars: &mut state.particulars,
             chance: &mut chance,
+            module: self.guests.as_mut().map(GuestPort::module),
             effects: &mut state.node_effects,
         };
         let interrupted = std::mem::take(&mut node.interrupted);

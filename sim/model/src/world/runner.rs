@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::guests::GuestPort;
 use super::{Pending, Session, State};
 use crate::check::{Ending, Found, NodeAtEnd, Unfinished};
 use crate::client::ClientId;
+use crate::guests::{Guests, Visit};
 use crate::results::{
     Cause, CheckId, Clients, Finding, GroupTally, MODEL, Resyncs, RunReport, ServiceKind, Verdict,
     Writes,
@@ -106,18 +108,59 @@ impl Runner {
         self.state.recorder.applications.outages(kind)
     }
 
+    /// Runs `seed` with these guests instead of those that the plan has recorded, and judges
+    /// nothing: what their commands came to is known only afterwards.
+    pub fn host(&mut self, seed: u64, guests: &mut dyn Guests, sink: &mut dyn Sink) {
+        self.agenda.reset(seed);
+        if let Some(choices) = &self.plan.choices {
+            self.agenda.chooser.follow(choices, self.plan.unnamed);
+        }
+        self.play(Some(GuestPort::new(guests)), sink);
+    }
+
     fn go(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
+        let plan = Arc::clone(&self.plan);
+        let mut guests = plan.visit.as_ref().map(|visit| visit.guests());
+        let port = guests
+            .as_mut()
+            .map(|guests| GuestPort::new(guests.as_mut()));
+        let stop = self.play(port, sink);
+        self.end(stop);
+        self.report(seed)
+    }
+
+    fn play<'a>(&'a mut self, guests: Option<GuestPort<'a>>, sink: &'a mut dyn Sink) -> Stop {
         self.state.reset();
         self.state.recorder.checks.keep(sink.findings());
         let limits = self.plan.limits;
         let mut session = Session {
             state: &mut self.state,
             sink: Listener::new(sink),
+            guests,
         };
         session.begin(&mut self.agenda);
-        let stop = self.agenda.run(&mut session, &limits);
-        self.end(stop);
-        self.report(seed)
+        self.agenda.run(&mut session, &limits)
+    }
+
+    /// Ends the counts of guests. Returns the commands for which they had waited too long when they
+    /// left: a real program may leave at any time.
+    fn see_off(&mut self, visit: &dyn Visit) -> Vec<Unfinished> {
+        let (plan, mut stuck) = (&self.plan, Vec::new());
+        for (id, left) in (0..).map(ClientId).zip(visit.departures()) {
+            let applications = &mut self.state.recorder.applications;
+            applications.end_client(id, left.at, left.unfinished.iter().copied());
+            let oldest = left.unfinished.iter().find(|pending| {
+                let waited = left.at.since(pending.issued_at.max(plan.limits.heal_at));
+                waited > plan.checks.stuck_client.within && !pending.kind.is_blocking_pop()
+            });
+            stuck.extend(oldest.map(|pending| Unfinished {
+                command: (id, pending.command, pending.kind),
+                issued_at: pending.issued_at,
+                waits: Some(pending.waits),
+                reason: pending.reason(left.at, &plan.addresses),
+            }));
+        }
+        stuck
     }
 
     /// What is unfinished, by client.
@@ -151,6 +194,8 @@ impl Runner {
             .map(|port| u64::from(port.client.open_commands()))
             .sum();
         let counted = self.state.recorder.tally.open_commands();
+        let guests = self.plan.visit.iter().flat_map(|visit| visit.departures());
+        let open = open + guests.map(|left| left.unfinished.len() as u64).sum::<u64>();
         assert_eq!(open, counted, "commands are issued once and end once");
         self.state.net.assert_invariants();
     }
@@ -164,7 +209,7 @@ impl Runner {
             let applications = &mut self.state.recorder.applications;
             applications.end_client(id, now, unfinished);
         }
-        let unfinished = match stop {
+        let mut unfinished = match stop {
             Stop::Settled => Vec::new(),
             Stop::Deadline
             | Stop::EventBudget
@@ -172,9 +217,15 @@ impl Runner {
             | Stop::BacklogBudget
             | Stop::MemoryBudget => self.unfinished(),
         };
+        let visit = self.plan.visit.clone();
+        if let Some(visit) = &visit {
+            unfinished = self.see_off(visit.as_ref());
+        }
         let state = &mut self.state;
         let budget = match stop {
-            Stop::Settled | Stop::Deadline => None,
+            Stop::Settled | Stop::Deadline => {
+                visit.and_then(|visit| visit.cut_short().map(str::to_owned))
+            }
             Stop::EventBudget => Some(format!("more than {} events", self.plan.limits.max_events)),
             Stop::WorkBudget => Some(format!(
                 "more than {} commands and changes of paths by faults",
@@ -274,7 +325,7 @@ impl Runner {
             events: self.agenda.events(),
             virtual_ns: self.agenda.now().nanos(),
             clients: Clients {
-                total: state.clients.len() as u64,
+                total: self.plan.clients().into(),
                 flagged: state.recorder.checks.flagged_clients(),
             },
             writes: Writes {

@@ -10,7 +10,7 @@ use crate::sentinel::{
     ConnSlot, Context, Effect, Input, Note, Party, PeerSlot, Sentinel, SentinelId,
 };
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{Message, Request};
+use crate::valkey::{Message, Reply, Request};
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
 use rebound_net::{ConnId, Note as NetNote, Side};
 
@@ -178,7 +178,16 @@ impl Session<'_> {
             hellos: &mut state.hellos,
             effects: &mut state.sentinel_effects,
         };
-        port.sentinel.handle(input, &mut context);
+        if let (Input::Request(peer, request), Some(outside)) = (input, &mut self.guests)
+            && let Some(call) = request.command.call()
+        {
+            let subscriber = (outside.guests).call_sentinel(call, &port.sentinel.survey(now));
+            port.sentinel.set_subscriber(peer, subscriber);
+            let answer = Effect::Answer(peer, request.tag, Reply::Module(call));
+            context.effects.push(answer);
+        } else {
+            port.sentinel.handle(input, &mut context);
+        }
         let process = port.process;
         let mut end = now;
         for effect in &state.sentinel_effects {

@@ -93,6 +93,25 @@ fn sentinels(plan: &Plan, chooser: &mut Chooser) -> Vec<SentinelPort> {
     plan.sentinels().map(port).collect()
 }
 
+/// What the streams of the network call its hosts.
+fn host_names(plan: &Plan) -> Vec<String> {
+    let node_names = plan.nodes.iter().map(|node| node.name.clone());
+    let client_names = (0..plan.clients()).map(|client| match plan.visit {
+        None => plan.client_name(ClientId(client)),
+        // What guests are called is known only after their run, and must not change it.
+        Some(_) => format!("guest/{client}"),
+    });
+    let sentinel_names = plan.sentinels().map(|id| plan.names().sentinel(id));
+    let bus_names = plan
+        .buses()
+        .map(|node| format!("{}@bus", plan.node_name(node)));
+    node_names
+        .chain(bus_names)
+        .chain(sentinel_names)
+        .chain(client_names)
+        .collect()
+}
+
 /// Gives paths the latencies and losses that a plan gives them.
 fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
     let paths = &plan.network.paths;
@@ -120,17 +139,7 @@ impl State {
         behaviour: &'static Behaviour,
         chooser: &mut Chooser,
     ) -> State {
-        let node_names = plan.nodes.iter().map(|node| node.name.clone());
-        let client_names = (0..plan.clients()).map(|client| plan.client_name(ClientId(client)));
-        let sentinel_names = plan.sentinels().map(|id| plan.names().sentinel(id));
-        let bus_names = plan
-            .buses()
-            .map(|node| format!("{}@bus", plan.node_name(node)));
-        let names: Vec<String> = node_names
-            .chain(bus_names)
-            .chain(sentinel_names)
-            .chain(client_names)
-            .collect();
+        let names = host_names(&plan);
         let servers = plan.servers();
         let mut net = Network::new(
             &names,
@@ -176,8 +185,11 @@ impl State {
                 operator: Vec::new(),
             })
             .collect();
-        let specs = client_specs(&plan, behaviour.client_guard);
-        let clients = (0..plan.clients())
+        let (specs, simulated) = match plan.visit {
+            None => (client_specs(&plan, behaviour.client_guard), plan.clients()),
+            Some(_) => (Vec::new(), 0),
+        };
+        let clients = (0..simulated)
             .map(|client| client_port(&plan, ClientId(client), chooser))
             .collect();
         let fault_streams = fault_streams(&plan, chooser);

@@ -68,7 +68,8 @@ fn between_nodes(message: Message, from_unlinked: bool, to_unlinked: bool) -> (S
             | Reply::Reset
             | Reply::ConfigEpoch { .. }
             | Reply::Encoding(_)
-            | Reply::Sentinel(_) => (StoryKind::Handshake, true),
+            | Reply::Sentinel(_)
+            | Reply::Module(_) => (StoryKind::Handshake, true),
         },
         Message::Snapshot(_) => (StoryKind::Handshake, to_unlinked),
         Message::Stream(entry) => match entry.op {

@@ -133,6 +133,7 @@ fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowLook) {
         | Reply::Reset
         | Reply::ConfigEpoch { .. }
         | Reply::Encoding(_)
+        | Reply::Module(_)
         | Reply::DualChannelSync => words::reply(names, reply),
     };
     (label, ArrowLook::Reply)

@@ -9,9 +9,11 @@ pub(super) fn event(names: Names<'_>, note: ClientNote) -> String {
     match note {
         ClientNote::Heard { .. } => "hears a message".to_owned(),
         ClientNote::SubscriptionLost { channel, again } => format!(
-            "has lost its subscription to channel {channel}; {}",
+            "has lost its subscription to channel {}; {}",
+            names.channel(channel),
             match again {
                 true => "its library subscribes again",
+                false if names.visit().is_some() => "it gives the channel up",
                 false => "the application is told",
             }
         ),

@@ -61,7 +61,7 @@ const LONG: Duration = Duration::secs(1);
 
 /// Whether a command took long. A blocking pop waits for its list, which says nothing.
 fn is_long(kind: CommandKind, took: Duration) -> bool {
-    took > LONG && kind != CommandKind::BlPop
+    took > LONG && !kind.is_blocking_pop()
 }
 
 /// What was left out or held back so far.

@@ -96,10 +96,10 @@ impl Phrases<'_> {
                 "carries out a write of {} again: its data had it already",
                 names.host(peer)
             ),
-            Event::Node(_, NodeNote::Published { peer, channel, .. }) => format!(
-                "takes a message for channel {channel} from {}",
-                names.host(peer)
-            ),
+            Event::Node(_, NodeNote::Published { peer, channel, .. }) => {
+                let (channel, peer) = (names.channel(channel), names.host(peer));
+                format!("takes a message for channel {channel} from {peer}")
+            }
             Event::Node(_, NodeNote::Resync { peer, how }) => match how.why_full() {
                 None => format!("lets {} go on from where it was", names.host(peer)),
                 Some(why) => format!("has to send {} everything: {why}", names.host(peer)),

@@ -90,7 +90,7 @@ pub(super) fn in_words<'a>(
     let why = format!(
         "No order of the operations on key {key} explains the replies: the {before} before this \
          one have an order, but with this one there is none. {few}: {told}{remark}{more}.",
-        key = history[last].key,
+        key = plan.names().key(history[last].key),
         told = told.join("; "),
     );
     (last, why)

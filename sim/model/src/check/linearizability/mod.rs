@@ -72,7 +72,7 @@ impl Linearizability {
             .collect();
         let plain: Vec<_> = all.iter().map(Operation::plain).collect();
         let history: Vec<_> = prepare(&plain).into_iter().map(|(_, one)| one).collect();
-        let key = all[0].key;
+        let key = &self.plan.names().key(all[0].key);
         match judge(&history) {
             Ok(true) => {}
             Ok(false) => findings.add(Cause::NoOrder, || {
@@ -95,7 +95,7 @@ impl Linearizability {
 }
 
 /// Says that a key was not judged: the run is inconclusive, unless something else was found.
-fn undecided(key: u32, at: Time, findings: &mut Findings, why: impl Fn() -> String) {
+fn undecided(key: &str, at: Time, findings: &mut Findings, why: impl Fn() -> String) {
     findings.add(Cause::Undecided, || {
         let why = format!("linearizability is not decided for key {key}: {}.", why());
         Found::of_nodes(Cause::Undecided, at, why)

@@ -54,6 +54,10 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
     let limits = limits(&scenario.phases, &scenario.budget)?;
     let names = Names::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
+    if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
+        let message = "no node asks for it: expected \"requirepass\": true in \"config\"";
+        return Err(Problem::new("password", message));
+    }
     let led = nodes::named(scenario, &names, &mut addresses)?;
     let cluster = cluster::cluster(scenario, &nodes)?;
     cluster::hostnames(scenario, &names, &mut addresses)?;
@@ -96,6 +100,8 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
         network,
         cluster,
         groups,
+        visit: None,
+        password: scenario.password.clone(),
         sentinel,
         timeline,
         faults,

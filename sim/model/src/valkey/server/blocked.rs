@@ -136,11 +136,12 @@ impl Server {
                 let popped = self.data.apply(op);
                 debug_assert!(popped.is_ok(), "a list that grew is a list");
                 if let Ok(Execution::Again { changed }) = popped {
-                    self.trace_repeated(slot, op, changed, turn);
+                    self.trace_repeated(slot, op.write(), changed, turn);
                 }
                 self.propagate(op);
                 self.unblock(slot, tag, Reply::Array(2), turn);
             }
+            self.serve_module_calls(ready, turn);
             if matches!(self.data.get(ready), Value::Stream(_)) {
                 self.serve_stream(ready, turn);
             }

@@ -112,6 +112,7 @@ impl Server {
             blocked,
             subscribers,
             watched,
+            awaited,
             ready_keys,
             loading,
             shutdown,
@@ -160,6 +161,7 @@ impl Server {
         blocked.clear();
         subscribers.clear();
         watched.clear();
+        awaited.clear();
         ready_keys.clear();
         *loading = None;
         *shutdown = None;

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::super::address::Addr;
-use super::super::command::Command;
+use super::super::command::{CallId, Command};
 use super::super::message::{Request, Tag, WriteId};
 use super::waiting::Place;
 use rebound_engine::Time;
@@ -52,6 +52,10 @@ pub(super) struct Client {
     pub(super) dirty_exec: bool,
     pub(super) queue: Vec<(Tag, Command)>,
     pub(super) blocked: Blocked,
+    /// The module's command that waits for a list, to be called again.
+    pub(super) blocked_call: Option<CallId>,
+    /// `HELLO 3` was said.
+    pub(super) resp3: bool,
     /// Where it stands in the line of those that wait for what it waits for.
     pub(super) place: Place,
     /// Requests behind the one that blocks.

@@ -6,14 +6,14 @@ use super::super::command_table::CommandKind;
 use super::super::data::{Execution, Value, WrongType};
 use super::super::defect::Defect;
 use super::super::error::ErrorKind;
-use super::super::message::{Message, Reply, Tag};
+use super::super::message::{Message, Reply, Tag, WriteId};
 use super::super::note::Note;
 use super::super::pause::{Actions, Purpose};
 use super::super::replication::{MessageId, ReplOp};
 use super::client::Blocked;
 use super::keys::milliseconds;
 use super::{ConnSlot, Effect, Server, Turn};
-use crate::sentinel::HELLO;
+use crate::sentinel::{EVENTS, HELLO};
 use rebound_engine::Duration;
 
 impl Server {
@@ -26,10 +26,7 @@ impl Server {
         turn: &mut Turn<'_>,
     ) {
         let reply = match command {
-            Command::Exec => match self.exec(slot, tag, turn) {
-                Some(reply) => reply,
-                None => return,
-            },
+            Command::Exec => self.exec(slot, tag, turn),
             Command::BlPop {
                 key,
                 timeout_ms,
@@ -42,43 +39,23 @@ impl Server {
                 return self.block(slot, Blocked::Stream { tag, key, until });
             }
             // A process that has panicked says nothing more.
-            Command::ClientUnblock(id, why) => match self.client_unblock(ConnSlot(id), why, turn) {
-                Some(reply) => reply,
-                None => return,
-            },
+            Command::ClientUnblock(id, why) => self.client_unblock(ConnSlot(id), why, turn),
             Command::Wait {
                 replicas,
                 timeout_ms,
-            } => match self.wait(slot, tag, replicas, timeout_ms, turn) {
-                Some(reply) => reply,
-                None => return,
-            },
-            Command::Shutdown(how) => match self.shutdown_command((slot, tag), how, turn) {
-                Some(reply) => reply,
-                None => return,
-            },
+            } => self.wait(slot, tag, replicas, timeout_ms, turn),
+            Command::Shutdown(how) => self.shutdown_command((slot, tag), how, turn),
             Command::ReplConfAck(offset) => {
                 return self.replconf_ack(slot, offset.bytes(), turn);
             }
-            Command::ClusterSyncSlots(said) => match self.sync_slots_command(slot, said, turn) {
-                Some(reply) => reply,
-                None => return,
-            },
+            Command::ClusterSyncSlots(said) => self.sync_slots_command(slot, said, turn),
             Command::Psync {
                 replid,
                 offset,
                 failover,
                 epoch,
-            } => match self.sync_command(
-                (slot, tag),
-                (replid, offset.bytes()),
-                failover,
-                epoch,
-                turn,
-            ) {
-                Some(reply) => reply,
-                None => return,
-            },
+            } => self.sync_command((slot, tag), (replid, offset.bytes()), failover, epoch, turn),
+            Command::Module(_, call) => self.execute_in_module(slot, tag, call, turn),
             Command::Get(_)
             | Command::MGet(..)
             | Command::Set(..)
@@ -138,8 +115,9 @@ impl Server {
             | Command::ClientCapaUnknown
             | Command::ClientCapaBare
             | Command::Auth
-            | Command::ReplConfCapaDualChannel => self.call(slot, command, turn),
+            | Command::ReplConfCapaDualChannel => Some(self.call(slot, command, turn)),
         };
+        let Some(reply) = reply else { return };
         self.reply(slot, tag, reply, turn);
         if !self.ready_keys.is_empty() {
             self.handle_clients_blocked_on_keys(turn);
@@ -147,22 +125,11 @@ impl Server {
     }
 
     /// `call`: a command that answers at once.
-    fn call(&mut self, slot: ConnSlot, command: Command, turn: &mut Turn<'_>) -> Reply {
+    pub(super) fn call(&mut self, slot: ConnSlot, command: Command, turn: &mut Turn<'_>) -> Reply {
         match command {
             Command::Get(key) => self.get(key, turn),
-            Command::MGet(key, more) => {
-                let keys = key..=key.saturating_add(u32::from(more));
-                for key in keys.clone() {
-                    self.expire_if_needed(key, turn);
-                }
-                let now = milliseconds(turn.now);
-                let data = &self.data;
-                let values = keys.map(|key| match data.is_expired(key, now) {
-                    true => Value::Absent,
-                    false => data.get(key),
-                });
-                Reply::Elements(turn.elements.keep(values))
-            }
+            Command::MGet(key, more) => self.mget(key, more, turn),
+            Command::Module(_, call) => self.call_in_module(slot, call, turn),
             Command::Set(key, write) => self.write(slot, ReplOp::Set(key, write), turn),
             Command::Incr(key, write) => self.write(slot, ReplOp::Incr(key, write), turn),
             Command::Del(key, write) => self.del(slot, key, write, turn),
@@ -344,7 +311,9 @@ impl Server {
         }
         match self.data.apply(op) {
             Err(WrongType) => return Reply::Error(ErrorKind::WrongType),
-            Ok(Execution::Again { changed }) => self.trace_repeated(slot, op, changed, turn),
+            Ok(Execution::Again { changed }) => {
+                self.trace_repeated(slot, op.write(), changed, turn)
+            }
             Ok(Execution::First) => {}
         }
         self.touch_watched(op);
@@ -407,11 +376,11 @@ impl Server {
     pub(super) fn trace_repeated(
         &self,
         slot: ConnSlot,
-        op: ReplOp,
+        write: Option<WriteId>,
         changed: bool,
         turn: &mut Turn<'_>,
     ) {
-        if let (Some(peer), Some(write)) = (self.clients[slot.0 as usize].peer, op.write()) {
+        if let (Some(peer), Some(write)) = (self.clients[slot.0 as usize].peer, write) {
             let note = Note::Repeated {
                 peer,
                 write,
@@ -421,10 +390,14 @@ impl Server {
         }
     }
 
+    /// The message that is published here next. Sixteen million of each node are told apart.
+    pub(super) fn next_message(&self) -> MessageId {
+        MessageId(u32::from(self.node.0) << 24 | (self.published & 0xff_ffff))
+    }
+
     /// `publishCommand`, pubsub.c
     fn publish_command(&mut self, slot: ConnSlot, channel: u32, turn: &mut Turn<'_>) -> Reply {
-        // Sixteen million of each node are told apart.
-        let message = MessageId(u32::from(self.node.0) << 24 | (self.published & 0xff_ffff));
+        let message = self.next_message();
         self.published += 1;
         if let Some(peer) = self.clients[slot.0 as usize].peer {
             turn.effects.push(Effect::Note(Note::Published {
@@ -446,7 +419,11 @@ impl Server {
     /// Delivers to the subscribers of this node. Returns how many there are.
     pub(super) fn publish(&mut self, channel: u32, message: MessageId, turn: &mut Turn<'_>) -> u32 {
         let mut receivers = 0;
-        for slot in self.subscribers.of(channel) {
+        for slot in self
+            .subscribers
+            .of(channel)
+            .chain(self.subscribers.of(EVENTS))
+        {
             let message = Message::Reply {
                 tag: Tag::PUSHED,
                 reply: Reply::Published(message),

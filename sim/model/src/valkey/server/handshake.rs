@@ -503,6 +503,7 @@ impl Server {
             | Reply::ConfigEpoch { .. }
             | Reply::Encoding(_)
             | Reply::Sentinel(_)
+            | Reply::Module(_)
             | Reply::Info { .. } => {
                 unreachable!("PSYNC is never answered by {reply:?}")
             }

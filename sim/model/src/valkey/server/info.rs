@@ -1,7 +1,9 @@
 //! What a server says in `INFO` (8.0.1, server.c `genValkeyInfoString`).
 
-use super::super::message::{LinkState, Reply};
+use super::super::address::Addr;
+use super::super::message::{Belief, LinkState, Reply};
 use super::super::particulars::{NodeSet, Particulars};
+use super::handshake::ReplState;
 use super::{Server, Turn};
 use rebound_engine::Calm;
 
@@ -10,6 +12,38 @@ use rebound_engine::Calm;
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct RunId(u32);
 
+/// What a node says of its replication, in full: real clients read more of it than the model's.
+#[derive(Clone, Debug)]
+pub struct ReplicationSurvey {
+    /// `run_id`
+    pub run_id: u32,
+    /// Role, failover state, link.
+    pub belief: Belief,
+    /// The link as `ROLE` names it.
+    pub link: &'static str,
+    /// `master_link_down_since_seconds`
+    pub link_down_seconds: i16,
+    /// `loading`
+    pub loading: bool,
+    /// `connected_clients`
+    pub clients: usize,
+    /// Who replicates it.
+    pub replicas: Vec<ReplicaSurvey>,
+}
+
+/// A replica, as its primary reports it.
+#[derive(Copy, Clone, Debug)]
+pub struct ReplicaSurvey {
+    /// The address that it announced.
+    pub address: Addr,
+    /// Whether it has its snapshot.
+    pub online: bool,
+    /// What it has acknowledged.
+    pub offset: u64,
+    /// How many seconds ago.
+    pub lag: u64,
+}
+
 impl Server {
     /// A process begins.
     pub(super) fn new_run_id(&mut self, turn: &mut Turn<'_>) {
@@ -17,6 +51,51 @@ impl Server {
             let own = Calm::Always(u64::from(self.node.0));
             let random = turn.chance.below("run-id", 1 << 16, own) as u32;
             self.run_id = RunId(random << 16 | self.run_id.0.wrapping_add(1) & 0xffff);
+        }
+    }
+
+    fn link_down_seconds(&self, turn: &Turn<'_>) -> i16 {
+        match (self.belief().link, self.link.down_since) {
+            (LinkState::None | LinkState::Up, _) => 0,
+            (LinkState::Down | LinkState::Sync, None) => -1,
+            (LinkState::Down | LinkState::Sync, Some(since)) => {
+                let seconds = self.clock.seconds(since, turn.now).0 / 1_000_000_000;
+                i16::try_from(seconds).unwrap_or(i16::MAX)
+            }
+        }
+    }
+
+    pub(super) fn replication_survey(&self, turn: &Turn<'_>) -> ReplicationSurvey {
+        let belief = self.belief();
+        let replicas = self.replicas.iter().filter_map(|replica| {
+            Some(ReplicaSurvey {
+                address: replica.address?,
+                online: replica.is_online(),
+                offset: replica.acked,
+                lag: self.clock.seconds(replica.acked_at, turn.now).0 / 1_000_000_000,
+            })
+        });
+        let open = self
+            .clients
+            .iter()
+            .skip(1)
+            .filter(|client| client.is_open());
+        ReplicationSurvey {
+            run_id: self.run_id.0,
+            belief,
+            // `roleCommand` (8.0.1, replication.c)
+            link: match (belief.link, self.link.repl_state) {
+                (LinkState::None, _) => "none",
+                (LinkState::Up, _) => "connected",
+                (LinkState::Sync, _) => "sync",
+                (LinkState::Down, ReplState::Connect) => "connect",
+                (LinkState::Down, ReplState::Connecting) => "connecting",
+                (LinkState::Down, _) => "handshake",
+            },
+            link_down_seconds: self.link_down_seconds(turn),
+            loading: self.loading.is_some(),
+            clients: open.filter(|client| !client.replica).count(),
+            replicas: replicas.collect(),
         }
     }
 
@@ -29,20 +108,11 @@ impl Server {
                 replicas.insert(node);
             }
         }
-        let belief = self.belief();
-        let link_down_seconds = match (belief.link, self.link.down_since) {
-            (LinkState::None | LinkState::Up, _) => 0,
-            (LinkState::Down | LinkState::Sync, None) => -1,
-            (LinkState::Down | LinkState::Sync, Some(since)) => {
-                let seconds = self.clock.seconds(since, turn.now).0 / 1_000_000_000;
-                i16::try_from(seconds).unwrap_or(i16::MAX)
-            }
-        };
         Reply::Info {
-            belief,
+            belief: self.belief(),
             primary: self.primary,
             offset: self.offset.into(),
-            link_down_seconds,
+            link_down_seconds: self.link_down_seconds(turn),
             particulars: turn.particulars.keep(Particulars {
                 run_id: self.run_id.0,
                 priority: turn.config.replica_priority,

@@ -93,6 +93,21 @@ impl Server {
         }
     }
 
+    /// `MGET` of a key and this many after it.
+    pub(super) fn mget(&mut self, key: u32, more: u8, turn: &mut Turn<'_>) -> Reply {
+        let keys = key..=key.saturating_add(u32::from(more));
+        for key in keys.clone() {
+            self.expire_if_needed(key, turn);
+        }
+        let now = milliseconds(turn.now);
+        let data = &self.data;
+        let values = keys.map(|key| match data.is_expired(key, now) {
+            true => Value::Absent,
+            false => data.get(key),
+        });
+        Reply::Elements(turn.elements.keep(values))
+    }
+
     /// `XREAD STREAMS key 0`: the stream with its entries, or nothing.
     pub(super) fn xread(&mut self, key: u32, turn: &mut Turn<'_>) -> Reply {
         match self.read(key, turn) {

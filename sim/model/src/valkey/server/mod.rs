@@ -20,10 +20,12 @@ mod history;
 mod hold;
 mod info;
 mod interest;
+mod interface;
 mod invariants;
 mod keys;
 mod kill;
 mod loading;
+mod module;
 mod process;
 mod replicas;
 mod scripts;
@@ -40,7 +42,10 @@ use std::sync::Arc;
 
 pub use self::boot::Start;
 pub use self::clock::Clock;
-pub use self::cluster::{BusInput, ClusterSpec, Packets, Way};
+pub use self::cluster::{BusInput, ClusterMember, ClusterSpec, ClusterSurvey, Packets, Way};
+pub use self::info::{ReplicaSurvey, ReplicationSurvey};
+pub use self::interface::{Chance, ConnSlot, Effect, Input, LinkNo, Turn};
+pub use self::module::{Module, ModuleContext, Outcome};
 pub use self::snapshots::Snapshots;
 
 use self::boot::Disk;
@@ -54,127 +59,18 @@ use self::loading::Loading;
 use self::replicas::{Backlog, Replica};
 use self::shutdown::ShuttingDown;
 use self::waiting::{BlockedLine, Line};
-use super::address::{Addr, AddressBook, NodeId};
-use super::behaviour::Behaviour;
+use super::address::{Addr, NodeId};
 use super::command::Command;
 use super::config::Config;
-use super::data::{Data, ElementLog};
+use super::data::Data;
 use super::dropped::DroppedWrites;
 use super::epoch::Epoch;
-use super::message::{BusMessage, FailoverState, Message, Reply, Request, Tag};
+use super::message::{FailoverState, Message, Reply, Request, Tag};
 use super::note::Note;
-use super::particulars::ParticularsLog;
 use super::pause::{PauseTable, Release};
 use super::replication::{ReplId, StreamEntry};
-use super::topology::Topologies;
-use rebound_engine::{Calm, Duration, Time, memory};
-use rebound_net::{Closing, ConnectFailure, HostId};
-
-/// One of a server's accepted connections, by the server's own numbering.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ConnSlot(pub u32);
-
-impl ConnSlot {
-    /// The operator's, on the server's own machine: always there.
-    pub(crate) const OPERATOR: ConnSlot = ConnSlot(0);
-}
-
-/// One of the connections that a server has opened to a primary, counted from its start.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct LinkNo(pub u32);
-
-/// What reaches a server.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Input {
-    /// A request on an accepted connection.
-    Request(ConnSlot, Request),
-    /// An accepted connection is over.
-    Closed(ConnSlot, Closing),
-    /// The connection to the primary is made.
-    LinkConnected(LinkNo),
-    /// It could not be made.
-    LinkFailed(LinkNo, ConnectFailure),
-    /// Something came from the primary.
-    LinkMessage(LinkNo, Message),
-    /// It is over.
-    LinkClosed(LinkNo),
-    /// Something happened on the connections of the cluster bus with another node.
-    Bus(NodeId, BusInput),
-}
-
-/// What a server wants done, all of it at the end of its turn.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Effect {
-    /// Send on an accepted connection.
-    Send(ConnSlot, Message),
-    /// Close an accepted connection, after what was sent.
-    Close(ConnSlot),
-    /// Open a connection to a primary.
-    Dial(LinkNo, Addr),
-    /// Send on it.
-    LinkSend(LinkNo, Message),
-    /// Close it.
-    LinkClose(LinkNo),
-    /// Open a connection on the cluster bus to another node.
-    BusDial(NodeId),
-    /// Send on a connection of the cluster bus.
-    BusSend(NodeId, Way, BusMessage),
-    /// Close it.
-    BusClose(NodeId, Way),
-    /// Note this down.
-    Note(Note),
-    /// The process ends here (`serverPanic`).
-    Panic,
-    /// The process ends in order, after what was sent (`exit`).
-    Exit,
-}
-
-/// Chance, as far as a node of a cluster leaves something to it.
-pub trait Chance {
-    /// One of `n`, counted from zero, for what `topic` says; `calm` is the answer that makes the
-    /// least trouble.
-    fn below(&mut self, topic: &'static str, n: u64, calm: Calm) -> u64;
-}
-
-/// What a server may use in a turn.
-pub struct Turn<'a> {
-    /// The present.
-    pub now: Time,
-    /// When applications give up blocking pops that have no time-out, as `CLIENT UNBLOCK` would:
-    /// at the end of a run's load. [`Time::NEVER`] if they do not.
-    pub pops_until: Time,
-    /// The node's configuration, which its operator can change.
-    pub config: &'a mut Config,
-    /// The rules that the node follows.
-    pub behaviour: &'static Behaviour,
-    /// Which node listens where.
-    pub addresses: &'a AddressBook,
-    /// Snapshots in transit.
-    pub snapshots: &'a mut Snapshots,
-    /// Values that replies carry.
-    pub elements: &'a mut ElementLog,
-    /// Packets of the cluster bus in transit.
-    pub packets: &'a mut Packets,
-    /// What nodes have answered to `CLUSTER SLOTS`.
-    pub topologies: &'a mut Topologies,
-    /// What nodes have said of themselves in `INFO`.
-    pub particulars: &'a mut ParticularsLog,
-    /// Which nodes are pinged and gossiped about, when an election begins, and the `run_id` of a
-    /// standalone server.
-    pub chance: &'a mut dyn Chance,
-    /// What the server wants done, in order.
-    pub effects: &'a mut Vec<Effect>,
-}
-
-impl Turn<'_> {
-    /// Where clients are told to find a node of the cluster.
-    fn endpoint(&self, node: NodeId) -> Addr {
-        match self.behaviour.redis.cluster_hostnames {
-            true => self.addresses.endpoint(node),
-            false => AddressBook::of(node),
-        }
-    }
-}
+use rebound_engine::{Duration, Time, memory};
+use rebound_net::HostId;
 
 /// A primary or a replica.
 #[derive(Clone, Debug, Hash)]
@@ -215,6 +111,8 @@ pub struct Server {
     subscribers: Interests,
     /// Who has said `WATCH`, by key.
     watched: Interests,
+    /// Who is blocked in a module's command, by each of its keys.
+    awaited: Interests,
     /// Lists and streams that have grown while somebody may wait for them (`ready_keys`).
     ready_keys: Vec<u32>,
     data: Data,
@@ -281,6 +179,7 @@ impl Server {
             blocked: BlockedLine::default(),
             subscribers: Interests::default(),
             watched: Interests::default(),
+            awaited: Interests::default(),
             ready_keys: Vec::new(),
             data: Data::default(),
             disk: Disk::default(),
@@ -523,6 +422,9 @@ impl Server {
             Blocked::Released(_) => self.unblocked.leave(client.place),
             blocked @ (Blocked::List { .. } | Blocked::Stream { .. } | Blocked::Wait { .. }) => {
                 self.blocked.leave(client.place, blocked);
+                if client.blocked_call.take().is_some() {
+                    self.awaited.forget(slot);
+                }
             }
         }
     }

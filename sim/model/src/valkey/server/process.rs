@@ -2,6 +2,7 @@
 
 use super::super::address::AddressBook;
 use super::super::behaviour::{RedirectInMulti, WhileInProgress, Wording};
+use super::super::command::Command;
 use super::super::command_table::{CommandKind, Flags};
 use super::super::defect::Defect;
 use super::super::error::ErrorKind;
@@ -63,6 +64,11 @@ impl Server {
         turn: &mut Turn<'_>,
     ) {
         self.handled += 1;
+        if let Command::Module(_, call) = request.command
+            && self.module_refuses(slot, request, call, turn)
+        {
+            return;
+        }
         let kind = request.command.kind();
         let flags = self.effective_flags(slot, kind, turn);
         let mut verdict = GateVerdict::Passed;
@@ -102,6 +108,7 @@ impl Server {
                             | CommandKind::Multi
                             | CommandKind::Watch
                             | CommandKind::Reset
+                            | CommandKind::Quit
                     )
                 {
                     client.queue.push((request.tag, request.command));
@@ -206,7 +213,7 @@ impl Server {
                 }
             }
             Gate::PubSubContext => {
-                if client.subscriptions > 0 && !flags.any(Flags::PUBSUB) {
+                if client.subscriptions > 0 && !client.resp3 && !flags.any(Flags::PUBSUB) {
                     return Answer::Reject(match turn.behaviour.wording {
                         Wording::V6_2 => ErrorKind::SubscriberContextUnsharded,
                         Wording::V7_2 | Wording::V8 | Wording::V9_0 | Wording::V9_1 => {

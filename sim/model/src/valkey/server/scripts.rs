@@ -52,7 +52,7 @@ impl Server {
     /// `scriptVerifyWriteCommandAllow` (8.0.1, script.c; in 6.2 `luaRedisGenericCommand`): no gate
     /// knows that a script without a shebang writes, so it learns of it when it does. `server.call`
     /// adds to the error where in the script that was; in 6.2 it stands in front of the error.
-    fn may_write_in_script(&self, turn: &Turn<'_>) -> Result<(), ErrorKind> {
+    pub(super) fn may_write_in_script(&self, turn: &Turn<'_>) -> Result<(), ErrorKind> {
         let wording = turn.behaviour.wording;
         if self.primary.is_some() {
             // `scriptVerifyClusterState`: the slot is its primary's.

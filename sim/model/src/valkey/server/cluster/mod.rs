@@ -23,6 +23,7 @@ mod query;
 mod rank;
 mod replica_migration;
 mod state;
+mod survey;
 #[cfg(test)]
 mod tests;
 mod update;
@@ -32,6 +33,7 @@ use std::sync::Arc;
 
 pub use self::formation::ClusterSpec;
 pub use self::packet::Packets;
+pub use self::survey::{ClusterMember, ClusterSurvey};
 
 use self::election::Election;
 use self::formation::NodesConf;

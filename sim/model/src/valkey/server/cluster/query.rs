@@ -3,7 +3,7 @@
 
 use super::super::super::address::NodeId;
 use super::super::super::command::Command;
-use super::super::super::command_table::Flags;
+use super::super::super::command_table::{CommandKind, Flags};
 use super::super::super::data::Value;
 use super::super::super::defect::Defect;
 use super::super::super::error::ErrorKind;
@@ -84,7 +84,7 @@ impl Server {
     ) -> Serves {
         let client = &self.clients[slot.0 as usize];
         let alone = [(Tag::own(0), command)];
-        let commands = if command != Command::Exec {
+        let commands = if command.kind() != CommandKind::Exec {
             alone.as_slice()
         } else if client.in_multi {
             client.queue.as_slice()
@@ -95,8 +95,7 @@ impl Server {
         let (mut migrating, mut importing) = (None, false);
         let mut keys = Keys::default();
         for (_, command) in commands {
-            let Some(all) = command.keys() else { continue };
-            for key in all {
+            for key in turn.keys_of(*command) {
                 let of = HashSlot::of_key(key, cluster.spec.keys_per_tag);
                 if let Some((slot, _, first)) = found {
                     if of != slot {

@@ -96,6 +96,7 @@ impl Alone {
             topologies: &mut Topologies::default(),
             particulars: &mut ParticularsLog::default(),
             chance: &mut self.chance,
+            module: None,
             effects: &mut self.effects,
         };
         act(&mut self.cluster, &mut turn)

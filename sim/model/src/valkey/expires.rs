@@ -1,0 +1,44 @@
+//! The keys that have a time to live (`db->expires`). Times are milliseconds since the run's start.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::memory;
+
+/// When each key's time is up, by key and by time: real clients give thousands of keys one.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct Expires {
+    by_key: BTreeMap<u32, u32>,
+    by_time: BTreeSet<(u32, u32)>,
+}
+
+impl Expires {
+    #[inline]
+    pub(super) fn get(&self, key: u32) -> Option<u32> {
+        self.by_key.get(&key).copied()
+    }
+
+    pub(super) fn set(&mut self, key: u32, at: u32) {
+        self.remove(key);
+        self.by_key.insert(key, at);
+        self.by_time.insert((at, key));
+    }
+
+    #[inline]
+    pub(super) fn remove(&mut self, key: u32) {
+        if !self.by_key.is_empty()
+            && let Some(at) = self.by_key.remove(&key)
+        {
+            self.by_time.remove(&(at, key));
+        }
+    }
+
+    /// The key whose time was up first, if any is at `now`.
+    pub(super) fn first_due(&self, now: u32) -> Option<u32> {
+        let (at, key) = *self.by_time.first()?;
+        (at <= now).then_some(key)
+    }
+
+    pub(super) fn memory(&self) -> u64 {
+        memory::of_list::<(u32, u32)>(2 * self.by_key.len())
+    }
+}

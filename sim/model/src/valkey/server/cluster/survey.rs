@@ -1,0 +1,84 @@
+//! What a node knows of its cluster, for `CLUSTER NODES`, `SHARDS` and `INFO` to real clients
+//! (`clusterGenNodeDescription`, 8.0.1, cluster_legacy.c).
+
+use super::super::super::address::{Addr, NodeId};
+use super::super::super::hash_slot::{HashSlot, SlotRange};
+use super::super::super::note::ClusterHealth;
+use super::super::{Server, Turn};
+use super::membership::Acquaintance;
+use super::node::{Health, LinkState};
+
+/// A cluster as one of its nodes sees it.
+#[derive(Clone, Debug)]
+pub struct ClusterSurvey {
+    /// `cluster_state`
+    pub health: ClusterHealth,
+    /// `currentEpoch`
+    pub epoch: u64,
+    /// The nodes that it knows by their ids, itself included.
+    pub members: Vec<ClusterMember>,
+    /// Its slots that are on their way, and to whom.
+    pub migrating: Vec<(HashSlot, NodeId)>,
+    /// The slots that are on their way to it, and from whom.
+    pub importing: Vec<(HashSlot, NodeId)>,
+}
+
+/// A node as another one sees it.
+#[derive(Clone, Debug)]
+pub struct ClusterMember {
+    /// Which.
+    pub node: NodeId,
+    /// Where clients are told to find it.
+    pub endpoint: Addr,
+    /// Its primary, if it is a replica.
+    pub replica_of: Option<NodeId>,
+    /// Its shard, by the primary with which that was formed.
+    pub shard: NodeId,
+    /// `PFAIL`
+    pub suspected: bool,
+    /// `FAIL`
+    pub failed: bool,
+    /// Whether there is a connection to it.
+    pub connected: bool,
+    /// `configEpoch`; a replica has its primary's.
+    pub epoch: u64,
+    /// Its replication offset.
+    pub offset: u64,
+    /// The slots that it owns.
+    pub slots: Vec<SlotRange>,
+}
+
+impl Server {
+    pub(in super::super) fn cluster_survey(&self, turn: &Turn<'_>) -> Option<ClusterSurvey> {
+        let cluster = self.cluster.as_ref()?;
+        let owned = cluster.owners.ranges();
+        let nodes = (0..).map(NodeId).zip(&cluster.nodes);
+        let known = nodes.filter(|(_, node)| node.acquaintance == Acquaintance::Known);
+        let members = known.map(|(id, node)| {
+            let own = owned.iter().filter(|(_, owner)| *owner == id);
+            ClusterMember {
+                node: id,
+                endpoint: turn.endpoint(id),
+                replica_of: node.replicaof,
+                shard: node.shard,
+                suspected: node.health == Health::PossiblyFailing,
+                failed: node.is_failed(),
+                connected: id == cluster.me || node.link.state != LinkState::None,
+                epoch: cluster.node(node.replicaof.unwrap_or(id)).config_epoch,
+                offset: match (id == cluster.me, node.is_primary()) {
+                    (true, true) => self.offset,
+                    (true, false) => self.outside(turn).replica_offset,
+                    (false, _) => node.offset,
+                },
+                slots: own.map(|(slots, _)| *slots).collect(),
+            }
+        });
+        Some(ClusterSurvey {
+            health: cluster.state,
+            epoch: cluster.current_epoch,
+            members: members.collect(),
+            migrating: cluster.migrating.clone(),
+            importing: cluster.importing.clone(),
+        })
+    }
+}

@@ -1,0 +1,90 @@
+//! Guests in the world: real clients' connections, and where their effects go.
+
+use super::{Pending, Session};
+use crate::client::{ClientId, ConnSlot, Effect, Input};
+use crate::guests::{Effects, Guests};
+use crate::trace::Event as TraceEvent;
+use crate::valkey::{Addr, Message, Module};
+use rebound_net::{ConnId, ConnectFailure, Note as NetNote, Side};
+
+/// The guests of a run, and what connects them with the world.
+pub(super) struct GuestPort<'a> {
+    pub(super) guests: &'a mut dyn Guests,
+    /// The connection in each of their slots.
+    slots: Vec<Option<ConnId>>,
+}
+
+impl<'a> GuestPort<'a> {
+    pub(super) fn new(guests: &'a mut dyn Guests) -> GuestPort<'a> {
+        GuestPort {
+            guests,
+            slots: Vec::new(),
+        }
+    }
+
+    /// What servers ask about their commands.
+    #[inline]
+    pub(super) fn module(&mut self) -> &mut dyn Module {
+        self.guests
+    }
+}
+
+impl Session<'_> {
+    /// Hands the guests an input, or without one lets them take their next step, and does what they
+    /// want done.
+    #[cold]
+    pub(super) fn guests_turn(&mut self, input: Option<Input>, agenda: &mut Pending) {
+        let Some(mut port) = self.guests.take() else {
+            return;
+        };
+        let (now, mut effects) = (agenda.now(), Effects::new());
+        match input {
+            Some(input) => port.guests.handle(now, input, &mut effects),
+            None => port.guests.step(now, &mut effects),
+        }
+        let mut done = 0;
+        while let Some(&(client, effect)) = effects.get(done) {
+            done += 1;
+            match effect {
+                Effect::Dial(slot, address) => {
+                    let conn = self.guest_dials(client, slot, address, agenda);
+                    port.slots.push(conn);
+                    if conn.is_none() {
+                        let refused = Input::ConnectFailed(slot, ConnectFailure::Refused);
+                        port.guests.handle(now, refused, &mut effects);
+                    }
+                }
+                Effect::Send(slot, request) => {
+                    if let Some(conn) = port.slots[slot.0 as usize] {
+                        let message = Message::Request(request);
+                        self.transmit(now, (conn, Side::Initiator), message, agenda);
+                    }
+                }
+                Effect::Close(slot) => {
+                    if let Some(conn) = port.slots[slot.0 as usize].take() {
+                        self.state.net.close(agenda, now, conn, Side::Initiator);
+                    }
+                }
+                Effect::Note(note) => self.emit(now, &TraceEvent::Client(client, note)),
+                Effect::WakeAt(_) => unreachable!("guests have a clock of their own"),
+            }
+        }
+        self.guests = Some(port);
+    }
+
+    /// All guests use the paths of the first one.
+    fn guest_dials(
+        &mut self,
+        client: ClientId,
+        slot: ConnSlot,
+        address: Addr,
+        agenda: &mut Pending,
+    ) -> Option<ConnId> {
+        let (now, to) = (agenda.now(), self.host_at(address)?);
+        let [machine, from] = [ClientId(0), client].map(|id| self.state.plan.client_host(id));
+        let conn = self.state.net.connect(agenda, now, machine, to, slot.0);
+        self.state.net.attribute(conn, from);
+        self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
+        Some(conn)
+    }
+}
