@@ -8,7 +8,7 @@ use rebound_batch::cause::{ChoiceTried, Point, Turn, differ};
 use rebound_batch::verify::Case;
 use rebound_sim::results::CheckId;
 
-use crate::arguments::{Jobs, SeededRun, checks};
+use crate::arguments::{Jobs, SeededRun, checks, session};
 use crate::exit::{Exit, Failure};
 use crate::figures::{instant, row, wrapped};
 use crate::output::Output;
@@ -52,6 +52,7 @@ fn explained(
     threads: usize,
     out: &Output,
 ) -> Result<CauseReport, Failure> {
+    session::refuse(case, "the search for a cause")?;
     Ok(progress::alone(&case.title(), out, || {
         rebound_batch::cause(case, check, threads)
     })?)

@@ -11,7 +11,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{complain, complain_at_length, unless_left};
 use crate::{
     behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, man,
-    merge, mutate, policies, replay, report, run, schema, shrink, sweep, tui,
+    merge, mutate, policies, replay, report, run, schema, serve, shrink, sweep, tui,
 };
 
 /// Simulates Valkey failovers, deterministically: finds bounced clients, reproduces them, and
@@ -67,6 +67,8 @@ pub enum Command {
     CheckHistory(check_history::Arguments),
     /// Compare the model with real servers, live or recorded
     Conform(conform::Arguments),
+    /// Put a real client library through a scenario, whose servers listen on loopback
+    Serve(serve::Arguments),
     /// Show the behaviours that a node can have, side by side
     Behaviours(behaviours::Arguments),
     /// Show the client libraries that can be simulated, and where their parameters come from
@@ -98,6 +100,7 @@ impl Command {
             Command::Check(_) => "check",
             Command::CheckHistory(_) => "check-history",
             Command::Conform(_) => "conform",
+            Command::Serve(_) => "serve",
             Command::Behaviours(_) => "behaviours",
             Command::Policies(_) => "policies",
             Command::Schema(_) => "schema",
@@ -133,6 +136,7 @@ impl Command {
             | Command::Check(_)
             | Command::CheckHistory(_)
             | Command::Conform(_)
+            | Command::Serve(_)
             | Command::Behaviours(_)
             | Command::Policies(_)
             | Command::Schema(_)

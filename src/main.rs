@@ -28,6 +28,7 @@ mod replay;
 mod report;
 mod run;
 mod schema;
+mod serve;
 mod service;
 mod shrink;
 mod since;
@@ -90,6 +91,7 @@ fn dispatch(command: Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Bisect(arguments) => bisect::run(&arguments, out),
         Command::Mutate(arguments) => mutate::run(&arguments, out),
         Command::Man(arguments) => man::run(&arguments, Cli::command(), out),
+        Command::Serve(arguments) => serve::run(&arguments, out),
         Command::Conform(arguments) => conform::run(&arguments, out),
         Command::Report(arguments) => report::run(&arguments, out),
         Command::Check(arguments) => check::run(&arguments, out),

@@ -271,18 +271,22 @@ impl Telling<'_> {
         if self.out.json_wanted() {
             return self.out.json_line(line);
         }
-        let width = self.width;
-        let start = format!("{:>12}  {:<width$}  ", instant(line.at_ns), line.who);
-        let indent = start.chars().count();
-        let lines = hanging(&line.words, indent);
-        let lines = lines.lines().map(|words| match line.bounce {
-            true => self.out.paint(Style::Bad, words),
-            false => words.to_owned(),
-        });
-        let words: Vec<String> = lines.collect();
-        let below = format!("\n{:indent$}", "");
-        self.out.text(&format!("{start}{}\n", words.join(&below)))
+        self.out.text(&story_line(self.out, line, self.width))
     }
+}
+
+/// A line of a story, where names have this width.
+pub fn story_line(out: &Output, line: &StoryLine, width: usize) -> String {
+    let start = format!("{:>12}  {:<width$}  ", instant(line.at_ns), line.who);
+    let indent = start.chars().count();
+    let lines = hanging(&line.words, indent);
+    let lines = lines.lines().map(|words| match line.bounce {
+        true => out.paint(Style::Bad, words),
+        false => words.to_owned(),
+    });
+    let words: Vec<String> = lines.collect();
+    let below = format!("\n{:indent$}", "");
+    format!("{start}{}\n", words.join(&below))
 }
 
 impl Sink for Telling<'_> {

@@ -10,7 +10,7 @@ use rebound_sim::results::{Finding, RunReport, Verdict};
 use rebound_sim::scenario::shell_word;
 use rebound_sim::trace::{NoTrace, Sink};
 
-use crate::arguments::OneRun;
+use crate::arguments::{OneRun, session};
 use crate::exit::{Exit, Failure};
 use crate::figures::{
     about, bounced_clients, chain, commands, counts, from_source, grouped, histogram, instant,
@@ -24,14 +24,9 @@ use rebound_batch::files;
 /// Arguments of `rebound run`.
 #[derive(Args)]
 pub struct Arguments {
-    /// Determines every random choice of the run
-    #[arg(
-        long,
-        allow_negative_numbers = true,
-        value_name = "N",
-        default_value_t = OneRun::SEED
-    )]
-    seed: u64,
+    /// Determines every random choice of the run [default: 1]
+    #[arg(long, allow_negative_numbers = true, value_name = "N")]
+    seed: Option<u64>,
     /// The run.
     #[command(flatten)]
     run: OneRun,
@@ -54,7 +49,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         out.json(&report)?;
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
-        let text = text(out, &report, &replay, arguments.verify);
+        let text = text(out, &report, "", &replay, arguments.verify);
         out.text(&text)?;
     }
     Ok(report.verdict.into())
@@ -93,6 +88,7 @@ fn recorded(arguments: &Arguments, case: &Case, sink: &mut dyn Sink) -> Result<R
     let Some(path) = &arguments.record else {
         return Ok(case.run(sink)?);
     };
+    session::refuse(case, "--record")?;
     let (report, schedule) = case.record(sink)?;
     files::write_json(path, &schedule)?;
     Ok(report)
@@ -105,7 +101,8 @@ fn replay_line(case: &Case, schedule: Option<&Path>) -> String {
     format!("{}{schedule}", case.replay())
 }
 
-fn text(out: &Output, report: &RunReport, replay: &str, verified: bool) -> String {
+/// A run in words. `more` follows its figures, and `replay` its findings.
+pub fn text(out: &Output, report: &RunReport, more: &str, replay: &str, verified: bool) -> String {
     let mut text = format!(
         "{} under {}, seed {}: {}\n",
         report.scenario,
@@ -116,6 +113,7 @@ fn text(out: &Output, report: &RunReport, replay: &str, verified: bool) -> Strin
     if !out.quiet() {
         text.push_str(&summary(report, verified));
         text.push_str(&service::table(&report.groups));
+        text.push_str(more);
         text.push_str(&findings(out, report));
     }
     if report.verdict == Verdict::Flagged {

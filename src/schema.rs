@@ -5,6 +5,7 @@ use rebound_batch::compare::CompareReport;
 use rebound_batch::swarm::SwarmReport;
 use rebound_batch::{BisectReport, CauseReport, MutateReport, ShrinkReport};
 use rebound_explore::ExploreReport;
+use rebound_serve::{Addresses, SessionFile};
 use rebound_sim::results::{CheckReport, RecordedChoices, Regressions, RunReport, SweepReport};
 use rebound_view::{StateReport, StoryLine};
 use schemars::schema_for;
@@ -15,6 +16,7 @@ use crate::conform::{ConformList, ConformReport};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::policies::PolicyList;
+use crate::serve::ServeReport;
 
 /// Arguments of `rebound schema`.
 #[derive(Args)]
@@ -66,6 +68,12 @@ enum Subject {
     Explore,
     /// The schedules of `run --record` and `run --schedule`
     Schedule,
+    /// The last line of `serve --format json`
+    Serve,
+    /// The first line of `serve --format json`, if it starts no program
+    Addresses,
+    /// The file of `serve --record`
+    Session,
 }
 
 /// Prints the schema.
@@ -91,6 +99,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Subject::Cause => out.json(&schema_for!(CauseReport)),
         Subject::Shrink => out.json(&schema_for!(ShrinkReport)),
         Subject::Schedule => out.json(&schema_for!(RecordedChoices)),
+        Subject::Serve => out.json(&schema_for!(ServeReport)),
+        Subject::Addresses => out.json(&schema_for!(Addresses)),
+        Subject::Session => out.json(&schema_for!(SessionFile)),
     }?;
     Ok(Exit::Clean)
 }

@@ -10,7 +10,7 @@ use rebound_engine::Duration;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_word;
 
-use crate::arguments::{Jobs, SeededRun, checks};
+use crate::arguments::{Jobs, SeededRun, checks, session};
 use crate::exit::{Exit, Failure};
 use crate::figures::{count, grouped, instant, row, wrapped};
 use crate::output::Output;
@@ -37,6 +37,7 @@ pub struct Arguments {
 /// Shrinks the run.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
+    session::refuse(&case, "shrinking")?;
     if let Some(path) = &arguments.out {
         files::probe(path)?;
     }

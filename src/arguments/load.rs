@@ -6,6 +6,7 @@ use std::sync::Arc;
 use rebound_sim::scenario::{Plan, nearest};
 use rebound_sim::valkey::Behaviour;
 
+use super::session;
 use crate::exit::Failure;
 
 /// Loads a scenario, and the behaviour to run it under: the one named, or the scenario's own.
@@ -17,11 +18,23 @@ pub fn load(
     behaviour: Option<&str>,
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
     let behaviour = behaviour.map(behaviour_named).transpose()?;
-    let scenario = scenario_file(scenario)?;
+    let scenario = only_scenario_file(scenario)?;
     let plan = rebound_sim::scenario::load(&scenario)
         .map_err(|error| Failure::usage(error.to_string()))?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     Ok((Arc::new(plan), behaviour))
+}
+
+/// As [`scenario_file`], for commands that make several runs.
+///
+/// # Errors
+/// Also if the file is a session.
+pub fn only_scenario_file(path: &Path) -> Result<PathBuf, Failure> {
+    let file = scenario_file(path)?;
+    match session::is_one(&file) {
+        true => Err(session::is_fixed(&file.to_string_lossy(), "this")),
+        false => Ok(file),
+    }
 }
 
 /// Where scenarios are that have no folder in front of their names.

@@ -6,12 +6,13 @@ mod jobs;
 mod load;
 mod one_run;
 mod seeds;
+pub mod session;
 mod window;
 
 pub use checks::checks;
 pub use global::{Color, Format, Global};
 pub use jobs::Jobs;
-pub use load::{behaviour_named, load, scenario_file};
+pub use load::{behaviour_named, load, only_scenario_file, scenario_file};
 pub use one_run::{BehaviourArgument, OneRun, SeededRun};
 pub use seeds::{SeedArguments, SeedRange, seed_range};
 pub use window::WindowArguments;

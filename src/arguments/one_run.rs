@@ -8,6 +8,7 @@ use rebound_sim::results::RecordedChoices;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::{behaviour_named, load};
+use super::session;
 use crate::exit::Failure;
 
 /// Which behaviour nodes have.
@@ -44,14 +45,9 @@ pub struct OneRun {
 /// A run.
 #[derive(Args)]
 pub struct SeededRun {
-    /// The run's seed
-    #[arg(
-        long,
-        allow_negative_numbers = true,
-        value_name = "N",
-        default_value_t = OneRun::SEED
-    )]
-    seed: u64,
+    /// The run's seed [default: 1]
+    #[arg(long, allow_negative_numbers = true, value_name = "N")]
+    seed: Option<u64>,
     #[command(flatten)]
     run: OneRun,
 }
@@ -70,19 +66,40 @@ impl OneRun {
     /// The seed, where none is given.
     pub const SEED: u64 = 1;
 
-    /// The run with this seed.
+    /// The run with this seed, or the session that the file is.
     ///
     /// # Errors
     /// A message that says what is wrong with the scenario, the behaviour or the schedule.
-    pub fn case(&self, seed: u64) -> Result<Case, Failure> {
+    pub fn case(&self, seed: Option<u64>) -> Result<Case, Failure> {
+        if session::is_one(&self.scenario) {
+            return self.session(seed);
+        }
         let (plan, behaviour) = load(&self.scenario, self.behaviour.behaviour.as_deref())?;
         let schedule = self.schedule.as_deref().map(read_schedule).transpose()?;
         Ok(Case {
             plan,
             behaviour,
-            seed,
+            seed: seed.unwrap_or(OneRun::SEED),
             schedule,
         })
+    }
+
+    /// A session has its own seed and behaviour. They may be named, as its findings do.
+    fn session(&self, seed: Option<u64>) -> Result<Case, Failure> {
+        let (behaviour, case) = (self.behaviour.find()?, session::read(&self.scenario)?);
+        if seed.is_some_and(|seed| seed != case.seed) {
+            session::refuse(&case, &format!("a seed other than {}", case.seed))?;
+        }
+        if behaviour.is_some_and(|other| other.name != case.behaviour.name) {
+            session::refuse(
+                &case,
+                &format!("a behaviour other than {}", case.behaviour.name),
+            )?;
+        }
+        if self.schedule.is_some() {
+            session::refuse(&case, "--schedule")?;
+        }
+        Ok(case)
     }
 }
 

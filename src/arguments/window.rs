@@ -6,7 +6,7 @@ use rebound_engine::{Duration, Time};
 use crate::exit::Failure;
 
 /// Where the part begins and ends.
-#[derive(Args, Clone, Copy)]
+#[derive(Args, Clone, Copy, Default)]
 pub struct WindowArguments {
     /// Leave out what happens before this time, such as 1.2s
     #[arg(long, value_name = "TIME", value_parser = Duration::parse)]

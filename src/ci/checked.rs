@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use rebound_batch::across::{Course, Followed};
-use rebound_sim::results::CheckId;
+use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::plain;
 
 use super::place::Place;
@@ -151,6 +151,16 @@ pub enum Ending {
     Inconclusive,
     /// It could not be checked at all.
     Broken,
+}
+
+impl From<Verdict> for Ending {
+    fn from(verdict: Verdict) -> Ending {
+        match verdict {
+            Verdict::Clean => Ending::Passed,
+            Verdict::Flagged => Ending::Failed,
+            Verdict::Inconclusive => Ending::Inconclusive,
+        }
+    }
 }
 
 impl Ending {

@@ -63,6 +63,11 @@ impl Formats {
     pub fn given(&self) -> bool {
         self.outputs().next().is_some() || self.annotations
     }
+
+    /// Whether the page is asked for.
+    pub fn has_page(&self) -> bool {
+        self.html.is_some()
+    }
 }
 
 impl SummaryArgument {
@@ -127,11 +132,23 @@ impl Formats {
     /// # Errors
     /// A message that names the file.
     pub fn probe(&self) -> Result<(), Failure> {
-        for path in [&self.junit, &self.sarif, &self.html].into_iter().flatten() {
+        self.probe_with(None)
+    }
+
+    /// The same, with a further file and the option that names it.
+    ///
+    /// # Errors
+    /// A message that names the file.
+    pub fn probe_with(&self, further: Option<(&'static str, &Path)>) -> Result<(), Failure> {
+        let own = [&self.junit, &self.sarif, &self.html].into_iter().flatten();
+        for path in own
+            .map(PathBuf::as_path)
+            .chain(further.map(|(_, path)| path))
+        {
             files::probe(path)?;
         }
         self.summary.probe()?;
-        let outputs: Vec<_> = self.outputs().collect();
+        let outputs: Vec<_> = self.outputs().chain(further).collect();
         for (place, (option, path)) in outputs.iter().enumerate() {
             let same = |(_, other): &&(&str, &Path)| files::are_same(other, path);
             if let Some((other, _)) = outputs[..place].iter().find(same) {

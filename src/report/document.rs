@@ -10,6 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::run::{Beside, Drawn};
+use crate::arguments::session;
 use crate::exit::Failure;
 
 /// A report that can be made a page of.
@@ -86,7 +87,11 @@ impl Kind {
 }
 
 /// Other files of Rebound that carry a schema, and what they are.
-const OTHERS: [(&str, &str); 9] = [
+const OTHERS: [(&str, &str); 10] = [
+    (
+        "rebound.serve",
+        "the output of serve, whose page --html writes",
+    ),
     ("rebound.choices", "a schedule (run --record)"),
     ("rebound.regressions", "a file of regression seeds"),
     ("rebound.sweep-state", "the state of a sweep (--resume)"),
@@ -107,7 +112,7 @@ const EXPECTED: &str =
 
 /// What a file holds.
 pub enum Found {
-    /// A scenario, to be read by its own rules.
+    /// A scenario or a session, to be read by its own rules.
     Scenario,
     /// A folder, whose scenarios are to be checked.
     Folder,
@@ -126,6 +131,9 @@ pub fn find(path: &Path) -> Result<Found, Failure> {
     let piped = path == Path::new("-");
     if path.is_dir() {
         return Ok(Found::Folder);
+    }
+    if session::is_one(path) {
+        return Ok(Found::Scenario);
     }
     let name = if piped {
         "standard input".to_owned()

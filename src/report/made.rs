@@ -186,7 +186,7 @@ fn one(arguments: &Arguments, scenario: PathBuf, out: &Output) -> Result<Documen
         behaviour: arguments.behaviour.clone(),
         schedule: None,
     };
-    let case = run.case(arguments.seed.unwrap_or(OneRun::SEED))?;
+    let case = run.case(arguments.seed)?;
     let part = window(arguments.window)?;
     let cause = match arguments.cause {
         true => Some(cause::of(&case, out)?),

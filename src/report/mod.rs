@@ -19,6 +19,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use rebound_batch::across::{Followed, are_of, follow};
+use rebound_batch::verify::Case;
 use rebound_sim::results::Same;
 use rebound_sim::scenario::plain;
 use serde::Serialize;
@@ -292,6 +293,15 @@ fn alone(arguments: &Arguments, path: &Path, scenarios: &[PathBuf]) -> Result<()
         ))),
         None => Ok(()),
     }
+}
+
+/// A whole run, drawn.
+///
+/// # Errors
+/// If the model panics.
+pub fn of_run(case: &Case) -> Result<Document, Failure> {
+    let whole = run::window(WindowArguments::default())?;
+    Ok(Document::Run(Box::new(run::draw(case, whole)?)))
 }
 
 /// The page of a report, with what has become of its findings.

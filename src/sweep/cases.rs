@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_batch::across::Followed;
-use rebound_sim::results::{CheckId, Verdict};
+use rebound_sim::results::CheckId;
 
 use super::over::Over;
 use super::text::{seeds_done, story_worth, verdicts, worst};
@@ -119,15 +119,10 @@ impl Over<'_> {
     }
 
     fn verdict(&self) -> Case {
-        let ending = match self.judged() {
-            Verdict::Clean => Ending::Passed,
-            Verdict::Flagged => Ending::Failed,
-            Verdict::Inconclusive => Ending::Inconclusive,
-        };
         let inconclusive = || self.report.inconclusive_seeds.first.first()?.parse().ok();
         let seed = story_worth(self.report).or_else(inconclusive);
         Case {
-            ending,
+            ending: self.judged().into(),
             expected: "every run clean".to_owned(),
             found: format!(
                 "{}; {}",

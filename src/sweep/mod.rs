@@ -17,7 +17,7 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::{BehaviourArgument, Jobs, SeedArguments, scenario_file};
+use crate::arguments::{BehaviourArgument, Jobs, SeedArguments, only_scenario_file};
 use crate::ci::{self, Case, Checked, Place, Subject};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -105,7 +105,7 @@ fn load(
         checked.cases.push(case);
         Failure::usage(message)
     };
-    let file = scenario_file(&arguments.scenario)
+    let file = only_scenario_file(&arguments.scenario)
         .map_err(|failure| broken(Place::of(&arguments.scenario), failure.message))?;
     let plan = rebound_sim::scenario::load(&file)
         .map_err(|error| broken(Place::of_error(&error), error.to_string()))?;

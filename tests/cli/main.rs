@@ -19,6 +19,7 @@ mod outputs;
 mod program;
 mod regressions;
 mod reports;
+mod serve;
 mod shards;
 mod since;
 mod states;

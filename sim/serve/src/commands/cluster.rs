@@ -1,0 +1,175 @@
+//! What a node says of its cluster (cluster.c, cluster_legacy.c).
+
+use std::collections::BTreeMap;
+
+use rebound_sim::scenario::request::cluster_id;
+use rebound_sim::valkey::{
+    Addr, Base, ClusterHealth, ClusterMember, ClusterSurvey, Command, ErrorKind, HashSlot, NodeId,
+    Reply,
+};
+
+use super::{Answer, Call, Node, native};
+use crate::resp::Frame;
+use crate::setting::HOST;
+
+fn survey(node: &Node) -> Result<ClusterSurvey, ErrorKind> {
+    node.cluster().ok_or(ErrorKind::ClusterDisabled)
+}
+
+pub(super) fn readonly(_: &mut Call, node: &mut Node) -> Answer {
+    native(node, Command::ReadOnly)
+}
+
+pub(super) fn readwrite(_: &mut Call, node: &mut Node) -> Answer {
+    native(node, Command::ReadWrite)
+}
+
+pub(super) fn asking(_: &mut Call, node: &mut Node) -> Answer {
+    native(node, Command::Asking)
+}
+
+pub(super) fn myid(_: &mut Call, node: &mut Node) -> Answer {
+    survey(node)?;
+    Ok(Frame::text(cluster_id(node.connection().0)))
+}
+
+pub(super) fn keyslot(call: &mut Call, node: &mut Node) -> Answer {
+    survey(node)?;
+    Ok(Frame::number(HashSlot::of(&call.words[2]).0))
+}
+
+pub(super) fn slots(call: &mut Call, node: &mut Node) -> Answer {
+    let members = survey(node)?.members;
+    let Reply::Topology(topology) = node.call(Command::ClusterSlots) else {
+        unreachable!("a node of a cluster has slots to tell");
+    };
+    // Several nodes may announce one name.
+    let described = |endpoint: &Addr, is_replica: bool| {
+        let there = members.iter().filter(|member| member.endpoint == *endpoint);
+        let member = there.min_by_key(|member| member.replica_of.is_some() != is_replica)?;
+        let port = Frame::number(call.setting.port(*endpoint));
+        let mut fields = vec![
+            Frame::text(HOST),
+            port,
+            Frame::text(cluster_id(member.node)),
+        ];
+        if call.server.behaviour.redis.cluster_hostnames {
+            fields.push(Frame::Map(Vec::new()));
+        }
+        Some(Frame::Array(fields))
+    };
+    Ok(Frame::array(node.topology(topology).iter().map(|range| {
+        let ends = [range.first.0, range.last.0].map(Frame::number).into_iter();
+        let replicas = range.replicas.iter().filter_map(|at| described(at, true));
+        Frame::array(ends.chain(described(&range.primary, false)).chain(replicas))
+    })))
+}
+
+pub(super) fn shards(call: &mut Call, node: &mut Node) -> Answer {
+    let mut shards: BTreeMap<NodeId, Vec<ClusterMember>> = BTreeMap::new();
+    for member in survey(node)?.members {
+        shards.entry(member.shard).or_default().push(member);
+    }
+    let described = |member: &ClusterMember| {
+        let health = match (member.failed, member.replica_of, member.offset) {
+            (true, ..) => "fail",
+            (false, Some(_), 0) => "loading",
+            (false, ..) => "online",
+        };
+        Frame::Map(vec![
+            ("id", Frame::text(cluster_id(member.node))),
+            ("port", Frame::number(call.setting.port(member.endpoint))),
+            ("ip", Frame::text(HOST)),
+            ("endpoint", Frame::text(HOST)),
+            (
+                "role",
+                Frame::text(member.replica_of.map_or("master", |_| "replica")),
+            ),
+            ("replication-offset", Frame::number(member.offset)),
+            ("health", Frame::text(health)),
+        ])
+    };
+    Ok(Frame::array(shards.iter().map(|(shard, members)| {
+        let slots = members.iter().flat_map(|member| &member.slots);
+        let ends = slots.flat_map(|slots| [slots.first.0, slots.last.0]);
+        let mut fields = vec![
+            ("slots", Frame::array(ends.map(Frame::number))),
+            ("nodes", Frame::array(members.iter().map(described))),
+        ];
+        if call.server.behaviour.base >= Base::V9_1 {
+            fields.push(("id", Frame::text(cluster_id(*shard))));
+        }
+        Frame::Map(fields)
+    })))
+}
+
+/// `clusterGenNodeDescription`. The bus has no real port, and the times of pings are left out: all
+/// three are zero.
+pub(super) fn nodes(call: &mut Call, node: &mut Node) -> Answer {
+    let (survey, (myself, _)) = (survey(node)?, node.connection());
+    let mut text = String::new();
+    for member in &survey.members {
+        let flags = [
+            (member.node == myself).then_some("myself"),
+            Some(member.replica_of.map_or("master", |_| "slave")),
+            member.suspected.then_some("fail?"),
+            member.failed.then_some("fail"),
+        ];
+        text += &format!(
+            "{} {}@0 {} {} 0 0 {} {}connected",
+            cluster_id(member.node),
+            call.setting.socket(member.endpoint),
+            flags.into_iter().flatten().collect::<Vec<_>>().join(","),
+            member.replica_of.map_or("-".to_owned(), cluster_id),
+            member.epoch,
+            if member.connected { "" } else { "dis" },
+        );
+        text.extend(
+            member
+                .slots
+                .iter()
+                .map(|slots| match slots.first == slots.last {
+                    true => format!(" {}", slots.first.0),
+                    false => format!(" {slots}"),
+                }),
+        );
+        if member.node == myself {
+            for (arrow, moving) in [("->-", &survey.migrating), ("-<-", &survey.importing)] {
+                for (slot, other) in moving {
+                    text += &format!(" [{}{arrow}{}]", slot.0, cluster_id(*other));
+                }
+            }
+        }
+        text.push('\n');
+    }
+    Ok(Frame::Verbatim(text))
+}
+
+pub(super) fn info(_: &mut Call, node: &mut Node) -> Answer {
+    let (survey, (myself, _)) = (survey(node)?, node.connection());
+    let members = || survey.members.iter();
+    let slots = |counts: fn(&ClusterMember) -> bool| -> u64 {
+        let owned = members()
+            .filter(|member| counts(member))
+            .flat_map(|member| &member.slots);
+        owned.map(|slots| u64::from(slots.count())).sum()
+    };
+    let own = members().find(|member| member.node == myself);
+    let figures = [
+        ("slots_assigned", slots(|_| true)),
+        ("slots_ok", slots(|owner| !owner.suspected && !owner.failed)),
+        ("slots_pfail", slots(|owner| owner.suspected)),
+        ("slots_fail", slots(|owner| owner.failed)),
+        ("known_nodes", members().count() as u64),
+        (
+            "size",
+            members().filter(|member| !member.slots.is_empty()).count() as u64,
+        ),
+        ("current_epoch", survey.epoch),
+        ("my_epoch", own.map_or(0, |own| own.epoch)),
+    ];
+    let is_ok = survey.health == ClusterHealth::Ok;
+    let mut text = format!("cluster_state:{}\r\n", if is_ok { "ok" } else { "fail" });
+    text.extend(figures.map(|(name, figure)| format!("cluster_{name}:{figure}\r\n")));
+    Ok(Frame::Verbatim(text))
+}

@@ -1,0 +1,183 @@
+//! What a node says of itself: `INFO`, `ROLE` and `TIME` (`genValkeyInfoString`, server.c;
+//! `roleCommand`, replication.c). Only fields that the model has a value for are there.
+
+use rebound_sim::valkey::{AddressBook, Base, LinkState, NodeId, ReplId, ReplicationSurvey};
+
+use super::{Answer, Call, Node, long_id};
+use crate::resp::{Frame, Word};
+use crate::setting::HOST;
+
+/// A section's title and its lines.
+pub(super) type Section = (&'static str, Vec<String>);
+
+impl Call<'_> {
+    /// The number of a release that has the server's behaviour.
+    pub(super) fn version(&self) -> &'static str {
+        match self.server.behaviour.base {
+            Base::V6_2 => "6.2.14",
+            Base::V8_0_0Rc1 => "7.9.240",
+            Base::V8_1 => "8.1.8",
+            Base::V9_0 => "9.0.5",
+            Base::V9_1 => "9.1.2",
+            Base::V9_2 => "9.2.0",
+            base @ (Base::V6_2_7 | Base::V7_2_7 | Base::V8_0_1 | Base::V8_0_9 | Base::V8_1_1) => {
+                base.name()
+            }
+        }
+    }
+
+    pub(super) fn server_mode(&self) -> &'static str {
+        match (self.server.role, &self.setting.plan.cluster) {
+            (None, _) => "sentinel",
+            (Some(_), Some(_)) => "cluster",
+            (Some(_), None) => "standalone",
+        }
+    }
+
+    pub(super) fn server_section(&self, run_id: &str, port: u16) -> Section {
+        let (base, version) = (self.server.behaviour.base, self.version());
+        let mut lines = match base < Base::V7_2_7 {
+            true => vec![format!("redis_version:{version}")],
+            false => vec![
+                "redis_version:7.2.4".to_owned(),
+                "server_name:valkey".to_owned(),
+                format!("valkey_version:{version}"),
+            ],
+        };
+        let prefix = if base < Base::V8_0_0Rc1 {
+            "redis"
+        } else {
+            "server"
+        };
+        lines.extend([
+            format!("{prefix}_mode:{}", self.server_mode()),
+            "arch_bits:64".to_owned(),
+            format!("run_id:{run_id}"),
+            format!("tcp_port:{port}"),
+        ]);
+        ("Server", lines)
+    }
+
+    /// Those of the sections that `INFO` was asked for.
+    pub(super) fn sections(&self, sections: &[Section]) -> Frame {
+        let asked = &self.words[1..];
+        let wanted = sections.iter().filter(|(title, _)| {
+            let names = [title, "all", "default", "everything"];
+            let means = |word: &Word| names.iter().any(|name| word.is(name));
+            asked.is_empty() || asked.iter().any(means)
+        });
+        let texts = wanted.map(|(title, lines)| format!("# {title}\r\n{}\r\n", lines.join("\r\n")));
+        Frame::Verbatim(texts.collect::<Vec<_>>().join("\r\n"))
+    }
+}
+
+pub(super) fn info(call: &mut Call, node: &mut Node) -> Answer {
+    let (survey, (id, _)) = (node.replication(), node.connection());
+    let port = call.setting.port(AddressBook::of(id));
+    let in_cluster = u8::from(call.setting.plan.cluster.is_some());
+    Ok(call.sections(&[
+        call.server_section(&run_id(id, survey.run_id), port),
+        (
+            "Clients",
+            vec![format!("connected_clients:{}", survey.clients)],
+        ),
+        (
+            "Persistence",
+            vec![format!("loading:{}", u8::from(survey.loading))],
+        ),
+        ("Replication", replication(call, node, &survey)),
+        ("Cluster", vec![format!("cluster_enabled:{in_cluster}")]),
+    ]))
+}
+
+/// `run_id` of a node's process.
+pub(super) fn run_id(node: NodeId, process: u32) -> String {
+    long_id(u64::from(process) << 16 | u64::from(node.0))
+}
+
+fn replication(call: &Call, node: &Node, survey: &ReplicationSurvey) -> Vec<String> {
+    let (server, config, link) = (node.server(), node.config(), survey.belief.link);
+    let mut lines = Vec::new();
+    if let Some(primary) = server.primary() {
+        let is_up = link == LinkState::Up;
+        lines.extend([
+            "role:slave".to_owned(),
+            format!("master_host:{HOST}"),
+            format!("master_port:{}", call.setting.port(primary)),
+            format!("master_link_status:{}", if is_up { "up" } else { "down" }),
+            format!(
+                "master_sync_in_progress:{}",
+                u8::from(link == LinkState::Sync)
+            ),
+            format!("slave_repl_offset:{}", server.offset()),
+        ]);
+        if !is_up {
+            lines.push(format!(
+                "master_link_down_since_seconds:{}",
+                survey.link_down_seconds
+            ));
+        }
+        lines.push(format!("slave_priority:{}", config.replica_priority));
+        lines.push(format!(
+            "slave_read_only:{}",
+            u8::from(config.replica_read_only)
+        ));
+    } else {
+        lines.push("role:master".to_owned());
+    }
+    lines.push(format!("connected_slaves:{}", survey.replicas.len()));
+    for (place, replica) in survey.replicas.iter().enumerate() {
+        let port = call.setting.port(replica.address);
+        let state = if replica.online {
+            "online"
+        } else {
+            "wait_bgsave"
+        };
+        lines.push(format!(
+            "slave{place}:ip={HOST},port={port},state={state},offset={},lag={}",
+            replica.offset, replica.lag
+        ));
+    }
+    let (first, second) = server.replids();
+    lines.extend([
+        format!("master_failover_state:{}", survey.belief.failover.name()),
+        format!("master_replid:{}", long_id(first.word().into())),
+        format!(
+            "master_replid2:{}",
+            long_id(second.map_or(0, ReplId::word).into())
+        ),
+        format!("master_repl_offset:{}", server.offset()),
+    ]);
+    lines
+}
+
+pub(super) fn role(call: &mut Call, node: &mut Node) -> Answer {
+    let (survey, offset) = (node.replication(), Frame::number(node.server().offset()));
+    let Some(primary) = node.server().primary() else {
+        let online = survey.replicas.iter().filter(|replica| replica.online);
+        let replicas = online.map(|replica| {
+            let port = Frame::text(call.setting.port(replica.address));
+            Frame::array([Frame::text(HOST), port, Frame::text(replica.offset)])
+        });
+        return Ok(Frame::array([
+            Frame::text("master"),
+            offset,
+            Frame::array(replicas),
+        ]));
+    };
+    let is_up = survey.belief.link == LinkState::Up;
+    Ok(Frame::array([
+        Frame::text("slave"),
+        Frame::text(HOST),
+        Frame::number(call.setting.port(primary)),
+        Frame::text(survey.link),
+        if is_up { offset } else { Frame::Integer(-1) },
+    ]))
+}
+
+pub(super) fn time(call: &mut Call, node: &mut Node) -> Answer {
+    let ms = call.unix_ms(node);
+    Ok(Frame::array(
+        [ms / 1_000, ms % 1_000 * 1_000].map(Frame::text),
+    ))
+}

@@ -1,0 +1,140 @@
+//! `COMMAND` (server.c), by which libraries learn where a command has its keys.
+
+use rebound_sim::valkey::{Base, Flags};
+
+use super::lookup::lookup;
+use super::table::{Keys, Spec};
+use super::{Answer, Call, Halt};
+use crate::resp::Frame;
+
+/// The names of commands, without their subcommands.
+fn names(call: &Call) -> Vec<&'static str> {
+    let names = call
+        .commands()
+        .filter_map(|spec| spec.name.split('|').next());
+    let mut names: Vec<_> = names.collect();
+    names.dedup();
+    names
+}
+
+/// The commands that are asked about, or else all; none for one that is unknown.
+fn asked(call: &Call) -> Vec<Option<&'static str>> {
+    let mut known = names(call);
+    if call.words.len() <= 2 {
+        return known.into_iter().map(Some).collect();
+    }
+    known.extend(call.commands().map(|spec| spec.name));
+    let words = call.words[2..].iter();
+    words
+        .map(|word| known.iter().copied().find(|name| word.is(name)))
+        .collect()
+}
+
+pub(super) fn count(call: &mut Call) -> Answer {
+    Ok(Frame::number(names(call).len()))
+}
+
+/// `COMMAND` and `COMMAND INFO`
+pub(super) fn info(call: &mut Call) -> Answer {
+    let described = |name: Option<_>| name.map_or(Frame::Null, |name| describe(call, name));
+    Ok(Frame::array(asked(call).into_iter().map(described)))
+}
+
+/// `addReplyCommandInfo`, with the flags that the gates go by, and without categories and tips.
+fn describe(call: &Call, name: &'static str) -> Frame {
+    let spec = call.commands().find(|spec| spec.name == name);
+    let (arity, flags, keys) = spec.map_or((-2, Flags::NONE, Keys::None), |spec| {
+        (spec.arity, spec.kind.flags(), spec.keys)
+    });
+    let named = [
+        ("write", flags.any(Flags::WRITE)),
+        ("readonly", flags.any(Flags::READ)),
+        // By this flag redis-py takes a channel for a key.
+        ("pubsub", name == "publish" || name.ends_with("subscribe")),
+        ("blocking", flags.any(Flags::BLOCKING)),
+        ("loading", flags.any(Flags::LOADING)),
+        ("stale", flags.any(Flags::STALE)),
+        ("no_multi", flags.any(Flags::NO_MULTI)),
+        ("movablekeys", keys == Keys::Counted),
+    ];
+    let set = named.into_iter().filter(|(_, set)| *set);
+    let set = Frame::Set(set.map(|(flag, _)| Frame::Status(flag)).collect());
+    let mut fields = vec![Frame::text(name), Frame::Integer(arity), set];
+    fields.extend(keys.range().map(Frame::Integer));
+    fields.push(Frame::Set(Vec::new()));
+    if call.server.behaviour.base >= Base::V7_2_7 {
+        let is_own = |spec: &&Spec| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
+        let subcommands = call.commands().filter(is_own);
+        fields.extend([
+            Frame::Set(Vec::new()),
+            Frame::Set(key_spec(keys, flags).into_iter().collect()),
+            Frame::array(subcommands.map(|spec| describe(call, spec.name))),
+        ]);
+    }
+    Frame::Array(fields)
+}
+
+/// `addReplyCommandKeySpecs`
+fn key_spec(keys: Keys, flags: Flags) -> Option<Frame> {
+    let part = |kind: &str, fields: &[(&'static str, i64)]| {
+        let fields = fields.iter().map(|(name, n)| (*name, Frame::Integer(*n)));
+        Frame::Map(vec![
+            ("type", Frame::text(kind)),
+            ("spec", Frame::Map(fields.collect())),
+        ])
+    };
+    let (index, find) = match keys {
+        Keys::None => return None,
+        Keys::Counted => (
+            2,
+            part(
+                "keynum",
+                &[("keynumidx", 0), ("firstkey", 1), ("keystep", 1)],
+            ),
+        ),
+        Keys::One | Keys::Two | Keys::All | Keys::ButLast | Keys::Pairs => {
+            let [first, last, step] = keys.range();
+            let last = if last < 0 { last } else { last - first };
+            (
+                first,
+                part(
+                    "range",
+                    &[("lastkey", last), ("keystep", step), ("limit", 0)],
+                ),
+            )
+        }
+    };
+    let access = if flags.any(Flags::READ) { "RO" } else { "RW" };
+    Some(Frame::Map(vec![
+        ("flags", Frame::Set(vec![Frame::Status(access)])),
+        ("begin_search", part("index", &[("index", index)])),
+        ("find_keys", find),
+    ]))
+}
+
+/// The fields that `valkey-cli` needs to list and complete a command.
+pub(super) fn docs(call: &mut Call) -> Answer {
+    let documented = asked(call).into_iter().flatten().map(|name| {
+        let summary = Frame::text(format!("See https://valkey.io/commands/{name}"));
+        (
+            name,
+            Frame::Map(vec![
+                ("summary", summary),
+                ("group", Frame::text("generic")),
+            ]),
+        )
+    });
+    Ok(Frame::Map(documented.collect()))
+}
+
+pub(super) fn getkeys(call: &mut Call) -> Answer {
+    let words = &call.words[2..];
+    match lookup(words, call.server.side()) {
+        None => Err(Halt::err("Invalid command specified")),
+        Some(spec) if spec.keys == Keys::None => Err(Halt::err("The command has no key arguments")),
+        Some(spec) if !spec.takes(words) => Err(Halt::err(
+            "Invalid number of arguments specified for command",
+        )),
+        Some(spec) => Ok(Frame::array(spec.keys.of(words).cloned().map(Frame::Bulk))),
+    }
+}

@@ -1,0 +1,112 @@
+//! The little of Lua that trivial scripts need: calls of commands, and a value to return.
+
+use crate::resp::Word;
+
+/// How deep tables and calls may be nested, and how long a script may be.
+const DEEPEST: u32 = 16;
+const LONGEST: usize = 4 << 10;
+
+#[derive(Debug)]
+pub(super) enum Expression {
+    Nil,
+    Boolean(bool),
+    Integer(i64),
+    String(Word),
+    /// `KEYS[n]`
+    Key(usize),
+    /// `ARGV[n]`
+    Argument(usize),
+    Table(Vec<Expression>),
+    /// `server.call(…)` or, if it is protected, `server.pcall(…)`.
+    Call {
+        words: Vec<Expression>,
+        protected: bool,
+        line: usize,
+    },
+}
+
+/// A script's calls and, last, what it returns; nothing if it is not that simple.
+pub(super) fn parse(source: &[u8]) -> Option<Vec<Expression>> {
+    let source = str::from_utf8(source)
+        .ok()
+        .filter(|text| text.len() <= LONGEST)?;
+    let rest = match source.starts_with("#!lua") {
+        true => source.split_once('\n')?.1,
+        false => source,
+    };
+    let (mut parser, mut statements) = (Parser { source, rest }, Vec::new());
+    while !parser.eat("return") && !parser.rest.is_empty() {
+        let statement = parser.expression(0);
+        statements.push(statement.filter(|it| matches!(it, Expression::Call { .. }))?);
+        parser.eat(";");
+    }
+    statements.push(match parser.rest.trim().is_empty() {
+        true => Expression::Nil,
+        false => parser.expression(0)?,
+    });
+    parser.eat(";");
+    parser.rest.trim().is_empty().then_some(statements)
+}
+
+struct Parser<'a> {
+    source: &'a str,
+    rest: &'a str,
+}
+
+impl<'a> Parser<'a> {
+    /// Passes over space, and over `token` if that comes next.
+    fn eat(&mut self, token: &str) -> bool {
+        self.rest = self.rest.trim_start();
+        let after = self.rest.strip_prefix(token);
+        after.inspect(|after| self.rest = after).is_some()
+    }
+
+    /// What stands before `end`, which is passed over.
+    fn until(&mut self, end: &str) -> Option<&'a str> {
+        let inside;
+        (inside, self.rest) = self.rest.split_once(end)?;
+        Some(inside)
+    }
+
+    fn expression(&mut self, depth: u32) -> Option<Expression> {
+        if let Some(quote) = ["'", "\""].into_iter().find(|quote| self.eat(quote)) {
+            let text = self.until(quote).filter(|text| !text.contains('\\'))?;
+            return Some(Expression::String(Word::new(text)));
+        }
+        if self.eat("{") {
+            return self.list("}", depth).map(Expression::Table);
+        }
+        let end = self
+            .rest
+            .find(|c: char| !c.is_ascii_alphanumeric() && !".-".contains(c));
+        let name;
+        (name, self.rest) = self.rest.split_at(end.unwrap_or(self.rest.len()));
+        Some(match name {
+            "nil" => Expression::Nil,
+            "true" | "false" => Expression::Boolean(name == "true"),
+            "KEYS" if self.eat("[") => Expression::Key(self.until("]")?.trim().parse().ok()?),
+            "ARGV" if self.eat("[") => Expression::Argument(self.until("]")?.trim().parse().ok()?),
+            "redis.call" | "redis.pcall" | "server.call" | "server.pcall" if self.eat("(") => {
+                Expression::Call {
+                    line: self.source[..self.source.len() - self.rest.len()]
+                        .lines()
+                        .count(),
+                    protected: name.ends_with("pcall"),
+                    words: self.list(")", depth)?,
+                }
+            }
+            _ => Expression::Integer(name.parse().ok()?),
+        })
+    }
+
+    fn list(&mut self, end: &str, depth: u32) -> Option<Vec<Expression>> {
+        let mut items = Vec::new();
+        while !self.eat(end) {
+            if depth == DEEPEST || (!items.is_empty() && !self.eat(",")) {
+                return None;
+            }
+            items.push(self.expression(depth + 1)?);
+        }
+        Some(items)
+    }
+}

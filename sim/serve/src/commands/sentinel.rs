@@ -1,0 +1,196 @@
+//! What a Sentinel answers and publishes (`sentinelCommand` and `sentinelEvent`, sentinel.c).
+
+use rebound_engine::Duration;
+use rebound_sim::scenario::MONITORED;
+use rebound_sim::sentinel::{self, Note, Party, SentinelId, Survey, Watched};
+use rebound_sim::valkey::{AddressBook, Role};
+
+use super::info::run_id;
+use super::{Answer, Call, Halt, long_id};
+use crate::resp::{Frame, Word};
+use crate::setting::{HOST, Setting};
+
+fn id(sentinel: SentinelId) -> String {
+    long_id(u64::from(sentinel.0) + 1)
+}
+
+fn port(setting: &Setting, who: Party) -> u16 {
+    setting.port(match who {
+        Party::Node(node) => AddressBook::of(node),
+        Party::Sentinel(sentinel) => setting.plan.sentinel_address(sentinel),
+    })
+}
+
+/// What kind of instance somebody is, and its name in the table.
+fn instance(setting: &Setting, who: Party, primary: Party) -> (&'static str, String) {
+    match who {
+        Party::Node(_) if who == primary => ("master", MONITORED.to_owned()),
+        Party::Node(_) => ("slave", format!("{HOST}:{}", port(setting, who))),
+        Party::Sentinel(sentinel) => ("sentinel", id(sentinel)),
+    }
+}
+
+/// The channel and the text of an event.
+pub(crate) fn event(setting: &Setting, answer: sentinel::Answer) -> Option<(Word, Word)> {
+    let sentinel::Answer::Event {
+        what,
+        primary,
+        about,
+        number,
+    } = answer
+    else {
+        return None;
+    };
+    let primary = Party::Node(primary);
+    let (kind, name) = instance(setting, about, primary);
+    let [at, primary_at] = [about, primary].map(|who| format!("{HOST} {}", port(setting, who)));
+    let quorum = setting.plan.sentinel.as_ref()?.config.quorum;
+    let text = match (what, about == primary) {
+        (Note::SwitchPrimary, _) => format!("{MONITORED} {at} {primary_at}"),
+        (Note::NewEpoch, _) => number.to_string(),
+        (Note::VoteForLeader, _) => format!("{name} {number}"),
+        (Note::TiltBegins, _) => "#tilt mode entered".to_owned(),
+        (Note::TiltEnds, _) => "#tilt mode exited".to_owned(),
+        (Note::ObjectivelyDown, _) => format!("{kind} {name} {at} #quorum {number}/{quorum}"),
+        (_, true) => format!("{kind} {name} {at}"),
+        (_, false) => format!("{kind} {name} {at} @ {MONITORED} {primary_at}"),
+    };
+    (!what.is_refusal()).then(|| (Word::new(what.name()), Word::new(text)))
+}
+
+/// `addReplySentinelValkeyInstance`
+fn describe(call: &Call, survey: &Survey, entry: &Watched) -> Frame {
+    let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
+    let (setting, config) = (call.setting, survey.config);
+    let process = match entry.who {
+        Party::Node(node) => entry.run_id.map(|process| run_id(node, process)),
+        Party::Sentinel(sentinel) => Some(id(sentinel)),
+    };
+    let mut fields = vec![
+        ("name", instance(setting, entry.who, survey.primary.who).1),
+        ("ip", HOST.to_string()),
+        ("port", port(setting, entry.who).to_string()),
+        ("runid", process.unwrap_or_default()),
+        ("flags", entry.flags.join(",")),
+        ("link-pending-commands", entry.pending.to_string()),
+        ("last-ok-ping-reply", ms(entry.silent_for)),
+        ("down-after-milliseconds", ms(config.down_after)),
+    ];
+    let role = match entry.role {
+        Role::Primary => "master".to_owned(),
+        Role::Replica => "slave".to_owned(),
+    };
+    if entry.who == survey.primary.who {
+        fields.extend([
+            ("role-reported", role),
+            ("config-epoch", survey.config_epoch.to_string()),
+            ("num-slaves", survey.replicas.len().to_string()),
+            ("num-other-sentinels", survey.sentinels.len().to_string()),
+            ("quorum", config.quorum.to_string()),
+            ("failover-timeout", ms(config.failover_timeout)),
+            ("parallel-syncs", config.parallel_syncs.to_string()),
+        ]);
+    } else if let Party::Node(_) = entry.who {
+        let (follows, down_ms) = (entry.follows, i32::from(entry.link_down_seconds) * 1_000);
+        let is_up = follows.is_some() && down_ms == 0;
+        fields.extend([
+            ("role-reported", role),
+            ("master-link-down-time", down_ms.to_string()),
+            (
+                "master-link-status",
+                if is_up { "ok" } else { "err" }.to_owned(),
+            ),
+            (
+                "master-host",
+                follows.map_or("?".to_owned(), |_| HOST.to_string()),
+            ),
+            (
+                "master-port",
+                follows.map_or(0, |at| setting.port(at)).to_string(),
+            ),
+            ("slave-priority", entry.priority.to_string()),
+            ("slave-repl-offset", entry.offset.to_string()),
+        ]);
+    }
+    let fields = fields
+        .into_iter()
+        .map(|(name, value)| (name, Frame::text(value)));
+    Frame::Map(fields.collect())
+}
+
+/// `sentinelGetPrimaryByNameOrReplyError`
+fn check_name(call: &Call) -> Result<(), Halt> {
+    match *call.words[2] == *MONITORED.as_bytes() {
+        true => Ok(()),
+        false => Err(Halt::err("No such master with that name")),
+    }
+}
+
+pub(super) fn primaries(call: &mut Call, survey: &Survey) -> Answer {
+    Ok(Frame::array([describe(call, survey, &survey.primary)]))
+}
+
+pub(super) fn primary(call: &mut Call, survey: &Survey) -> Answer {
+    check_name(call)?;
+    Ok(describe(call, survey, &survey.primary))
+}
+
+pub(super) fn replicas(call: &mut Call, survey: &Survey) -> Answer {
+    check_name(call)?;
+    Ok(Frame::array(
+        survey
+            .replicas
+            .iter()
+            .map(|entry| describe(call, survey, entry)),
+    ))
+}
+
+pub(super) fn sentinels(call: &mut Call, survey: &Survey) -> Answer {
+    check_name(call)?;
+    Ok(Frame::array(
+        survey
+            .sentinels
+            .iter()
+            .map(|entry| describe(call, survey, entry)),
+    ))
+}
+
+pub(super) fn address(call: &mut Call, survey: &Survey) -> Answer {
+    let port = port(call.setting, Party::Node(survey.address));
+    let address = Frame::array([Frame::text(HOST), Frame::text(port)]);
+    Ok(check_name(call).map_or(Frame::NullArray, |()| address))
+}
+
+pub(super) fn myid(_: &mut Call, survey: &Survey) -> Answer {
+    Ok(Frame::text(id(survey.id)))
+}
+
+pub(super) fn role(_: &mut Call, _: &Survey) -> Answer {
+    Ok(Frame::array([
+        Frame::text("sentinel"),
+        Frame::array([Frame::text(MONITORED)]),
+    ]))
+}
+
+pub(super) fn info(call: &mut Call, survey: &Survey) -> Answer {
+    let status = match survey.primary.flags[..] {
+        [_, "o_down", ..] => "odown",
+        ["s_down", ..] => "sdown",
+        _ => "ok",
+    };
+    let lines = vec![
+        "sentinel_masters:1".to_owned(),
+        format!("sentinel_tilt:{}", u8::from(survey.tilt)),
+        format!(
+            "master0:name={MONITORED},status={status},address={HOST}:{},slaves={},sentinels={}",
+            port(call.setting, survey.primary.who),
+            survey.replicas.len(),
+            survey.sentinels.len() + 1,
+        ),
+    ];
+    let own = port(call.setting, Party::Sentinel(survey.id));
+    Ok(call.sections(&[
+        call.server_section(&id(survey.id), own),
+        ("Sentinel", lines),
+    ]))
+}

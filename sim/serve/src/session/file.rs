@@ -1,0 +1,131 @@
+//! A session as `serve --record` writes it.
+
+use std::sync::Arc;
+
+use rebound_sim::results::MODEL;
+use rebound_sim::scenario::{self, ScenarioError, behaviour_named, quoted};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::Session;
+use crate::setting::Setting;
+use crate::step::{self, Step};
+
+/// All that is needed to run a session again.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SessionFile {
+    /// `rebound.session/1`; the first field.
+    schema: String,
+    /// The version of the model that served it.
+    model: String,
+    /// The scenario, as it was written.
+    scenario: Value,
+    /// The hash of the scenario's file.
+    scenario_hash: String,
+    /// The behaviour of its nodes.
+    behaviour: String,
+    /// Its seed, in decimal digits.
+    seed: String,
+    /// The group whose place the real clients took, if the scenario has any.
+    group: Option<String>,
+    /// The port of each node, then of each name, then of each Sentinel.
+    ports: Vec<u16>,
+    /// The servers' clock at the start, in milliseconds since 1970.
+    unix_ms: i64,
+    /// A hash of all replies and their times.
+    digest: String,
+    /// What the clients did.
+    steps: Vec<Step>,
+}
+
+impl SessionFile {
+    /// What its `schema` says.
+    pub const SCHEMA: &str = "rebound.session/1";
+
+    /// The session. Messages call its scenario by `path`.
+    ///
+    /// # Errors
+    /// The field that is wrong, and why.
+    pub fn session(self, path: &str) -> Result<Session, String> {
+        let wrong = |field: &str, found: &str, expected: &str| {
+            format!("{field} is {}: expected {expected}", quoted(found))
+        };
+        if self.schema != SessionFile::SCHEMA {
+            return Err(wrong("schema", &self.schema, SessionFile::SCHEMA));
+        }
+        let plan = scenario::parse(&self.scenario.to_string(), path);
+        let mut plan = plan.map_err(|error| {
+            // Its line and column would be those of a text that nobody has.
+            let (file, position) = ("scenario".to_owned(), None);
+            ScenarioError {
+                file,
+                position,
+                ..error
+            }
+            .to_string()
+        })?;
+        plan.hash = u128::from_str_radix(&self.scenario_hash, 16).map_err(|_| {
+            wrong(
+                "scenario_hash",
+                &self.scenario_hash,
+                "32 hexadecimal digits",
+            )
+        })?;
+        let seed = (self.seed.parse()).map_err(|_| wrong("seed", &self.seed, "a number"))?;
+        let behaviour = behaviour_named(&self.behaviour)?;
+        let mut setting = Setting::new(Arc::new(plan), behaviour, seed, self.group.as_deref())?;
+        let (found, listeners) = (self.ports.len(), setting.ports.len());
+        if found != listeners {
+            return Err(format!("there are {found} ports: expected {listeners}"));
+        }
+        if !(0..1 << 53).contains(&self.unix_ms) {
+            return Err(wrong(
+                "unix_ms",
+                &self.unix_ms.to_string(),
+                "a time since 1970",
+            ));
+        }
+        (setting.ports, setting.unix_ms) = (self.ports, self.unix_ms);
+        step::check(&self.steps, listeners)?;
+        Ok(Session {
+            setting,
+            steps: self.steps,
+            digest: self.digest,
+        })
+    }
+}
+
+impl Session {
+    /// The JSON of its [`SessionFile`], with a line for each step.
+    pub fn json(&self) -> String {
+        let (setting, plan) = (&self.setting, &self.setting.plan);
+        let mut text = json(&SessionFile {
+            schema: SessionFile::SCHEMA.to_owned(),
+            model: MODEL.to_owned(),
+            scenario: Value::clone(&plan.written),
+            scenario_hash: format!("{:032x}", plan.hash),
+            behaviour: setting.behaviour.name.to_owned(),
+            seed: setting.seed.to_string(),
+            group: plan
+                .groups
+                .get(setting.group)
+                .map(|group| group.name.clone()),
+            ports: setting.ports.clone(),
+            unix_ms: setting.unix_ms,
+            digest: self.digest.clone(),
+            steps: Vec::new(),
+        });
+        let end = text.split_off(text.len() - "]}".len());
+        for (place, step) in self.steps.iter().enumerate() {
+            text += if place == 0 { "\n" } else { ",\n" };
+            text += &json(step);
+        }
+        text + "\n" + &end + "\n"
+    }
+}
+
+fn json(value: &impl Serialize) -> String {
+    serde_json::to_string(value).expect("all keys are texts")
+}

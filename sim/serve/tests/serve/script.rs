@@ -1,0 +1,104 @@
+//! What clients do, written down by hand.
+
+use std::sync::Arc;
+
+use rebound_serve::{Action, End, Reader, Session, Setting, Step, WireReport};
+use rebound_sim::results::RunReport;
+use rebound_sim::scenario::parse;
+use rebound_sim::trace::NoTrace;
+use rebound_sim::world::Runner;
+use serde_json::{Value, json};
+
+/// Steps so far. Listeners have the ports from 6379 on, connections those from 50000 on.
+pub struct Script {
+    setting: Setting,
+    steps: Vec<Step>,
+    opened: u32,
+    now_ms: u64,
+}
+
+impl Script {
+    /// A primary `old` and its replica `new` under 8.0.1, and whatever `changes` says.
+    pub fn of(changes: Value) -> Script {
+        Script::in_group(changes, None)
+    }
+
+    pub fn in_group(changes: Value, group: Option<&str>) -> Script {
+        let mut scenario = json!({
+            "name": "test",
+            "behaviour": "8.0.1",
+            "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+        });
+        for (field, value) in changes.as_object().expect("an object") {
+            scenario[field] = value.clone();
+        }
+        let plan = parse(&scenario.to_string(), "test.json").expect("a scenario");
+        let behaviour = plan.behaviour;
+        Script {
+            setting: Setting::new(Arc::new(plan), behaviour, 1, group).expect("a group"),
+            steps: Vec::new(),
+            opened: 0,
+            now_ms: 200,
+        }
+    }
+
+    pub fn at(&mut self, ms: u64) -> &mut Script {
+        self.now_ms = ms;
+        self
+    }
+
+    pub fn act(&mut self, action: Action) -> &mut Script {
+        let at_ns = self.now_ms * 1_000_000;
+        self.steps.push(Step { at_ns, action });
+        self
+    }
+
+    /// Opens a connection to the listener at this place, and says something there.
+    pub fn open(&mut self, to: u16, greeting: &str) -> u32 {
+        let (on, port) = (self.opened, 50_000 + self.opened as u16);
+        self.opened += 1;
+        self.act(Action::Open { to, port }).say(on, greeting);
+        on
+    }
+
+    /// Sends lines at once, and waits 20 ms.
+    pub fn say(&mut self, on: u32, lines: &str) -> &mut Script {
+        let mut reader = Reader::default();
+        reader.feed(format!("{lines}\r\n").as_bytes());
+        while let Some(request) = reader.request().transpose() {
+            match request {
+                Ok(words) => self.act(Action::Send { on, words }),
+                Err(error) => return self.act(Action::Garble { on, error }),
+            };
+        }
+        self.at(self.now_ms + 20)
+    }
+
+    /// The session, which ends now unless it has, and what each connection has received.
+    pub fn play(&mut self) -> (Session, Vec<Vec<u8>>) {
+        self.at(self.now_ms + 5).act(Action::End(End::Left));
+        Session::play(self.setting.clone(), self.steps.clone()).expect("steps in order")
+    }
+
+    /// What a connection has received: the lines of RESP, without the lengths of strings.
+    pub fn heard(&mut self, on: u32) -> String {
+        let text = String::from_utf8_lossy(&self.play().1[on as usize]).into_owned();
+        let lines: Vec<&str> = text.lines().filter(|line| !line.starts_with('$')).collect();
+        lines.join(" ")
+    }
+
+    pub fn judge(&mut self) -> (RunReport, WireReport) {
+        let (plan, wire) = self
+            .play()
+            .0
+            .judge("session.json")
+            .expect("the same replies");
+        let run = Runner::new(plan, self.setting.behaviour).run(1, &mut NoTrace);
+        (run, wire)
+    }
+}
+
+/// An item of a timeline: the operator runs a command.
+pub fn operator(at: &str, node: &str, command: &str) -> Value {
+    json!({"at": at, "do": {"command": {"node": node, "run": [command]}}})
+}

@@ -1,0 +1,74 @@
+//! What `rebound serve --record` wrote, where a scenario is expected.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use rebound_batch::files;
+use rebound_batch::verify::Case;
+use rebound_serve::{Session, SessionFile, WireReport};
+
+use crate::exit::Failure;
+
+/// Whether a file begins as a session of any version does. A pipe is not looked into: that would take
+/// its bytes.
+pub fn is_one(path: &Path) -> bool {
+    let mut start = Vec::new();
+    let read = |file: File| file.take(200).read_to_end(&mut start);
+    if !path.is_file() || File::open(path).and_then(read).is_err() {
+        return false;
+    }
+    start.retain(u8::is_ascii_graphic);
+    start.starts_with(br#"{"schema":"rebound.session/"#)
+}
+
+/// The run of a session, whose findings say that it is in `file`; nothing if the servers answer
+/// differently now.
+pub fn judged(session: Session, file: &str) -> Option<(Case, WireReport)> {
+    let (seed, behaviour) = (session.setting.seed, session.setting.behaviour);
+    let (plan, wire) = session.judge(file)?;
+    let case = Case {
+        plan,
+        behaviour,
+        seed,
+        schedule: None,
+    };
+    Some((case, wire))
+}
+
+/// The run that a file has recorded.
+///
+/// # Errors
+/// A message that says what is wrong with it.
+pub fn read(path: &Path) -> Result<Case, Failure> {
+    let shown = path.display().to_string();
+    let wrong = |why: &str| Failure::usage(format!("{shown}: {why}"));
+    let file: SessionFile = files::read_json(path, "a session")?;
+    let session = file.session(&shown).map_err(|why| wrong(&why))?;
+    let (case, _) = judged(session, &shown).ok_or_else(|| {
+        wrong(
+            "the servers do not answer as they did when it was recorded: it has been edited, or is \
+             of another version of Rebound; record it again",
+        )
+    })?;
+    Ok(case)
+}
+
+/// The answer to whoever wants a session run differently.
+pub fn is_fixed(path: &str, what: &str) -> Failure {
+    Failure::usage(format!(
+        "{path} is a session of real clients, which can only be shown as it happened, by run, replay, \
+         report or tui: {what} needs a scenario"
+    ))
+}
+
+/// Refuses a session, since `what` needs a scenario.
+///
+/// # Errors
+/// If the run is one.
+pub fn refuse(case: &Case, what: &str) -> Result<(), Failure> {
+    match case.plan.visit {
+        Some(_) => Err(is_fixed(&case.plan.path, what)),
+        None => Ok(()),
+    }
+}

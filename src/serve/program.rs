@@ -1,0 +1,72 @@
+//! The program that `rebound serve` starts: told where the servers are, and never left behind.
+
+use std::ffi::OsString;
+use std::io;
+use std::path::Path;
+use std::process::{Child, ExitStatus};
+
+use rebound_conform::live::become_server;
+use rebound_serve::{Addresses, Listener};
+use rebound_sim::scenario::{MONITORED, Plan};
+
+use crate::exit::Failure;
+use crate::output::Output;
+
+/// A program that runs. It is killed when this is dropped and, on Linux, when Rebound is killed.
+pub struct Program(Child);
+
+impl Program {
+    /// Starts the first word with the others as its arguments, if there are any words.
+    ///
+    /// # Errors
+    /// If there is no such program.
+    pub fn start(
+        words: &[OsString],
+        plan: &Plan,
+        addresses: &Addresses,
+        out: &Output,
+    ) -> Result<Option<Program>, Failure> {
+        let Some((name, arguments)) = words.split_first() else {
+            return Ok(None);
+        };
+        let name = Path::new(name);
+        let failed = |error| Failure::usage(format!("cannot start {}: {error}", name.display()));
+        let folders = std::env::var_os("PATH").unwrap_or_default();
+        if !name.is_file() && !std::env::split_paths(&folders).any(|it| it.join(name).is_file()) {
+            return Err(failed(io::Error::other("there is no such program")));
+        }
+        let listed = |listeners: &[Listener]| {
+            let each = listeners
+                .iter()
+                .map(|listener| listener.address.to_string());
+            each.collect::<Vec<_>>().join(",")
+        };
+        let mut command = become_server::command(name, arguments).map_err(failed)?;
+        command
+            .env("REBOUND_MODE", addresses.mode)
+            .env("REBOUND_HOST", addresses.start.ip().to_string())
+            .env("REBOUND_PORT", addresses.start.port().to_string())
+            .env("REBOUND_NODES", listed(&addresses.nodes))
+            .env("REBOUND_SENTINELS", listed(&addresses.sentinels))
+            .env("REBOUND_SERVICE", MONITORED)
+            .env("REBOUND_SECONDS", format!("{:.3}", addresses.seconds))
+            .envs(plan.password.iter().map(|it| ("REBOUND_PASSWORD", it)));
+        if out.json_wanted() {
+            command.stdout(io::stderr());
+        }
+        Ok(Some(Program(command.spawn().map_err(failed)?)))
+    }
+
+    /// How it has ended, if it has.
+    pub fn status(&mut self) -> Option<ExitStatus> {
+        self.0.try_wait().ok().flatten()
+    }
+}
+
+impl Drop for Program {
+    fn drop(&mut self) {
+        // Both fail only if it is gone already.
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
