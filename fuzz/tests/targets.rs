@@ -109,4 +109,4 @@ macro_rules! tests {
     };
 }
 
-tests!(scenario run schedule recording report state history words);
+tests!(scenario run schedule recording report state history words resp session);

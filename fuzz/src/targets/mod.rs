@@ -3,16 +3,18 @@
 mod history;
 mod recording;
 mod report;
+mod resp;
 mod run;
 mod scenario;
 mod schedule;
+mod session;
 mod state;
 mod words;
 
 use crate::Target;
 
 /// All of them.
-pub static TARGETS: [Target; 8] = [
+pub static TARGETS: [Target; 10] = [
     scenario::TARGET,
     run::TARGET,
     schedule::TARGET,
@@ -21,6 +23,8 @@ pub static TARGETS: [Target; 8] = [
     state::TARGET,
     history::TARGET,
     words::TARGET,
+    resp::TARGET,
+    session::TARGET,
 ];
 
 const MB: u64 = 1_000_000;

@@ -1,0 +1,5 @@
+//! `cargo fuzz run resp`
+
+#![cfg_attr(fuzzing, no_main)]
+
+rebound_fuzz::program!("resp");

@@ -1,0 +1,160 @@
+//! What real clients send to `rebound serve`: read in any pieces, carried out in the middle of a
+//! failover, and judged.
+
+use std::sync::{Arc, LazyLock};
+
+use rebound_generate::Draw;
+use rebound_serve::{Action, End, Reader, Session, Setting, Step};
+use rebound_sim::scenario::{Plan, behaviour_named, parse};
+use serde_json::json;
+
+use super::MB;
+use super::session::shown;
+use crate::Target;
+
+pub(super) const TARGET: Target = Target {
+    name: "resp",
+    body,
+    is_right: |_| true,
+    files: &[],
+    made,
+    cases: 1_500,
+    memory: (30 * MB, 100_000),
+};
+
+const DIALOGUES: [&str; 4] = [
+    include_str!("../../../sim/serve/tests/serve/dialogues/data.txt"),
+    include_str!("../../../sim/serve/tests/serve/dialogues/connections.txt"),
+    include_str!("../../../sim/serve/tests/serve/dialogues/scripts.txt"),
+    "a> INFO\na> COMMAND\na> CLUSTER NODES\na> CLUSTER SHARDS\na> SENTINEL REPLICAS mymaster\na> TIME",
+];
+
+/// Pieces of the dialogues with real servers, as one types them and as libraries send them.
+fn made() -> Vec<String> {
+    let lines = DIALOGUES.iter().flat_map(|dialogue| dialogue.lines());
+    let requests: Vec<&str> = lines
+        .filter_map(|line| line.get(1..)?.strip_prefix("> "))
+        .collect();
+    let sent = |request: &&str| {
+        let words = request
+            .split(' ')
+            .map(|word| format!("${}\r\n{word}\r\n", word.len()));
+        format!(
+            "*{}\r\n{}",
+            words.clone().count(),
+            words.collect::<String>()
+        )
+    };
+    let pieces = requests.windows(12).step_by(2);
+    pieces
+        .flat_map(|piece| [piece.join("\n") + "\n", piece.iter().map(sent).collect()])
+        .collect()
+}
+
+/// Scenarios with three listeners, in which all happens within 60 ms.
+static PLANS: LazyLock<[Arc<Plan>; 3]> = LazyLock::new(|| {
+    let order = |node, command| json!({"command": {"node": node, "run": [command]}});
+    let kinds = [
+        (
+            "sentinel",
+            json!({"count": 1}),
+            order("a", "FAILOVER TO b 6379 FORCE TIMEOUT 1"),
+        ),
+        (
+            "names",
+            json!([{"name": "dns", "leads_to": ["a", "b"]}]),
+            order("a", "REPLICAOF b 6379"),
+        ),
+        (
+            "cluster",
+            json!({}),
+            order("b", "CLUSTER FAILOVER TAKEOVER"),
+        ),
+    ];
+    kinds.map(|(field, value, action)| {
+        let mut nodes = vec![
+            json!({"name": "a"}),
+            json!({"name": "b", "replica_of": "a"}),
+        ];
+        nodes.extend((field == "cluster").then(|| json!({"name": "c"})));
+        let may = |action| json!({"chance_ppm": 200_000, "between": ["5ms", "50ms"], "do": action});
+        let scenario = json!({
+            "name": "fuzzed", "nodes": nodes, field: value,
+            "timeline": [{"at": "30ms", "do": action}],
+            "faults": {"may": [
+                may(json!({"crash": {"node": "a"}})),
+                may(json!({"reset": {"from": "all", "to": "nodes"}})),
+                may(order("a", "CLIENT KILL TYPE normal")),
+                may(order("a", "CLIENT PAUSE 10 ALL")),
+            ]},
+            "checks": {"stale-read": {"enabled": true}, "linearizability": {"enabled": true}},
+            "phases": {"load_until": "60ms", "settle_within": "1s"},
+        });
+        Arc::new(parse(&scenario.to_string(), "fuzzed").expect("a scenario"))
+    })
+});
+
+/// What the bytes say on a connection, if they come in pieces of this size.
+fn actions(bytes: &[u8], on: u32, piece: usize) -> Vec<Action> {
+    let (mut reader, mut actions) = (Reader::default(), Vec::new());
+    for piece in bytes.chunks(piece) {
+        reader.feed(piece);
+        while let Some(request) = reader.request().transpose() {
+            match request {
+                Ok(words) => actions.push(Action::Send { on, words }),
+                Err(error) => return [actions, vec![Action::Garble { on, error }]].concat(),
+            }
+        }
+    }
+    actions
+}
+
+/// Four connections send the text, each at its own pace, and some hang up meanwhile.
+pub(super) fn session(text: &str) -> Session {
+    let seed = text.bytes().map(u64::from).sum();
+    let mut draw = Draw::of(seed, "resp");
+    let mut steps = Vec::new();
+    for (on, to) in (0..).zip([0, 0, 1, 2]) {
+        let greeting = draw.entry(&[
+            "",
+            "CLIENT CAPA redirect\n",
+            "HELLO 3 SETNAME x\n",
+            "MULTI\n",
+        ]);
+        let mut all = vec![Action::Open {
+            to,
+            port: on as u16,
+        }];
+        all.extend(actions(
+            format!("{greeting}{text}EXEC\n").as_bytes(),
+            on,
+            usize::MAX,
+        ));
+        all.truncate(200);
+        all.extend(draw.once_in(3).then_some(Action::Close { on }));
+        let mut at_ns = 0;
+        for action in all {
+            steps.push(Step { at_ns, action });
+            at_ns += draw.entry(&[0, 100_000, 2_000_000, 12_000_000]);
+        }
+    }
+    let at_ns = *draw.entry(&[40_000_000, 300_000_000]);
+    steps.push(Step {
+        at_ns,
+        action: Action::End(End::Stopped),
+    });
+    steps.sort_by_key(|step| step.at_ns);
+    let behaviour =
+        behaviour_named(draw.entry::<&str>(&["6.2", "7.2.7", "8.0.0-rc1", "8.0.1", "9.1"]));
+    let plan = Arc::clone(draw.entry(&*PLANS));
+    let setting = Setting::new(plan, behaviour.expect("a version"), seed, None);
+    Session::play(setting.expect("no group"), steps)
+        .expect("steps in order")
+        .0
+}
+
+fn body(text: &str) {
+    let whole = actions(text.as_bytes(), 0, usize::MAX);
+    assert_eq!(whole, actions(text.as_bytes(), 0, 1 + text.len() / 500));
+    assert!(shown(session(text)), "the same steps get the same replies");
+}
