@@ -213,6 +213,7 @@ fn of_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> O
         [host, port] => Some(Answer::Primary {
             node: node(host, port)?,
             down: false,
+            failing_over: false,
         }),
         ["pmessage", _, name, said] => {
             let what = Note::events().find(|note| note.name() == name)?;
@@ -240,6 +241,7 @@ fn of_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> O
             Some(Answer::Primary {
                 node: node(&field(fields, "ip")?, &field(fields, "port")?)?,
                 down: flags.contains("_down"),
+                failing_over: flags.contains("failover_in_progress"),
             })
         }
         _ => None,

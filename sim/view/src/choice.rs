@@ -32,6 +32,7 @@ pub fn choice_in_words(name: &ChoiceName, answer: Answer) -> String {
         "key" => format!("the {nth} command of {subject} is about key {answer}"),
         "arrival" => format!("{subject} begins at {answer}"),
         "redirect-wait" => format!("{subject} follows its {nth} redirect after {answer}"),
+        "resend-wait" => format!("{subject} sends again {answer} after its {nth} interruption"),
         "error-wait" => format!("{subject} tries again {answer} after its {nth} error"),
         "application-wait" => format!("the application of {subject} tries again after {answer}"),
         "dial-wait" => {

@@ -356,7 +356,7 @@ fn sentinels_answer(names: Names<'_>, answer: sentinel::Answer) -> String {
                 None => format!("\"{down}\""),
             }
         }
-        sentinel::Answer::Primary { node, down } => {
+        sentinel::Answer::Primary { node, down, .. } => {
             let down = if down { ", which is down" } else { "" };
             format!("\"{}{down}\"", names.node(node))
         }

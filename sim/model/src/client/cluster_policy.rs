@@ -18,6 +18,9 @@ pub struct ClusterPolicy {
     pub send_to: SendTo,
     /// Whether `MOVED` updates its slot in the client's map without a refresh.
     pub moved_corrects: bool,
+    /// Whether a `MOVED` to a replica of the slot's owner updates all slots of that shard.
+    #[serde(default)]
+    pub moved_promotes: bool,
     /// When `MOVED` makes the library ask `CLUSTER SLOTS`.
     pub on_moved: Refresh,
     /// When `ASK` does.
@@ -97,6 +100,8 @@ pub enum Refresh {
     AtMostEvery(Duration),
     /// Every nth time.
     EveryNth(u32),
+    /// This much later, unless it has had a new map by then.
+    After(Duration),
 }
 
 /// Which node is asked for the topology.

@@ -84,6 +84,8 @@ pub(super) enum Next {
     Retry,
     /// Tries to connect again.
     Dial,
+    /// Sends again what was on a lost connection.
+    Resend,
 }
 
 /// Where a unit stands.
@@ -468,31 +470,8 @@ impl Client {
     fn go_on(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, unit: u16, next: Next) {
         match next {
             Next::Follow(to) => self.follow(spec, ctx, unit, to),
+            Next::Resend => self.resend(spec, ctx, unit),
             Next::Retry | Next::Dial => self.dispatch(spec, ctx, unit),
-        }
-    }
-
-    /// A unit's replies will not come any more.
-    pub(super) fn interrupted(
-        &mut self,
-        spec: &ClientSpec,
-        ctx: &mut Context<'_>,
-        unit: u16,
-        cause: CommandOutcome,
-    ) {
-        let work = self.units.at(unit);
-        work.deadline = Time::NEVER;
-        if work.each && !work.transaction {
-            work.first += work.received as usize;
-        }
-        let most = spec.policy.timeout_resends;
-        if most.is_none_or(|most| work.resends < most) {
-            work.resends = work.resends.saturating_add(1);
-            if !self.rediscovers(spec, ctx, unit, cause) {
-                self.dispatch(spec, ctx, unit);
-            }
-        } else {
-            self.fail(ctx, unit, cause);
         }
     }
 

@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use super::cluster_policy::Trouble;
-use super::commands::{Next, Progress};
+use super::commands::Progress;
 use super::note::CommandOutcome;
-use super::policy::{DisconnectAction, Reach};
+use super::policy::{AskOver, Reach};
 use super::spec::ClientSpec;
 use super::state::{Client, Own, own_tag};
 use super::{ConnSlot, Context, Effect};
@@ -25,6 +25,8 @@ pub(super) enum Class {
     Next,
     /// What a Sentinel publishes.
     Events,
+    /// The library's own questions to a node.
+    Questions,
 }
 
 /// How far a connection has come.
@@ -240,12 +242,45 @@ impl Client {
         }
         let most = match class {
             Class::Shared => u32::from(spec.workload.connections),
-            Class::Subscriber => 1,
+            Class::Subscriber | Class::Questions => 1,
             Class::Blocking | Class::Next | Class::Events => u32::MAX,
         };
         match best {
             Some((load, slot)) if load == 0 || count >= most => slot,
             Some(_) | None => self.dial(spec, ctx, class, addr),
+        }
+    }
+
+    /// A connection on which to ask for a role, a map or the primary.
+    pub(super) fn connection_to_ask(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        addr: Addr,
+    ) -> u32 {
+        let shared = match spec.policy.ask_over {
+            AskOver::Shared => true,
+            AskOver::Own | AskOver::New => spec.is_sentinel(addr),
+            AskOver::NewAtStart => (self.topology.as_ref()).is_none_or(|map| map.slots.is_filled()),
+        };
+        let class = if shared {
+            Class::Shared
+        } else {
+            Class::Questions
+        };
+        self.connection_to(spec, ctx, class, addr)
+    }
+
+    /// Closes a connection that was made for one question, which has been answered.
+    pub(super) fn question_answered(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+    ) {
+        if spec.policy.ask_over != AskOver::Own && self.conns.at(slot).class == Class::Questions {
+            ctx.effects.push(Effect::Close(ConnSlot(slot)));
+            self.conns.release(slot);
         }
     }
 
@@ -348,41 +383,6 @@ impl Client {
             self.unreachable(spec, ctx, unit);
         }
         self.conns.scratch = waiting;
-    }
-
-    /// A connection attempt failed that `unit` waited for.
-    pub(super) fn unreachable(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, unit: u16) {
-        let policy = &spec.policy;
-        let work = self.units.at(unit);
-        work.state = Progress::Idle;
-        work.redirected = false;
-        work.asking = false;
-        work.dial_failures += 1;
-        let failures = work.dial_failures;
-        if policy.dial_attempts.is_some_and(|most| failures >= most) {
-            self.fail(ctx, unit, CommandOutcome::Unreachable);
-            return;
-        }
-        let backoff = match (policy.on_disconnect, policy.sentinel) {
-            // A Sentinel may name a dead node again and again, so asking alone is no attempt.
-            (DisconnectAction::Rediscover { attempts, backoff }, Some(_)) => {
-                if failures >= attempts {
-                    self.fail(ctx, unit, CommandOutcome::Unreachable);
-                    return;
-                }
-                backoff
-            }
-            (DisconnectAction::Redial | DisconnectAction::Rediscover { .. }, _) => {
-                if self.rediscovers(spec, ctx, unit, CommandOutcome::Unreachable) {
-                    return;
-                }
-                policy.dial_backoff
-            }
-        };
-        let wait = backoff.wait(failures - 1, "dial-wait", ctx);
-        let patience = policy.unsent_until(self.units.at(unit).issued_at);
-        let wait = wait.min(patience.since(ctx.now));
-        self.sleep(spec, ctx, unit, wait, Next::Dial);
     }
 
     /// An open connection is over. `late` is the unit whose time-out made the client close it.

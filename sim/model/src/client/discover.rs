@@ -4,7 +4,7 @@
 use super::Context;
 use super::backoff::Backoff;
 use super::commands::Progress;
-use super::connections::{Class, Stage};
+use super::connections::Stage;
 use super::note::CommandOutcome;
 use super::policy::DisconnectAction;
 use super::spec::ClientSpec;
@@ -133,7 +133,7 @@ impl Client {
         self.probe.resting = false;
         self.probe.slot = None;
         let addr = self.probe.addr;
-        let slot = self.connection_to(spec, ctx, Class::Shared, addr);
+        let slot = self.connection_to_ask(spec, ctx, addr);
         let conn = self.conns.at(slot);
         if conn.stage == Stage::Ready {
             self.ask_role(spec, ctx, slot);
@@ -168,6 +168,7 @@ impl Client {
             return;
         }
         self.probe.slot = None;
+        self.question_answered(spec, ctx, slot);
         if let Reply::Sentinel(answer) = reply {
             return self.primary_named(spec, ctx, answer);
         }
@@ -179,6 +180,15 @@ impl Client {
         } else {
             None
         };
+        let is_replica = matches!(told, Some((Role::Replica, _)));
+        if is_replica
+            && spec
+                .policy
+                .sentinel
+                .is_some_and(|policy| policy.close_replica)
+        {
+            self.leave(spec, ctx, self.probe.addr);
+        }
         let by_sentinel = spec.policy.sentinel.is_some();
         match (self.probe.aim, told) {
             (Aim::Nothing, _) => {}

@@ -16,6 +16,7 @@ mod numbers;
 mod policy;
 mod presets;
 mod redirect;
+mod retries;
 mod routing;
 mod sentinel_policy;
 mod sentinels;
@@ -35,11 +36,11 @@ pub use cluster_policy::{AskWhom, ClusterPolicy, OwnAddress, ReadFrom, Refresh, 
 pub use interface::{ConnSlot, Context, Effect, Input};
 pub use note::{CommandOutcome, Note, Saw, WriteRange, WrittenKeys};
 pub use policy::{
-    Application, Batch, DisconnectAction, Epochs, ErrorAction, Policy, Reach, RedirectAction,
-    Scope, TimeoutAction,
+    Application, AskOver, Batch, DisconnectAction, Epochs, ErrorAction, Policy, Reach,
+    RedirectAction, Scope, TimeoutAction,
 };
 pub use presets::{Origin, PRESETS, Parameter, Preset, policy, preset};
-pub use sentinel_policy::{SentinelPolicy, SentinelQuestion};
+pub use sentinel_policy::{SentinelOrder, SentinelPolicy, SentinelQuestion};
 pub use spec::ClientSpec;
 pub(crate) use spec::check_in_cluster;
 pub use state::{Client, Pending, Waits};

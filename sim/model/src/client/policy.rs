@@ -62,6 +62,9 @@ pub struct Policy {
     /// Whether connections to every node are opened at the start.
     #[serde(default)]
     pub warm_up: bool,
+    /// On which connection it asks a node for its role, or for the map of a cluster.
+    #[serde(default)]
+    pub ask_over: AskOver,
     /// Between failed connection attempts.
     pub dial_backoff: Backoff,
     /// Failed connection attempts for one command before the error reaches the application;
@@ -79,6 +82,9 @@ pub struct Policy {
     /// Times that a command is sent again after a time-out or a lost connection; `null` for no
     /// limit. With `on_timeout` `keep`, only lost connections count.
     pub timeout_resends: Option<u32>,
+    /// Before each of these times.
+    #[serde(default)]
+    pub resend_delay: Backoff,
     /// What it does with `-READONLY`.
     pub on_readonly: ErrorAction,
     /// What it does with other errors that tell of a failover (`-UNBLOCKED`, `-LOADING`,
@@ -179,6 +185,21 @@ pub enum Reach {
     Dial,
     /// By a new pool: every connection of the old one is closed.
     NewPool,
+}
+
+/// On which connection a library asks a node its own questions.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum AskOver {
+    /// The one that carries the application's commands.
+    #[default]
+    Shared,
+    /// A second one, which stays open.
+    Own,
+    /// A new one, which is closed after the answer.
+    New,
+    /// As `new` until it has the first map of a cluster, then as `shared`.
+    NewAtStart,
 }
 
 /// How much of a pipeline is sent again.

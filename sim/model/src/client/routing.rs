@@ -153,10 +153,13 @@ impl Client {
             RedirectKind::Moved(moved) => {
                 if policy.send_to == SendTo::PresentNode {
                     self.primary = redirect.to;
-                } else if policy.moved_corrects
-                    && let Some(topology) = &mut self.topology
-                {
-                    topology.slots.correct(moved, redirect.to);
+                } else if let Some(topology) = &mut self.topology {
+                    let slots = &mut topology.slots;
+                    let promoted =
+                        policy.moved_promotes && slots.promote(moved, redirect.to, ctx.topologies);
+                    if policy.moved_corrects && !promoted {
+                        slots.correct(moved, redirect.to);
+                    }
                 }
                 policy.on_moved
             }

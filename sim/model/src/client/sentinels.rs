@@ -5,7 +5,7 @@ use super::connections::Class;
 use super::discover::Aim;
 use super::note::CommandOutcome;
 use super::policy::DisconnectAction;
-use super::sentinel_policy::{SentinelPolicy, SentinelQuestion};
+use super::sentinel_policy::{SentinelOrder, SentinelPolicy, SentinelQuestion};
 use super::spec::ClientSpec;
 use super::state::{Client, Own, own_tag};
 use super::{Backoff, Context};
@@ -27,6 +27,13 @@ pub(super) struct Informants {
     known: Known,
     /// When it subscribes to their events; none if it has.
     listen_at: Option<Time>,
+}
+
+impl Informants {
+    /// Makes it the next Sentinel's turn.
+    fn advance(&mut self, spec: &ClientSpec) {
+        self.last = (self.last + 1) % spec.sentinels.1.max(1);
+    }
 }
 
 /// What a client knows of the primary from Sentinels.
@@ -129,7 +136,10 @@ impl Client {
 
     fn is_connected_to_primary(&self) -> bool {
         let mut pool = self.conns.pool.iter();
-        pool.any(|slot| self.conns.table[*slot as usize].addr == self.primary)
+        pool.any(|slot| {
+            let conn = &self.conns.table[*slot as usize];
+            conn.addr == self.primary && conn.class != Class::Questions
+        })
     }
 
     /// A connection could not be made or is over: it asks again, if the library does.
@@ -149,16 +159,16 @@ impl Client {
         }
     }
 
-    /// Who is asked after that one has not helped; none if all have been asked. If a Sentinel has
-    /// answered, and what it named is no good, it is the first to be asked again.
+    /// Who is asked after that one has not helped; none if all have been asked. For most
+    /// libraries, an attempt also ends when the node that a Sentinel named is no good.
     pub(super) fn next_asked(&mut self, spec: &ClientSpec, last: Addr) -> Option<Addr> {
-        if spec.policy.sentinel.is_none() {
+        let Some(policy) = &spec.policy.sentinel else {
             return (last.0 + 1 < spec.nodes).then_some(Addr(last.0 + 1));
-        }
-        if !spec.is_sentinel(last) {
+        };
+        if !spec.is_sentinel(last) && policy.order != SentinelOrder::UntilConfirmed {
             return None;
         }
-        self.informants.last += 1;
+        self.informants.advance(spec);
         self.informants.asked += 1;
         let is_left = self.informants.asked < spec.sentinels.1;
         is_left.then(|| spec.sentinel(self.informants.last))
@@ -169,7 +179,7 @@ impl Client {
         match &spec.policy.sentinel {
             Some(policy) if spec.is_sentinel(addr) => Command::Sentinel(match policy.ask {
                 SentinelQuestion::Address => Query::PrimaryAddress,
-                SentinelQuestion::Masters => Query::Primaries,
+                SentinelQuestion::Masters | SentinelQuestion::Settled => Query::Primaries,
             }),
             Some(_) | None => Command::Role,
         }
@@ -182,13 +192,28 @@ impl Client {
         ctx: &mut Context<'_>,
         answer: Answer,
     ) {
-        let (Answer::Primary { node, down }, Some(policy)) = (answer, &spec.policy.sentinel) else {
+        let (
+            Answer::Primary {
+                node,
+                down,
+                failing_over,
+            },
+            Some(policy),
+        ) = (answer, &spec.policy.sentinel)
+        else {
             return self.probe_failed(spec, ctx);
         };
-        if down {
+        let refused = down || (failing_over && policy.ask == SentinelQuestion::Settled);
+        // Once it is the node's turn, a failure ends the attempt.
+        if !refused || policy.order == SentinelOrder::Same {
+            self.probe.addr = AddressBook::of(node);
+        }
+        if refused {
             return self.probe_failed(spec, ctx);
         }
-        self.probe.addr = AddressBook::of(node);
+        if policy.order == SentinelOrder::InTurn {
+            self.informants.advance(spec);
+        }
         if policy.check_role {
             self.probe_again(ctx, Backoff::NONE);
         } else {

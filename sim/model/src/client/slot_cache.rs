@@ -10,6 +10,8 @@ pub(super) struct SlotCache {
     table: Option<TopologyId>,
     /// Slots that `MOVED` has corrected since, in order.
     corrected: Vec<(HashSlot, Addr)>,
+    /// Shards that have failed over since: the primary in the answer, and the present one.
+    promoted: Vec<(Addr, Addr)>,
     /// Nodes that it knows, one bit for each address.
     known: u64,
 }
@@ -19,6 +21,7 @@ impl SlotCache {
     pub(super) fn clear(&mut self, seed: Addr) {
         self.table = None;
         self.corrected.clear();
+        self.promoted.clear();
         self.known = bit(seed);
     }
 
@@ -37,6 +40,7 @@ impl SlotCache {
         }
         self.table = Some(table);
         self.corrected.clear();
+        self.promoted.clear();
     }
 
     /// Takes a `MOVED` in.
@@ -51,6 +55,18 @@ impl SlotCache {
         self.known |= bit(to);
     }
 
+    /// Takes a `MOVED` as a failover if it names a node of the slot's shard. Returns whether it does.
+    pub(super) fn promote(&mut self, slot: HashSlot, to: Addr, topologies: &Topologies) -> bool {
+        let has_node = |range: &&TopologyRange| range.primary == to || range.replicas.contains(&to);
+        let Some(range) = self.range(slot, topologies).filter(has_node) else {
+            return false;
+        };
+        self.corrected.retain(|(other, _)| *other != slot);
+        self.promoted.retain(|(old, _)| *old != range.primary);
+        self.promoted.push((range.primary, to));
+        true
+    }
+
     /// The node to which `MOVED` or the last answer ascribes a slot.
     #[inline]
     pub(super) fn owner(&self, slot: HashSlot, topologies: &Topologies) -> Option<Addr> {
@@ -59,7 +75,11 @@ impl SlotCache {
             .binary_search_by_key(&slot, |(slot, _)| *slot);
         match corrected {
             Ok(index) => Some(self.corrected[index].1),
-            Err(_) => self.range(slot, topologies).map(|range| range.primary),
+            Err(_) => {
+                let primary = self.range(slot, topologies)?.primary;
+                let promoted = self.promoted.iter().find(|(old, _)| *old == primary);
+                Some(promoted.map_or(primary, |(_, new)| *new))
+            }
         }
     }
 
@@ -135,6 +155,17 @@ mod tests {
         assert_eq!(cache.owner(HashSlot(7), &topologies), None);
         cache.fill(id, &topologies);
         (topologies, cache)
+    }
+
+    #[test]
+    fn a_promotion_moves_the_whole_shard_and_no_other() {
+        let (topologies, mut cache) = three();
+        assert!(!cache.promote(HashSlot(7), Addr(4), &topologies));
+        for primary in [Addr(5), Addr(0)] {
+            assert!(cache.promote(HashSlot(7), primary, &topologies));
+            assert_eq!(cache.owner(HashSlot(99), &topologies), Some(primary));
+            assert_eq!(cache.owner(HashSlot(100), &topologies), Some(Addr(1)));
+        }
     }
 
     #[test]

@@ -454,7 +454,7 @@ impl Client {
             },
             Progress::Sleeping(Next::Follow(to)) => Waits::Redirect { to, at },
             Progress::Sleeping(Next::Retry) => Waits::Retry { to, at },
-            Progress::Sleeping(Next::Dial) => Waits::Redial { to, at },
+            Progress::Sleeping(Next::Dial | Next::Resend) => Waits::Redial { to, at },
             Progress::Moving => Waits::Connection(self.moving.map_or(to, |moving| moving.to)),
             Progress::Searching => Waits::Primary,
             Progress::Unmapped => Waits::Topology,

@@ -5,6 +5,7 @@ use super::Context;
 use super::cluster_policy::{AskWhom, Refresh, Trouble};
 use super::commands::Progress;
 use super::connections::{Class, Stage};
+use super::policy::AskOver;
 use super::routing::has_no_map;
 use super::slot_cache::SlotCache;
 use super::spec::ClientSpec;
@@ -79,6 +80,10 @@ impl Topology {
             Refresh::Never => false,
             Refresh::AtOnce => true,
             Refresh::AtMostEvery(span) => self.began.is_none_or(|began| now.since(began) >= span),
+            Refresh::After(wait) => {
+                self.due = self.due.min(now + wait);
+                false
+            }
             Refresh::EveryNth(n) => {
                 self.counted += 1;
                 let asks = self.counted >= n;
@@ -195,7 +200,7 @@ impl Client {
         topology.question = Question::Connecting;
         topology.deadline = Time::NEVER;
         let addr = topology.addr;
-        let slot = self.connection_to(spec, ctx, Class::Shared, addr);
+        let slot = self.connection_to_ask(spec, ctx, addr);
         let conn = self.conns.at(slot);
         if conn.stage == Stage::Ready {
             self.ask_topology(spec, ctx, slot);
@@ -224,6 +229,7 @@ impl Client {
         slot: u32,
         reply: Reply,
     ) {
+        self.question_answered(spec, ctx, slot);
         let draining = self.draining;
         let Some(topology) = &mut self.topology else {
             return;
@@ -266,6 +272,9 @@ impl Client {
             };
             let addr = topology.slots.nth(place);
             self.connection_to(spec, ctx, Class::Shared, addr);
+            if spec.policy.ask_over == AskOver::Own {
+                self.connection_to_ask(spec, ctx, addr);
+            }
         }
     }
 

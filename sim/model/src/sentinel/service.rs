@@ -47,10 +47,12 @@ impl Sentinel {
             Query::PrimaryAddress => Answer::Primary {
                 node: self.current_primary(),
                 down: false,
+                failing_over: false,
             },
             Query::Primaries => Answer::Primary {
                 node: self.primary,
                 down: primary.down || self.objectively_down,
+                failing_over: self.failover.is_under_way(),
             },
         }
     }

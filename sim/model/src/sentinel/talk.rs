@@ -77,6 +77,9 @@ pub enum Answer {
         node: NodeId,
         /// Whether `MASTERS` says that it is down (`s_down` or `o_down`).
         down: bool,
+        /// Whether it says `failover_in_progress`. Not in the trace's hash, which has the
+        /// Sentinel's own notes.
+        failing_over: bool,
     },
     /// An event, on the channel that is called after it.
     Event {
@@ -95,7 +98,7 @@ pub enum Answer {
 hashed!(
     enum Answer {
         PrimaryDown { down, vote },
-        Primary { node, down },
+        Primary { node, down; not failing_over = false },
         Event { what, primary; not about = Party::Node(NodeId(0)), not number = 0 },
     }
 );

@@ -2,9 +2,10 @@
 
 use super::Preset;
 use super::clusters::{departing, retry};
-use super::plain::node_redis;
+use super::plain::{FRED_WAIT, node_redis};
 use crate::client::{
-    AskWhom, Backoff, ErrorAction, OwnAddress, Policy, ReadFrom, Refresh, TimeoutAction, Trouble,
+    AskOver, AskWhom, Backoff, ErrorAction, OwnAddress, Policy, ReadFrom, Refresh, TimeoutAction,
+    Trouble,
 };
 use rebound_engine::Duration;
 
@@ -29,8 +30,14 @@ pub(super) const REDIS_RS_CLUSTER: Preset = Preset {
         "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.on_trouble",
         "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.trouble",
         "redis/src/cluster_handling/sync_connection/mod.rs:882-938: cluster.every",
+        "1.8.5, redis/src/cluster_handling/sync_connection/mod.rs:512-544: warm_up",
+        "1.8.5, redis/src/cluster_handling/sync_connection/mod.rs:998-1007: dial_backoff",
     ],
-    build: redis_rs,
+    build: || Policy {
+        warm_up: true,
+        dial_backoff: Backoff::NONE,
+        ..redis_rs()
+    },
 };
 
 pub(super) const REDIS_RS_ASYNC_CLUSTER: Preset = Preset {
@@ -77,6 +84,10 @@ pub(super) const NODE_REDIS_CLUSTER: Preset = Preset {
         "packages/client/lib/client/commands-queue.ts:626-629: command_timeout on_timeout",
         "packages/client/lib/defaults.ts:3: unsent_timeout",
         "packages/client/lib/client/index.ts:1043-1044: timeout_resends",
+        "6.4.0, dist/lib/cluster/cluster-slots.js:503-520: ask_over",
+        "6.4.0, dist/lib/cluster/cluster-slots.js:696-701: cluster.ask",
+        "6.4.0, dist/lib/cluster/cluster-slots.js:739-749: cluster.trouble",
+        "6.4.0, dist/lib/cluster/cluster-reconnection-tracker.js:20: cluster.on_trouble",
     ],
     build: node_redis_cluster,
 };
@@ -140,6 +151,8 @@ pub(super) const FRED_CLUSTER: Preset = Preset {
         "src/router/responses.rs:282-293: on_readonly on_transient on_loading on_masterdown",
         "src/router/responses.rs:282-293: on_noreplicas cluster.on_clusterdown",
         "src/router/responses.rs:282-293: cluster.on_tryagain",
+        "src/router/clustered.rs:405-480, 527-535: ask_over",
+        "src/router/utils.rs:383-408: resend_delay",
     ],
     build: fred,
 };
@@ -232,13 +245,16 @@ fn node_redis_cluster() -> Policy {
     Policy {
         max_redirects: Some(16),
         dial_timeout: alone.dial_timeout,
+        ask_over: AskOver::New,
         dial_backoff: alone.dial_backoff,
         command_timeout: alone.command_timeout,
         unsent_timeout: alone.unsent_timeout,
         timeout_resends: alone.timeout_resends,
         on_transient: ErrorAction::Surface,
         ..departing(|cluster| {
-            cluster.on_trouble = Refresh::Never;
+            cluster.on_trouble = Refresh::After(Duration::secs(5));
+            cluster.trouble = vec![Trouble::Unreachable];
+            cluster.ask = AskWhom::Redirector;
             cluster.on_tryagain = ErrorAction::Surface;
             cluster.on_clusterdown = ErrorAction::Surface;
         })
@@ -305,23 +321,21 @@ fn stackexchange() -> Policy {
 
 /// Without a `ReconnectPolicy` it does not connect again at all.
 fn fred() -> Policy {
-    let backoff = Backoff {
-        jitter: Some(Duration::millis(100)),
-        ..Backoff::constant(Duration::secs(1))
-    };
     Policy {
         max_redirects: Some(5),
         dial_timeout: Duration::secs(10),
-        dial_backoff: backoff,
+        ask_over: AskOver::New,
+        dial_backoff: FRED_WAIT,
         command_timeout: None,
         timeout_resends: Some(2),
+        resend_delay: FRED_WAIT,
         on_transient: ErrorAction::Surface,
         ..departing(|cluster| {
             cluster.ask_timeout = Some(Duration::secs(10));
             cluster.on_tryagain = ErrorAction::Surface;
             cluster.on_clusterdown = ErrorAction::Reconnect {
                 attempts: 2,
-                backoff,
+                backoff: FRED_WAIT,
             };
         })
     }

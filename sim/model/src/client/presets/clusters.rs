@@ -6,8 +6,8 @@ use super::neutral::warm;
 use super::plain::doubling;
 use crate::client::cluster_policy::usual_trouble;
 use crate::client::{
-    AskWhom, Backoff, ClusterPolicy, ErrorAction, OwnAddress, Policy, ReadFrom, Refresh, Scope,
-    SendTo, TimeoutAction, Trouble,
+    AskOver, AskWhom, Backoff, ClusterPolicy, ErrorAction, OwnAddress, Policy, ReadFrom, Refresh,
+    Scope, SendTo, TimeoutAction, Trouble,
 };
 use rebound_engine::Duration;
 
@@ -137,8 +137,30 @@ pub(super) const REDIS_PY_CLUSTER: Preset = Preset {
         "cluster.py:1923: redirect redirect_delay cluster.moved_corrects cluster.on_moved",
         "cluster.py:1923: cluster.on_tryagain cluster.on_clusterdown",
         "_defaults.py:37-39: dial_backoff dial_attempts timeout_resends",
+        "8.2.1, cluster.py:3561-3600, 4497: cluster.moved_promotes",
+        "8.2.1, cluster.py:3944-3974: ask_over",
     ],
     build: redis_py,
+};
+
+pub(super) const VALKEY_PY_CLUSTER: Preset = Preset {
+    name: "valkey-py-cluster",
+    aliases: &[],
+    id: "C5",
+    represents: "valkey-py's ValkeyCluster: as redis-py, but four attempts without a pause at a node that is gone",
+    source: "valkey-io/valkey-py 6.2.0",
+    release: Some("valkey-py 6.2.0"),
+    read: &[
+        "valkey/cluster.py:209: max_redirects",
+        "valkey/cluster.py:500-503: dial_attempts timeout_resends cluster.on_moved",
+        "valkey/cluster.py:1169-1184: dial_backoff cluster.on_trouble cluster.trouble",
+        "valkey/cluster.py:1185-1207: redirect redirect_delay cluster.moved_corrects cluster.on_ask",
+        "valkey/cluster.py:1202-1216: cluster.on_tryagain cluster.on_clusterdown on_readonly",
+        "valkey/client.py:178: command_timeout",
+        "valkey/cluster.py:1387-1415, 1609: cluster.moved_promotes",
+        "valkey/cluster.py:1508-1556: ask_over",
+    ],
+    build: valkey_py,
 };
 
 pub(super) const IOREDIS_CLUSTER: Preset = Preset {
@@ -158,6 +180,7 @@ pub(super) const IOREDIS_CLUSTER: Preset = Preset {
         "lib/cluster/index.ts:647-681: redirect cluster.moved_corrects cluster.on_moved",
         "lib/cluster/index.ts:647-681: cluster.own_address",
         "lib/cluster/index.ts:972: cluster.every",
+        "6.2.0, built/cluster/index.js:949-956: ask_over",
     ],
     build: ioredis,
 };
@@ -166,12 +189,12 @@ pub(super) const GLIDE_CLUSTER: Preset = Preset {
     name: "glide-cluster",
     aliases: &["valkey-glide-cluster"],
     id: "C7",
-    represents: "valkey-glide's cluster client: three redirects within 250 ms; MOVED corrects the slot, the map is renewed at most every 15 s",
+    represents: "valkey-glide's cluster client: three redirects within 250 ms; MOVED corrects the slot, or the shard after a failover; the map is renewed at most every 15 s",
     source: "valkey-io/valkey-glide 7d61630: glide-core client/mod.rs:53-56, 2331; redis-rs cluster_async/mod.rs:143-190, 1437-1476, cluster_topology.rs",
     release: Some("valkey-glide 2.6 (in preparation), commit 7d61630"),
     read: &[
         "glide-core/src/client/mod.rs:53-56: max_redirects redirect_deadline command_timeout",
-        "glide-core/src/client/mod.rs:53-56: cluster.every",
+        "glide-core/src/client/mod.rs:53-56: unsent_timeout cluster.every",
         "glide-core/src/client/mod.rs:336: on_timeout",
         "glide-core/src/client/types.rs:57: dial_timeout",
         "glide-core/redis-rs/redis/src/cluster_client.rs:70-79: cluster.on_tryagain",
@@ -180,6 +203,8 @@ pub(super) const GLIDE_CLUSTER: Preset = Preset {
         "glide-core/redis-rs/redis/src/cluster_async/mod.rs:143-190: cluster.moved_corrects",
         "glide-core/redis-rs/redis/src/cluster_async/mod.rs:143-190: cluster.own_address",
         "glide-core/redis-rs/redis/src/cluster_topology.rs: cluster.on_moved cluster.on_trouble",
+        "glide-core/redis-rs/redis/src/cluster_async/mod.rs:2900-2947: cluster.moved_promotes",
+        "glide-core/redis-rs/redis/src/cluster_async/mod.rs:1711, 2803: warm_up ask_over",
     ],
     build: glide,
 };
@@ -213,6 +238,7 @@ pub(super) fn neutral() -> Policy {
         cluster: Some(ClusterPolicy {
             send_to: SendTo::Owner,
             moved_corrects: true,
+            moved_promotes: false,
             on_moved: Refresh::AtOnce,
             on_ask: Refresh::Never,
             on_trouble: Refresh::AtOnce,
@@ -368,18 +394,34 @@ fn go_redis() -> Policy {
 }
 
 /// Sixteen sendings are fifteen follows. It waits 50 ms at a `TRYAGAIN` only in the second half
-/// of them; the model waits each time, eight times.
+/// of them; the model waits each time, eight times. The slots of a range share one list of nodes,
+/// so a `MOVED` to a replica promotes it for that range; in the model, for its whole shard.
 fn redis_py() -> Policy {
     Policy {
         max_redirects: Some(15),
-        dial_backoff: Backoff::exponential(Duration::millis(10), Duration::secs(1)),
+        ask_over: AskOver::NewAtStart,
+        dial_backoff: super::plain::redis_py().dial_backoff,
         dial_attempts: Some(11),
         timeout_resends: Some(10),
         on_transient: ErrorAction::Surface,
         ..departing(|cluster| {
+            cluster.moved_promotes = true;
             cluster.on_moved = Refresh::EveryNth(5);
             cluster.on_tryagain = retry(8, Backoff::constant(Duration::millis(50)));
             cluster.on_clusterdown = retry(10, Backoff::constant(Duration::millis(250)));
+        })
+    }
+}
+
+/// It waits for a new map before each attempt; the model does not.
+fn valkey_py() -> Policy {
+    Policy {
+        dial_backoff: Backoff::NONE,
+        dial_attempts: Some(4),
+        command_timeout: None,
+        timeout_resends: Some(3),
+        ..changed(redis_py(), |cluster| {
+            cluster.on_clusterdown = retry(3, Backoff::constant(Duration::millis(250)));
         })
     }
 }
@@ -390,6 +432,7 @@ fn ioredis() -> Policy {
     Policy {
         max_redirects: Some(16),
         dial_timeout: Duration::secs(10),
+        ask_over: AskOver::New,
         dial_backoff: pause,
         dial_attempts: Some(16),
         command_timeout: None,
@@ -421,11 +464,14 @@ fn glide() -> Policy {
         redirect_deadline: Some(Duration::millis(250)),
         dial_timeout: Duration::secs(2),
         warm_up: true,
+        ask_over: AskOver::Own,
         command_timeout: Some(Duration::millis(250)),
         on_timeout: TimeoutAction::Keep,
+        unsent_timeout: Some(Duration::millis(250)),
         timeout_resends: Some(0),
         on_transient: ErrorAction::Surface,
         ..departing(|cluster| {
+            cluster.moved_promotes = true;
             cluster.on_moved = rarely;
             cluster.on_trouble = rarely;
             cluster.every = Some(Duration::secs(60));

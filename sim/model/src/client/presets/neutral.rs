@@ -3,7 +3,7 @@
 
 use super::Preset;
 use crate::client::{
-    Application, Backoff, Batch, DisconnectAction, Epochs, ErrorAction, Policy, Reach,
+    Application, AskOver, Backoff, Batch, DisconnectAction, Epochs, ErrorAction, Policy, Reach,
     RedirectAction, Scope, TimeoutAction,
 };
 use rebound_engine::Duration;
@@ -155,12 +155,14 @@ pub(super) fn warm() -> Policy {
         dial_timeout: Duration::secs(5),
         resubscribe: false,
         warm_up: true,
+        ask_over: AskOver::Shared,
         dial_backoff: Backoff::constant(Duration::millis(100)),
         dial_attempts: None,
         command_timeout: Some(Duration::secs(5)),
         on_timeout: TimeoutAction::Close,
         unsent_timeout: None,
         timeout_resends: Some(3),
+        resend_delay: Backoff::NONE,
         on_readonly: ErrorAction::Surface,
         on_transient: ErrorAction::Retry {
             attempts: 10,

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::Preset;
-use crate::client::{Policy, Reach, RedirectAction};
+use crate::client::{AskOver, Backoff, Policy, Reach, RedirectAction, SentinelOrder};
 
 /// A parameter of a preset.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,14 +94,23 @@ impl Preset {
 /// Whether a parameter stands for a feature that is off. Epochs are a remedy that no library knows.
 fn is_off(policy: &Policy, name: &str) -> bool {
     let cluster = policy.cluster.as_ref();
+    let sentinel = policy.sentinel.as_ref();
     match name {
+        "sentinel.close_replica" => sentinel.is_some_and(|sentinel| !sentinel.close_replica),
+        "sentinel.order" => {
+            sentinel.is_some_and(|sentinel| sentinel.order == SentinelOrder::UntilNamed)
+        }
+        "sentinel.redial" => sentinel.is_some_and(|sentinel| !sentinel.redial),
+        "cluster.moved_promotes" => cluster.is_some_and(|cluster| !cluster.moved_promotes),
         "cluster.ask_timeout" => cluster.is_some_and(|cluster| cluster.ask_timeout.is_none()),
+        "ask_over" => policy.ask_over == AskOver::Shared,
         "bounce_guard" => policy.bounce_guard.is_none(),
         "epochs" => true,
         "max_transaction_redirects" => policy.max_transaction_redirects.is_none(),
         "on_loading" => policy.on_loading.is_none(),
         "on_masterdown" => policy.on_masterdown.is_none(),
         "refresh" => policy.refresh.is_none(),
+        "resend_delay" => policy.resend_delay == Backoff::NONE,
         "same_node_only" => !policy.same_node_only,
         "stale_filter" => !policy.stale_filter,
         _ => false,

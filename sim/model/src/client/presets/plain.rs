@@ -125,6 +125,71 @@ pub(super) const VALKEY_GLIDE: Preset = Preset {
     build: glide,
 };
 
+pub(super) const REDIS_PY: Preset = Preset {
+    name: "redis-py",
+    aliases: &[],
+    id: "P6",
+    represents: "redis-py, blocking or with asyncio: tries again ten times after a time-out or a lost connection",
+    source: "redis/redis-py 8.2.1",
+    release: Some("redis-py 8.2.1"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "redis/_defaults.py:7-8: dial_timeout command_timeout",
+        "redis/_defaults.py:37-39: dial_attempts timeout_resends",
+        "redis/backoff.py:193-194: dial_backoff resend_delay",
+        "redis/client.py:959-985: on_timeout on_disconnect on_readonly on_transient on_noreplicas",
+        "redis/exceptions.py (BusyLoadingError is a ConnectionError): on_loading",
+    ],
+    build: redis_py,
+};
+
+pub(super) const REDIS_RS: Preset = Preset {
+    name: "redis-rs",
+    aliases: &[],
+    id: "P6",
+    represents: "redis-rs' blocking connection: no limit for a reply, and one attempt at everything",
+    source: "redis-rs/redis-rs redis-1.8.5",
+    release: Some("redis-rs 1.8.5"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "redis/src/client.rs:66-68: dial_attempts command_timeout",
+        "redis/src/connection.rs:2111: timeout_resends on_readonly on_transient on_noreplicas",
+    ],
+    build: bare_connection,
+};
+
+pub(super) const FRED: Preset = Preset {
+    name: "fred",
+    aliases: &[],
+    id: "P6",
+    represents: "fred with its default ReconnectPolicy: connects again after a second; three attempts, no limit for a reply",
+    source: "aembke/fred.rs v10.1.0",
+    release: Some("fred 10.1.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "src/types/config.rs:124-133: dial_backoff dial_attempts",
+        "src/types/config.rs:474-488: dial_timeout timeout_resends",
+        "src/types/config.rs:535-538: command_timeout",
+        "src/router/utils.rs:383-408: resend_delay on_disconnect",
+        "src/router/responses.rs:282-293: on_readonly on_transient on_noreplicas",
+    ],
+    build: fred,
+};
+
+pub(super) const HIREDIS: Preset = Preset {
+    name: "hiredis",
+    aliases: &[],
+    id: "P6",
+    represents: "hiredis' blocking API: no limit for a reply, and one attempt at everything",
+    source: "redis/hiredis v0.14.1",
+    release: Some("hiredis 0.14.1"),
+    read: &[
+        "no CLIENT CAPA on the wire: capa",
+        "hiredis.h:153-163: dial_attempts timeout_resends command_timeout",
+    ],
+    build: bare_connection,
+};
+
 pub(super) const VALKEY_GO_FAILOVER: Preset = Preset {
     name: "valkey-go-failover",
     aliases: &[],
@@ -232,6 +297,50 @@ pub(super) fn node_redis() -> Policy {
         unsent_timeout: Some(Duration::secs(5)),
         timeout_resends: Some(0),
         resubscribe: true,
+        ..no_capa()
+    }
+}
+
+/// It draws a wait and then caps it at a second. The model caps first, so its last waits are shorter.
+pub(super) fn redis_py() -> Policy {
+    let backoff = Backoff::exponential(Duration::millis(20), Duration::secs(1));
+    Policy {
+        dial_backoff: backoff,
+        dial_attempts: Some(11),
+        timeout_resends: Some(10),
+        resend_delay: backoff,
+        on_loading: Some(ErrorAction::Reconnect {
+            attempts: 10,
+            backoff,
+        }),
+        ..no_capa()
+    }
+}
+
+/// A connection that the application replaces, for its next command, when it has failed.
+fn bare_connection() -> Policy {
+    Policy {
+        dial_attempts: Some(1),
+        command_timeout: None,
+        timeout_resends: Some(0),
+        ..no_capa()
+    }
+}
+
+/// How long fred waits before each attempt to connect again.
+pub(super) const FRED_WAIT: Backoff = Backoff {
+    jitter: Some(Duration::millis(100)),
+    ..Backoff::constant(Duration::secs(1))
+};
+
+/// Without a `ReconnectPolicy` it does not connect again at all.
+pub(super) fn fred() -> Policy {
+    Policy {
+        dial_timeout: Duration::secs(10),
+        dial_backoff: FRED_WAIT,
+        command_timeout: None,
+        timeout_resends: Some(2),
+        resend_delay: FRED_WAIT,
         ..no_capa()
     }
 }

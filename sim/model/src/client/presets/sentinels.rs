@@ -2,8 +2,10 @@
 
 use super::Preset;
 use super::neutral::no_capa;
+use super::plain::{FRED_WAIT, fred};
 use crate::client::{
-    Backoff, DisconnectAction, ErrorAction, Policy, SentinelPolicy, SentinelQuestion,
+    AskOver, Backoff, DisconnectAction, ErrorAction, Policy, SentinelOrder, SentinelPolicy,
+    SentinelQuestion,
 };
 use rebound_engine::Duration;
 
@@ -65,8 +67,9 @@ const READ_OF_IOREDIS: &[&str] = &[
     "RedisOptions.ts (commandTimeout): command_timeout",
     "RedisOptions.ts (reconnectOnError): on_readonly",
     "SentinelConnector/index.ts (resolveMaster): sentinel.ask",
-    "SentinelConnector/index.ts (connect): sentinel.each_connection",
+    "SentinelConnector/index.ts (connect): sentinel.each_connection sentinel.order",
     "Redis.ts (_readyCheck): sentinel.check_role",
+    "redis/event_handler.ts (connectHandler, closeHandler): sentinel.close_replica resend_delay",
     "SentinelConnector/index.ts (failoverDetector, off by default): sentinel.on_switch",
 ];
 
@@ -118,9 +121,12 @@ pub(super) const NODE_REDIS: Preset = Preset {
     read: &[
         "no CLIENT CAPA in its source: capa",
         "sentinel/index.ts (execute, maxCommandRediscovers): on_readonly on_disconnect timeout_resends",
-        "sentinel/index.ts (observe): sentinel.ask sentinel.check_role",
+        "sentinel/index.ts (observe): sentinel.check_role",
         "sentinel/index.ts (transform): sentinel.each_connection",
         "sentinel/index.ts (handlePubSub), by +slave, since the name of +switch-master is misspelt: sentinel.on_switch",
+        "6.4.0, sentinel/utils.ts (parseNode): sentinel.ask",
+        "6.4.0, dist/lib/sentinel/index.js:806-834: sentinel.order",
+        "6.4.0, dist/lib/sentinel/index.js:1336: sentinel.redial",
     ],
     build: || {
         let (attempts, backoff) = (16, Backoff::constant(Duration::secs(1)));
@@ -129,6 +135,9 @@ pub(super) const NODE_REDIS: Preset = Preset {
             on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
             timeout_resends: Some(16),
             sentinel: Some(SentinelPolicy {
+                ask: SentinelQuestion::Settled,
+                order: SentinelOrder::Same,
+                redial: true,
                 on_switch: Some(Duration::secs(1)),
                 ..ASKING
             }),
@@ -296,13 +305,17 @@ pub(super) const REDIS_RS: Preset = Preset {
         "sentinel.rs (find_valid_master): sentinel.ask sentinel.check_role",
         "sentinel.rs (SentinelClient.get_connection): sentinel.each_connection",
         "sentinel.rs, which subscribes to nothing: sentinel.on_switch",
+        "1.8.5, sentinel.rs:427-445, 1344-1347: ask_over",
+        "1.8.5, sentinel.rs (find_master_address): sentinel.order",
     ],
     build: || Policy {
+        ask_over: AskOver::New,
         on_readonly: ErrorAction::Leave,
         dial_attempts: Some(1),
         timeout_resends: Some(0),
         sentinel: Some(SentinelPolicy {
             ask: SentinelQuestion::Masters,
+            order: SentinelOrder::UntilConfirmed,
             check_role: true,
             ..ASKING
         }),
@@ -310,11 +323,46 @@ pub(super) const REDIS_RS: Preset = Preset {
     },
 };
 
+pub(super) const FRED: Preset = Preset {
+    name: "fred-sentinel",
+    aliases: &[],
+    id: "S2",
+    represents: "fred with Sentinel and its default ReconnectPolicy: commands wait while it asks once a second",
+    source: "aembke/fred.rs v10.1.0",
+    release: Some("fred 10.1.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "src/types/config.rs:124-133: dial_backoff dial_attempts",
+        "src/types/config.rs:474-488: dial_timeout timeout_resends",
+        "src/types/config.rs:535-538: command_timeout",
+        "src/router/utils.rs:383-408: resend_delay on_disconnect",
+        "src/router/responses.rs:282-293: on_readonly on_transient on_noreplicas",
+        "src/router/sentinel.rs:196: sentinel.ask",
+        "src/router/sentinel.rs:236: sentinel.check_role sentinel.close_replica",
+        "src/router/sentinel.rs:318: sentinel.each_connection sentinel.on_switch",
+    ],
+    build: || Policy {
+        on_disconnect: DisconnectAction::Rediscover {
+            attempts: u32::MAX,
+            backoff: FRED_WAIT,
+        },
+        sentinel: Some(SentinelPolicy {
+            check_role: true,
+            close_replica: true,
+            ..ASKING
+        }),
+        ..fred()
+    },
+};
+
 /// Asks before each connection, and believes what it is told.
 const ASKING: SentinelPolicy = SentinelPolicy {
     ask: SentinelQuestion::Address,
+    order: SentinelOrder::UntilNamed,
     each_connection: true,
     check_role: false,
+    close_replica: false,
+    redial: false,
     on_switch: None,
 };
 
@@ -325,12 +373,15 @@ fn waiting(backoff: Backoff) -> Policy {
         dial_backoff: backoff,
         command_timeout: None,
         timeout_resends: None,
+        resend_delay: backoff,
         on_disconnect: DisconnectAction::Rediscover {
             attempts: 20,
             backoff,
         },
         sentinel: Some(SentinelPolicy {
+            order: SentinelOrder::InTurn,
             check_role: true,
+            close_replica: true,
             ..ASKING
         }),
         ..no_capa()

@@ -420,8 +420,8 @@ fn moved_to_one_s_own_address_is_resent_or_redialled() {
     assert_eq!(dials("warm-cluster"), 1);
     assert_eq!(dials("lettuce-cluster"), 1);
     assert_eq!(dials("ioredis-cluster"), 2);
-    // It connects to all nodes at the start, and once more.
-    assert_eq!(dials("glide-cluster"), 2);
+    // It connects to all nodes twice at the start, and once more.
+    assert_eq!(dials("glide-cluster"), 3);
 }
 
 #[test]

@@ -227,3 +227,12 @@ fn waits_that_grow_exactly_differ_by_their_jitter() {
     };
     assert_eq!(drawn.bounds(2), between(0, 200));
 }
+
+#[test]
+fn a_resend_can_wait() {
+    let wait = Duration::millis(70);
+    let mut rig = writer(|policy| policy.resend_delay = Backoff::constant(wait), 1);
+    rig.run(ms(1_000), |_, _, _| Does::Hangs);
+    assert_eq!(rig.dials()[1].0, rig.sends()[0].0 + RTT + wait);
+    assert_eq!(outcomes(&rig), [CommandOutcome::Disconnected]);
+}

@@ -12,6 +12,7 @@ mod order;
 mod presets;
 mod random;
 mod refresh;
+mod sentinels;
 
 use std::collections::BTreeMap;
 
@@ -86,7 +87,11 @@ pub(super) fn served(command: Command) -> Does {
 /// A Sentinel's answer.
 pub(super) fn named(primary: Addr, down: bool) -> Reply {
     let node = NodeId(primary.0);
-    Reply::Sentinel(Answer::Primary { node, down })
+    Reply::Sentinel(Answer::Primary {
+        node,
+        down,
+        failing_over: false,
+    })
 }
 
 pub(super) fn role(role: Role, primary: Option<Addr>) -> Reply {

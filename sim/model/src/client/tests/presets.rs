@@ -148,6 +148,10 @@ fn libraries_without_the_capability_differ_in_their_limits() {
     assert_eq!(limits("lettuce"), (Some(minute), keep, Some(minute), None));
     let glide = (Some(quarter), keep, Some(quarter), Some(0));
     assert_eq!(limits("valkey-glide"), glide);
+    assert_eq!(limits("redis-py"), (five, close, None, Some(10)));
+    assert_eq!(limits("fred"), (None, close, None, Some(2)));
+    assert_eq!(limits("redis-rs"), (None, close, None, Some(0)));
+    assert_eq!(get("hiredis"), get("redis-rs"));
     assert_eq!(get("ioredis").dial_attempts, Some(20));
     let waits = |name: &str, k| {
         let (shortest, longest) = get(name).dial_backoff.bounds(k);
@@ -238,6 +242,7 @@ fn clusters_have_presets_of_their_own() {
     assert_eq!(get("ioredis-cluster").command_timeout, None);
     let glide = cluster("glide-cluster");
     assert_eq!(glide.on_moved, Refresh::AtMostEvery(Duration::secs(15)));
+    assert!(glide.moved_promotes && cluster("redis-py-cluster").moved_promotes);
     assert_eq!(cluster("valkey-cli-cluster").send_to, SendTo::PresentNode);
     assert_eq!(
         get("glide-cluster").command_timeout,
@@ -255,6 +260,7 @@ fn more_libraries_know_clusters() {
         ("redisson-cluster", None),
         ("stackexchange-redis-cluster", Some(1)),
         ("fred-cluster", Some(5)),
+        ("valkey-py-cluster", Some(15)),
         ("libvalkey-cluster", Some(5)),
         ("valkey-swift-cluster", Some(4)),
     ] {

@@ -69,3 +69,32 @@ fn the_question_has_a_time_out_of_its_own() {
     assert_eq!(asked(None), (1, 0));
     assert_eq!(asked(Some(Duration::secs(1))), (2, 1));
 }
+
+#[test]
+fn questions_can_have_connections_of_their_own() {
+    let made_and_open = |ask_over| {
+        let policy = policy_with(|policy, cluster| {
+            cluster.every = Some(Duration::millis(60));
+            policy.ask_over = ask_over;
+            policy.warm_up = true;
+        });
+        let mut rig = writer(policy, 10);
+        rig.run(ms(100), |_, command, _| served(command));
+        served_all(&rig, 10);
+        (rig.dials().len(), rig.open())
+    };
+    assert_eq!(made_and_open(AskOver::Shared), (2, 2));
+    assert_eq!(made_and_open(AskOver::Own), (4, 4));
+    assert_eq!(made_and_open(AskOver::New), (4, 2));
+    assert_eq!(made_and_open(AskOver::NewAtStart), (3, 2));
+}
+
+#[test]
+fn node_redis_asks_when_a_node_has_been_unreachable_for_five_seconds() {
+    let mut rig = writer(policy("node-redis-cluster").expect("known"), 50);
+    rig.down = vec![NEW];
+    for (until, questions) in [(4_900, 1), (5_100, 2)] {
+        rig.run(ms(until), |_, command, _| served(command));
+        assert_eq!(rig.count(CommandKind::ClusterSlots), questions);
+    }
+}
