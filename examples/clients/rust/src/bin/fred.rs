@@ -1,0 +1,60 @@
+//! fred in a failover of `rebound serve`.
+
+use std::time::Instant;
+
+use client_examples::{Kind, Tally, commands, pauses, setting};
+use fred::prelude::*;
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<(), Error> {
+    let config = Config {
+        server: servers()?,
+        ..Config::default()
+    };
+    let client = Builder::from_config(config)
+        .with_connection_config(|connection| connection.auto_client_setname = true)
+        // Without a policy it never connects again.
+        .set_policy(ReconnectPolicy::default())
+        .build()?;
+    client.init().await?;
+
+    let mut tally = Tally::default();
+    let mut pause = pauses();
+    for (kind, key) in commands() {
+        let issued = Instant::now();
+        let result: Result<(), Error> = match kind {
+            Kind::Set => client.set(key, "value", None, None, false).await,
+            Kind::Get => client.get(key).await,
+        };
+        tally.count(kind, issued, result.as_ref().err().map(code_of));
+        tokio::time::sleep(pause()).await;
+    }
+    println!("{tally}");
+    Ok(())
+}
+
+fn servers() -> Result<ServerConfig, Error> {
+    let (host, port) = (setting("HOST"), setting("PORT").parse()?);
+    Ok(match setting("MODE").as_str() {
+        "cluster" => ServerConfig::new_clustered(vec![(host, port)]),
+        "sentinel" => ServerConfig::Sentinel {
+            hosts: setting("SENTINELS")
+                .split(',')
+                .map(Server::try_from)
+                .collect::<Result<_, _>>()?,
+            service_name: setting("SERVICE"),
+        },
+        _ => ServerConfig::new_centralized(host, port),
+    })
+}
+
+fn code_of(error: &Error) -> &str {
+    let text = error.details();
+    match (error.kind(), text.split_once(' ')) {
+        (_, Some((code @ ("READONLY" | "CLUSTERDOWN"), _))) => code,
+        (ErrorKind::Timeout, _) => "TIMEOUT",
+        (ErrorKind::Routing, _) => "UNREACHABLE",
+        (ErrorKind::IO | ErrorKind::Canceled, _) => "DISCONNECTED",
+        _ => text,
+    }
+}

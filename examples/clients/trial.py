@@ -1,0 +1,239 @@
+#!/usr/bin/env python3
+"""Takes client libraries and their presets through the same failovers, and compares them.
+
+Prints a table in Markdown. Ends with 1 if a case differs in every try. README.md has the rules.
+"""
+
+import argparse
+import collections
+import json
+import re
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+PYTHON = "target/python/bin/python"
+VALKEY_PY = f"{PYTHON} python/valkey_py.py"
+
+SEEDS = range(1, 21)
+COUNT_TOLERANCE = 0.25
+OUTAGE_TOLERANCE_MS = 100
+
+# Errors that an application can see although no server has sent them.
+NOT_ON_THE_WIRE = {"TIMEOUT", "UNREACHABLE", "DISCONNECTED"}
+UNKNOWN_TO_VALKEY = {"CLIENT MAINT_NOTIFICATIONS"}
+
+# A mode is what the name of a preset ends with.
+STANDALONE, CLUSTER, SENTINEL = ALL = ("", "-cluster", "-sentinel")
+
+Library = collections.namedtuple("Library", "name preset modes command")
+LIBRARIES = [
+    Library("valkey-py", "valkey-py", ALL, VALKEY_PY),
+    Library("valkey-py follow", "valkey-py-retry", [STANDALONE], f"{VALKEY_PY} --follow"),
+    Library("valkey-py reads", "valkey-py-retry", [STANDALONE], f"{VALKEY_PY} --follow --reads"),
+    Library("redis-py", "redis-py", ALL, f"{PYTHON} python/redis_py.py"),
+    Library("redis-py asyncio", "redis-py", ALL, f"{PYTHON} python/redis_py_asyncio.py"),
+    Library("valkey-glide", "glide", [STANDALONE, CLUSTER], f"{PYTHON} python/valkey_glide.py"),
+    Library("ioredis", "ioredis", ALL, "node node/ioredis.mjs"),
+    Library("iovalkey", "iovalkey", ALL, "node node/iovalkey.mjs"),
+    Library("node-redis", "node-redis", ALL, "node node/node-redis.mjs"),
+    Library("redis-rs", "redis-rs", ALL, "target/debug/redis-rs"),
+    Library("fred", "fred", ALL, "target/debug/fred"),
+    Library("hiredis", "hiredis", [STANDALONE], "target/hiredis"),
+]
+
+Failover = collections.namedtuple("Failover", "scenario behaviour mode start")
+PLANNED = [
+    Failover("clean-failover", "8.0.1", STANDALONE, "old"),
+    Failover("handover-slow", "8.0.0-rc1", STANDALONE, "old"),
+    Failover("handover-slow", "9.1", STANDALONE, "old"),
+    Failover("replicaof-primary-first", "8.0.1", STANDALONE, "old"),
+    Failover("cluster-failover", "8.0.1", CLUSTER, "b"),
+    Failover("sentinel-coordinated", "8.0.1", SENTINEL, "old"),
+]
+CRASHES = [
+    Failover("cluster-primary-crash", "8.0.1", CLUSTER, "b"),
+    Failover("sentinel-classic-crash", "8.0.1", SENTINEL, "old"),
+]
+
+
+class Failed(Exception):
+    """A run gave no result."""
+
+
+@dataclass
+class Case:
+    """A library and a preset in one failover. Its runs yield figures: {measure: {kind: number}}."""
+
+    program: Path
+    library: Library
+    failover: Failover
+    preset: str
+
+    def __str__(self):
+        return f"{self.library.name} | {self.failover.scenario} {self.failover.behaviour}"
+
+    def scenario(self):
+        """The scenario with one client that does what the examples do."""
+        path = HERE / "../../scenarios" / f"{self.failover.scenario}.json"
+        writes = "--reads" not in self.library.command
+        client = {
+            "name": "app",
+            "policy": self.preset,
+            "start": self.failover.start,
+            "arrive": "0",
+            "workload": {"keys": 1000, "mix": {"get": 1, "set": int(writes)}},
+        }
+        changes = {"behaviour": self.failover.behaviour, "clients": [client]}
+        return json.loads(path.read_text()) | changes
+
+    def rebound(self, command, seed, *options):
+        with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
+            print(json.dumps(self.scenario()), file=file, flush=True)
+            words = [self.program, command, file.name, f"--seed={seed}", "--format=json", *options]
+            try:
+                ended = subprocess.run(words, cwd=HERE, capture_output=True, text=True, timeout=90)
+            except subprocess.TimeoutExpired as error:
+                raise Failed(f"`rebound {command}` did not end") from error
+        if ended.returncode not in (0, 1, 3):  # clean, flagged, inconclusive
+            raise Failed(f"`rebound {command}` ended with {ended.returncode}: {ended.stderr!r}")
+        return ended
+
+    def run_preset(self, seed):
+        run = json.loads(self.rebound("run", seed).stdout)
+        trace = self.rebound("replay", seed, "--all", "--kind=connection").stdout
+        connections = sum(
+            event["who"] == "app/0" and bool(re.match("is connected to (?!sentinel)", event["words"]))
+            for event in map(json.loads, trace.splitlines())
+        )
+        outage = max(run["groups"][0][kind]["longest_outage_ns"] for kind in ("reads", "writes"))
+        return figures(run["hops"]["total"], run["errors"], connections, round(outage / 1e6))
+
+    def run_library(self, seed):
+        """The figures, and what `serve` got wrong."""
+        ended = self.rebound("serve", seed, "--", *self.library.command.split())
+        line = re.search(r'^\{.*"outage_ms".*\}$', ended.stderr, re.MULTILINE)
+        if not line:
+            raise Failed(f"the example printed no result: {ended.stderr!r}")
+        seen, wire = json.loads(line[0]), json.loads(ended.stdout)
+        connections = sum(client["connections"] for client in wire["clients"])
+        found = figures(wire["run"]["hops"]["total"], seen["errors"], connections, seen["outage_ms"])
+        return found, list(mistakes_of_serve(seen, wire, self.failover))
+
+
+def figures(hops, errors, connections, outage):
+    return {
+        "hops": {"": hops},
+        "errors": errors,
+        "connections": {"": connections},
+        "outage": {"ms": outage},
+    }
+
+
+def mistakes_of_serve(seen, wire, failover):
+    """Compares what `serve` inferred from the wire with what the application saw."""
+    for name in wire["unknown_commands"].keys() - UNKNOWN_TO_VALKEY:
+        yield f"serve does not know {name}"
+    run = wire["run"]
+    counts = {
+        code: (run["errors"].get(code, 0), seen["errors"].get(code, 0))
+        for code in {*run["errors"], *seen["errors"]} - NOT_ON_THE_WIRE
+    }
+    counts["served"] = run["commands"]["served"], seen["served"]
+    # A command that failed in one of these ways may have had any reply.
+    hidden = sum(seen["errors"].get(code, 0) for code in NOT_ON_THE_WIRE)
+    if failover not in CRASHES:  # The wire does not show a hop to a dead node.
+        redirects = sum(client["redirects"] for client in wire["clients"])
+        counts["hops"] = run["hops"]["total"], redirects - seen["errors"].get("REDIRECT", 0)
+    for name, (inferred, actual) in counts.items():
+        if not actual <= inferred <= actual + hidden:
+            yield f"serve counts {inferred} {name}, the application {actual}"
+
+
+def compare(measure, library, presets):
+    """Whether a library's figures are within those of its preset's runs, and both as text."""
+    agrees, texts = True, []
+    for kind in sorted(set(library).union(*presets)):
+        found = library.get(kind, 0)
+        expected = [preset.get(kind, 0) for preset in presets]
+        low, high = min(expected), max(expected)
+        if measure == "outage":
+            agrees &= low - OUTAGE_TOLERANCE_MS <= found <= high + OUTAGE_TOLERANCE_MS
+        else:
+            agrees &= low * (1 - COUNT_TOLERANCE) <= found <= high * (1 + COUNT_TOLERANCE)
+        span = low if low == high else f"{low}–{high}"
+        texts.append(f"{found} / {span} {kind}".strip())
+    return agrees, ", ".join(texts) or "none"
+
+
+Result = collections.namedtuple("Result", "row agreements passed")
+
+
+def judge(case, presets, seed):
+    try:
+        found, problems = case.run_library(seed)
+    except Failed as error:
+        return Result(f"| {case} | | | | | {error} |", [False] * len(presets[0]), False)
+    compared = [compare(name, found[name], [run[name] for run in presets]) for name in found]
+    agreements = [agrees for agrees, _ in compared]
+    cells = [text if agrees else f"**{text}**" for agrees, text in compared]
+    row = f"| {case} | {' | '.join(cells)} | {'; '.join(problems)} |"
+    return Result(row, agreements, all(agreements) and not problems)
+
+
+def run_round(pool, cases, first_seed, tries):
+    """Runs each case, and those that differ with the next seed. Returns whether all passed."""
+    for attempt in range(1, tries + 1):
+        seed = first_seed + attempt - 1
+        print(f"\nSeed {seed}, try {attempt}: library / preset. Differences are bold.\n")
+        print("| library | failover | hops | errors | connections | longest outage | problems |")
+        print("|---|---|---|---|---|---|---|", flush=True)
+        results = list(pool.map(lambda case: judge(*case, seed), cases))
+        print(*(result.row for result in results), sep="\n")
+        agreements = [agrees for result in results for agrees in result.agreements]
+        print(f"\n{sum(agreements)} of {len(agreements)} comparisons agree.", flush=True)
+        cases = [case for case, result in zip(cases, results) if not result.passed]
+        if not cases:
+            break
+    return not cases
+
+
+def parse_arguments():
+    parser = argparse.ArgumentParser(description=__doc__)
+    add = parser.add_argument
+    add("rebound", type=Path, help="the program")
+    add("--crashes", action="store_true", help="run crashes instead of planned failovers")
+    add("--only", default="", metavar="REGEX", help="run the cases whose row matches")
+    add("--preset", metavar="NAME", help="compare with this preset instead of the library's own")
+    add("--repeat", type=int, default=1, metavar="K", help="run K rounds, with seeds 1 to K")
+    add("--tries", type=int, default=3, metavar="K", help="run a case that differs up to K times")
+    add("--jobs", type=int, default=8, metavar="N", help="run N cases at once")
+    return parser.parse_args()
+
+
+def main():
+    options = parse_arguments()
+    program = options.rebound.resolve()
+    cases = [
+        Case(program, library, failover, options.preset or library.preset + failover.mode)
+        for library in LIBRARIES
+        for failover in (CRASHES if options.crashes else PLANNED)
+        if failover.mode in library.modes
+    ]
+    cases = [case for case in cases if re.search(options.only, str(case))]
+    if not cases:
+        sys.exit(f"no case matches {options.only}")
+    with ThreadPoolExecutor(options.jobs) as pool:
+        # Presets go first: they keep the processor busy, which would disturb the libraries.
+        cases = [(case, list(pool.map(case.run_preset, SEEDS))) for case in cases]
+        passed = [run_round(pool, cases, seed + 1, options.tries) for seed in range(options.repeat)]
+    print(f"\n{sum(passed)} of {len(passed)} rounds passed.")
+    sys.exit(0 if all(passed) else 1)
+
+
+if __name__ == "__main__":
+    main()
