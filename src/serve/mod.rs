@@ -93,7 +93,7 @@ pub struct ServeReport {
     late_ns: u64,
 }
 
-/// What findings name as the file to replay, if there is none.
+/// Without `--record`, this stands for the file in the replay commands of findings.
 const NO_FILE: &str = "FILE_OF_RECORD";
 
 /// Serves the scenario, and writes the formats that are asked for however that ends.

@@ -319,16 +319,16 @@ fn stackexchange() -> Policy {
     }
 }
 
-/// Without a `ReconnectPolicy` it does not connect again at all.
 fn fred() -> Policy {
+    let alone = super::plain::fred();
     Policy {
         max_redirects: Some(5),
-        dial_timeout: Duration::secs(10),
+        dial_timeout: alone.dial_timeout,
         ask_over: AskOver::New,
-        dial_backoff: FRED_WAIT,
-        command_timeout: None,
-        timeout_resends: Some(2),
-        resend_delay: FRED_WAIT,
+        dial_backoff: alone.dial_backoff,
+        command_timeout: alone.command_timeout,
+        timeout_resends: alone.timeout_resends,
+        resend_delay: alone.resend_delay,
         on_transient: ErrorAction::Surface,
         ..departing(|cluster| {
             cluster.ask_timeout = Some(Duration::secs(10));
