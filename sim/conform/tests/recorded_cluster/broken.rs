@@ -149,6 +149,10 @@ fn told(script: &Script, milestone: &Milestone) -> Vec<String> {
             "Starting a failover election for epoch {epoch}, node config epoch is 1"
         )],
         What::Votes(to, epoch) => vec![format!("Failover auth granted to {} () for epoch {epoch}", id(to))],
+        What::Refuses(to, VoteRefusal::OldSlots) => vec![format!(
+            "Failover auth denied to {} (): slot 0 epoch (5) > reqConfigEpoch (1)",
+            id(to)
+        )],
         What::Refuses(to, why) => {
             assert_eq!(*why, VoteRefusal::VotedLately, "no other comes up here");
             vec![format!(

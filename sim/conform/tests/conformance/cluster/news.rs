@@ -28,6 +28,9 @@ fn others_learn_at_once_that_a_primary_is_a_replica_from_8_1_on() {
         fail_over(&mut bench, B, ClusterFailover::Agreed);
         let won = |node, what| node == B && matches!(what, ClusterEvent::ElectionWon { .. });
         until_seen(&mut bench, Duration::secs(1), won);
+        // An idle winner tells of it with its next cron.
+        let hears = |node, what| node == A && matches!(what, ClusterEvent::SlotsMoved { .. });
+        until_seen(&mut bench, Duration::millis(110), hears);
         let known = [C, D].map(|node| knows_replica(&mut bench, node, A));
         assert_eq!(known == [true, true], at_once, "{version}: {known:?}");
         bench.advance(TIMEOUT);

@@ -2,7 +2,7 @@
 //! `clusterFailoverReplaceYourPrimary`, 8.0.1, cluster_legacy.c).
 
 use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::{CountedRefusals, LostElection};
+use super::super::super::cluster_rules::{CountedRefusals, LostElection, News};
 use super::super::super::defect::Defect;
 use super::super::super::message::BusKind;
 use super::super::super::note::{CannotFailOver, ClusterEvent, ElectionReset, VoteRefusal};
@@ -319,7 +319,13 @@ impl Cluster {
         self.give_slots(&slots, me, turn);
         self.update_state(turn);
         self.save_config();
-        self.broadcast_pong(Audience::All, turn);
+        match turn.behaviour.cluster.news {
+            // The manual failover has not ended yet, so this PONG says PAUSED.
+            News::WithNextPing => self.broadcast_pong(Audience::All, turn),
+            // `CLUSTER_TODO_BROADCAST_ALL`. An election is won inside `clusterBeforeSleep`, so an idle
+            // node tells of it with its next cron (measured with 8.1.1 and 9.1.0: after 4 to 101 ms).
+            News::AtOnce | News::AlsoOfSubReplicas => self.todo.broadcast = true,
+        }
         self.reset_manual_failover(turn);
     }
 }
