@@ -472,6 +472,7 @@ fn findings_are_counted_by_what_caused_them() {
     let cases = [
         ("handover-slow", "bounce", "hand-over"),
         ("replicaof-primary-first", "bounce", "mutual-replicas"),
+        ("late-joiners", "bounce", "role-changes"),
         ("chained-replica", "bounce", "replica-chain"),
         ("cluster-resharding", "bounce", "slot-migration"),
         ("cluster-setslot-wrong-order", "bounce", "owners-disagree"),
@@ -498,6 +499,29 @@ fn findings_are_counted_by_what_caused_them() {
         assert!(told.any(|finding| finding.cause == cause), "{scenario}");
         let lost = report.findings_total.get("lost-write");
         assert_eq!(report.writes.lost, lost.copied().unwrap_or(0), "{scenario}");
+    }
+}
+
+#[test]
+fn slots_that_stay_in_their_shard_or_are_moved_on_are_no_undone_migration() {
+    for (node, run) in [
+        ("b2", r#""CLUSTER FAILOVER""#),
+        (
+            "c",
+            r#""CLUSTER SETSLOT 7 IMPORTING b", "CLUSTER SETSLOT 7 NODE c""#,
+        ),
+    ] {
+        let text = format!(
+            r#"{{"name": "moved", "cluster": {{}},
+            "nodes": [{{"name": "a"}}, {{"name": "b"}}, {{"name": "c"}}, {{"name": "b2", "replica_of": "b"}}],
+            "timeline": [
+                {{"at": "1s", "do": {{"command": {{"node": "a", "run": ["CLUSTER MIGRATESLOTS SLOTSRANGE 7 7 NODE b"]}}}}}},
+                {{"at": "3s", "do": {{"command": {{"node": "{node}", "run": [{run}]}}}}}}
+            ]}}"#
+        );
+        let plan = Arc::new(parse(&text, "moved.json").expect("a scenario"));
+        let report = Runner::new(plan, behaviour("9.1")).run(1, &mut NoTrace);
+        assert_eq!(report.findings, [], "{run}");
     }
 }
 

@@ -73,10 +73,12 @@ impl<'a> Redirects<'a> {
         if let Some(hop) = self.led_back() {
             return Why::OwnName(hop);
         }
-        match (self.hops[0].via.slot(), self.there_and_back()) {
-            (Some(slot), back) => self.in_cluster(slot, back),
-            (None, Some((one, other))) => self.to_each_other(one, other),
-            (None, None) => self.as_roles_changed(),
+        let mut pairs = self.there_and_back();
+        match self.hops[0].via.slot() {
+            Some(slot) => self.in_cluster(slot, pairs.next()),
+            None => pairs
+                .find_map(|(one, other)| self.to_each_other(one, other))
+                .unwrap_or_else(|| self.as_roles_changed()),
         }
     }
 
@@ -185,27 +187,27 @@ impl<'a> Redirects<'a> {
     }
 
     /// Two redirects in a row of nodes that sent the client to each other.
-    fn there_and_back(&self) -> Option<(&'a Hop, &'a Hop)> {
-        let mut pairs = self.hops.windows(2).map(|pair| (&pair[0], &pair[1]));
-        pairs.find(|(one, other)| {
+    fn there_and_back(&self) -> impl Iterator<Item = (&'a Hop, &'a Hop)> {
+        let pairs = self.hops.windows(2).map(|pair| (&pair[0], &pair[1]));
+        pairs.filter(|(one, other)| {
             self.target(one) == Some(other.from) && self.target(other) == Some(one.from)
         })
     }
 
-    fn to_each_other(&self, one: &Hop, other: &Hop) -> Why<'a> {
+    fn to_each_other(&self, one: &Hop, other: &Hop) -> Option<Why<'a>> {
         let in_progress = |hop: &&Hop| hop.belief.failover == FailoverState::InProgress;
         if let Some(old) = [one, other].into_iter().find(in_progress) {
             let new = if old.from == one.from { other } else { one };
-            return Why::HandOver(old.from, new.from);
+            return Some(Why::HandOver(old.from, new.from));
         }
         let is_replica = |hop: &Hop| hop.belief.role == Role::Replica;
-        match is_replica(one) && is_replica(other) {
-            true => Why::MutualReplicas(one.from, other.from),
-            false => self.as_roles_changed(),
-        }
+        // If the first was promoted meanwhile, the second sent the client to the primary.
+        let is_promoted = self.known.chronicle.was_primary_before(one.from, other.at);
+        (is_replica(one) && is_replica(other) && !is_promoted)
+            .then_some(Why::MutualReplicas(one.from, other.from))
     }
 
-    /// Nodes did not send the client to each other: the roles that changed meanwhile, if any did.
+    /// No two nodes were replicas of each other: the roles that changed meanwhile, if any did.
     fn as_roles_changed(&self) -> Why<'a> {
         let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
         let since = self.issued.unwrap_or(first);

@@ -7,7 +7,9 @@ use super::topic::{Topic, Topics};
 use super::{Cause, Check, Findings, Found, Known};
 use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{ClusterEvent, MigrationStep, NodeId, Note as NodeNote, SlotRange};
+use crate::valkey::{
+    ClusterEvent, Command, MigrationStep, NodeId, Note as NodeNote, SetSlot, SlotRange,
+};
 use rebound_engine::Time;
 
 /// A target has taken slots.
@@ -54,6 +56,14 @@ impl Check for UndoneMigration {
 }
 
 impl UndoneMigration {
+    /// Whether an operator gives one of these slots to a node by `CLUSTER SETSLOT`.
+    fn is_moved_by_hand(&self, slots: SlotRange, to: NodeId) -> bool {
+        self.plan.operators_commands().any(|command| {
+            matches!(*command, Command::ClusterSetSlot(slot, SetSlot::Node(node))
+                if node == to && slots.contains(slot))
+        })
+    }
+
     #[cold]
     fn gets_on(
         &mut self,
@@ -72,6 +82,7 @@ impl UndoneMigration {
                 slots,
             });
         } else if step == MigrationStep::Undone
+            && !self.is_moved_by_hand(slots, peer)
             && let Some(taken) =
                 (self.taken.iter().rev()).find(|taken| taken.by == node && taken.slots == slots)
         {

@@ -100,7 +100,8 @@ impl Cluster {
             };
             self.note(what, turn);
         }
-        if !self.migrated.is_empty() {
+        // A failover leaves slots in their shard.
+        if !self.migrated.is_empty() && !same_shard {
             self.note_undone_migrations(sender, turn);
         }
         let empty_sibling = moved_of_ours == 0
