@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use rebound_batch::files;
 use rebound_explore::{
-    Asked, Bounds, Counterexample, ExploreOptions, ExploreReport, Explored, browse,
+    Asked, Bounds, Counterexample, ExploreOptions, ExploreReport, Explored, Limit, Stopped, browse,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_word;
@@ -44,6 +44,9 @@ pub struct Arguments {
     /// Stop after this many states
     #[arg(long, value_name = "N", default_value_t = 200_000)]
     states: u64,
+    /// Stop when the search takes this many megabytes
+    #[arg(long, value_name = "MB", default_value_t = 4_000, value_parser = clap::value_parser!(u32).range(1..))]
+    memory: u32,
     /// Write a run of each order that breaks a check to this folder, as a scenario
     #[arg(long, short, value_name = "FOLDER")]
     out: Option<PathBuf>,
@@ -72,6 +75,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         },
         check: arguments.check,
         most_states: arguments.states,
+        most_bytes: u64::from(arguments.memory) * 1_000_000,
         threads: arguments.jobs.threads(),
     };
     if let Some(port) = arguments.browse {
@@ -141,6 +145,9 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         };
         text.push_str(&wrapped(&said, "  "));
     }
+    if let Some(stopped) = report.stopped {
+        text.push_str(&wrapped(&outlook(arguments, stopped), "  "));
+    }
     for explored in &broken {
         if let Some(order) = &explored.broken {
             text.push_str(&told(arguments, out, (report, explored.check), order));
@@ -156,6 +163,24 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         }
     }
     text
+}
+
+/// Why a search stopped, and whether a higher limit would help.
+fn outlook(arguments: &Arguments, stopped: Stopped) -> String {
+    let why = match stopped.by {
+        Limit::States => format!("It reached --states {}.", arguments.states),
+        Limit::Memory => format!("It reached --memory {}.", arguments.memory),
+        Limit::Interrupt => "It was interrupted.".to_owned(),
+    };
+    let states = match stopped.estimate {
+        None => return why,
+        Some(1_000_000_000..) => "more than a billion states: lower the bounds".to_owned(),
+        Some(states) => {
+            let round = 10_u64.pow(states.max(10).ilog10() - 1);
+            format!("about {} states", grouped(states.next_multiple_of(round)))
+        }
+    };
+    format!("{why} At its last rate of growth, five more steps make {states}.")
 }
 
 /// `bounce, lost-write or stuck-client`

@@ -63,6 +63,16 @@ fn a_search_without_room_is_inconclusive() {
 }
 
 #[test]
+fn bounds_that_explode_end_at_the_limit_of_memory_with_an_estimate() {
+    let bounds = ["explore", CLEAN, "--clients", "8", "--commands", "2"];
+    let limits = ["--states", "3000000", "--memory", "80"];
+    let (code, report) = Lab::new().json(&[&bounds[..], &limits].concat());
+    assert_eq!(code, 3);
+    assert_eq!(report["stopped"]["by"], "memory");
+    assert!(report["stopped"]["estimate"].as_u64() > report["states"].as_u64());
+}
+
+#[test]
 fn what_cannot_be_explored_is_refused() {
     let lab = Lab::new();
     lab.write(

@@ -22,6 +22,7 @@
 //!     asked: Asked { clients: Some(1), commands: Some(1), ..Asked::default() },
 //!     check: None,
 //!     most_states: 10_000,
+//!     most_bytes: 1_000_000_000,
 //!     threads: 1,
 //!     plan,
 //! };
@@ -50,5 +51,5 @@ mod words;
 mod written;
 
 pub use bounds::{Asked, Bounds};
-pub use report::{Counterexample, ExploreReport, Explored};
+pub use report::{Counterexample, ExploreReport, Explored, Limit, Stopped};
 pub use search::{ExploreOptions, ExploreProgress, browse, explore};

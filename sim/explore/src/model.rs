@@ -27,6 +27,8 @@ pub(crate) struct Exploration {
     halt: Arc<AtomicBool>,
     /// How many more states it may go on from.
     room: AtomicU64,
+    /// How many states there are at each depth, so far.
+    widths: Mutex<Vec<u64>>,
 }
 
 impl Exploration {
@@ -44,6 +46,7 @@ impl Exploration {
             checks: checks.to_vec(),
             halt: Arc::clone(halt),
             room: AtomicU64::new(most),
+            widths: Mutex::default(),
         }
     }
 
@@ -90,6 +93,7 @@ impl Exploration {
     /// The state after a step.
     pub(crate) fn after(&self, last: &State, step: Step) -> State {
         let mut state = last.clone();
+        state.depth += 1;
         self.moment(&mut state, |moment| moment.take(step));
         state
     }
@@ -104,6 +108,19 @@ impl Exploration {
         let done = act();
         let told = self.tools().told.take();
         (done, told.unwrap_or_default())
+    }
+
+    /// How many states were reached after no step, one step, and so on.
+    pub(crate) fn widths(&self) -> MutexGuard<'_, Vec<u64>> {
+        self.widths.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn count(&self, state: &State) {
+        let (mut widths, depth) = (self.widths(), state.depth as usize);
+        if widths.len() <= depth {
+            widths.resize(depth + 1, 0);
+        }
+        widths[depth] += 1;
     }
 
     fn tools(&self) -> MutexGuard<'_, Tools> {
@@ -146,6 +163,7 @@ impl Model for Exploration {
     }
 
     fn actions(&self, state: &Box<State>, steps: &mut Vec<Step>) {
+        self.count(state);
         if self.halt.load(Ordering::Relaxed) {
             return;
         }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use memory_stats::memory_stats;
 use rebound_batch::guard::guard;
 use rebound_batch::verify::Case;
 use rebound_batch::{Error, Observer, ShrinkOptions, shrink};
@@ -18,7 +19,7 @@ use stateright::{Checker, Model};
 
 use crate::bounds::{Asked, Bounds};
 use crate::model::Exploration;
-use crate::report::{Counterexample, ExploreReport, Explored};
+use crate::report::{Counterexample, ExploreReport, Explored, Limit, Stopped};
 use crate::setting::Setting;
 use crate::step::Step;
 use crate::timed::confirmed;
@@ -35,6 +36,8 @@ pub struct ExploreOptions {
     pub check: Option<CheckId>,
     /// States at most.
     pub most_states: u64,
+    /// The resident memory of the process, in bytes, at which the search stops.
+    pub most_bytes: u64,
     /// Threads, for what follows a search.
     pub threads: usize,
 }
@@ -58,11 +61,12 @@ struct Searched {
     bounds: Bounds,
     states: u64,
     depth: u64,
-    complete: bool,
+    stopped: Option<Stopped>,
     broken: Vec<(CheckId, Counterexample)>,
 }
 
-/// Explores a scenario. The result does not depend on the clock unless the observer ends the search.
+/// Explores a scenario. The result does not depend on the machine unless the observer or the
+/// limit of memory ends the search.
 ///
 /// # Errors
 /// If the scenario cannot be explored, or the model panics.
@@ -94,17 +98,14 @@ pub fn explore(
             break;
         }
         let searched = search(options, setting, &open, observer)?;
-        let Searched {
-            complete, broken, ..
-        } = &searched;
+        let complete = searched.stopped.is_none();
         // A smaller whole says more than a part of something larger.
         if !complete && last.is_some() {
             break;
         }
-        let goes_on = *complete;
-        found.extend(broken.iter().cloned());
+        found.extend(searched.broken.iter().cloned());
         last = Some(searched);
-        if !goes_on {
+        if !complete {
             break;
         }
     }
@@ -123,7 +124,8 @@ pub fn explore(
         bounds: last.bounds,
         states: last.states,
         depth: last.depth,
-        complete: last.complete,
+        complete: last.stopped.is_none(),
+        stopped: last.stopped,
         checks: wanted.into_iter().map(of).collect(),
         left_out: first.left_out(),
     })
@@ -175,14 +177,22 @@ fn search(
     // One thread: then the search is the same every time, and what it finds first the nearest.
     let mut checker = exploration.checker().spawn_bfs();
     let handles = checker.handles();
+    let mut limit = Limit::States;
     while handles.iter().any(|handle| !handle.is_finished()) {
         let progress = ExploreProgress {
             bounds,
             states: checker.unique_state_count() as u64,
             depth: checker.max_depth() as u64,
         };
-        if observer.progress(&progress) == ControlFlow::Break(()) {
-            halt.store(true, Ordering::Relaxed);
+        let bytes = memory_stats().map_or(0, |memory| memory.physical_mem as u64);
+        let reached = match observer.progress(&progress) {
+            ControlFlow::Break(()) => Some(Limit::Interrupt),
+            ControlFlow::Continue(()) => (bytes > options.most_bytes).then_some(Limit::Memory),
+        };
+        if let Some(reached) = reached
+            && !halt.swap(true, Ordering::Relaxed)
+        {
+            limit = reached;
         }
         std::thread::sleep(TICK);
     }
@@ -195,6 +205,7 @@ fn search(
     })?;
     let halted = halt.swap(false, Ordering::Relaxed);
     let model = checker.model();
+    let stopped = halted.then(|| Stopped::new(limit, &model.widths()));
     model.go_on();
     let discoveries = checker.discoveries();
     let mut broken = Vec::new();
@@ -210,7 +221,7 @@ fn search(
         bounds,
         states: checker.unique_state_count() as u64,
         depth: checker.max_depth() as u64,
-        complete: all_found || !halted,
+        stopped: stopped.filter(|_| !all_found),
         broken,
     })
 }

@@ -160,6 +160,8 @@ pub(crate) struct State {
     pub(crate) broken: Broken,
     /// Of all of this.
     print: u64,
+    /// How many steps led to it, which does not make it another state.
+    pub(crate) depth: u32,
 }
 
 impl State {
@@ -178,6 +180,7 @@ impl State {
             acknowledged: 0,
             broken: Broken::default(),
             print: 0,
+            depth: 0,
         }
     }
 
@@ -186,6 +189,7 @@ impl State {
         self.wires.retain(|wire| !wire.is_over());
         self.wires.sort_by_key(|wire| (wire.opener, wire.to));
         let State {
+            depth: _,
             now,
             nodes,
             callers,

@@ -31,6 +31,7 @@ fn explored(name: &str, behaviour: &str, asked: Asked) -> Result<ExploreReport, 
         asked,
         check: None,
         most_states: MOST,
+        most_bytes: u64::MAX,
         threads: 2,
     };
     explore(&options, &mut ())
