@@ -1,10 +1,10 @@
 //! `rebound sweep --swarm`: each seed adds a few things to the scenario, where they may matter.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time;
 
 use clap::Args;
-use rebound_batch::swarm::{CoverageReport, Find, Guide, SwarmReport};
+use rebound_batch::swarm::{CoverageReport, Find, Guide, SwarmReport, Way};
 use rebound_batch::{Seeds, SwarmOptions, SweepOptions, files};
 use rebound_sim::scenario::shell_word;
 
@@ -24,14 +24,14 @@ pub struct SwarmArguments {
     /// failovers
     #[arg(long)]
     pub swarm: bool,
-    /// How many things a run adds --swarm
+    /// How many things a run adds at most (with --swarm)
     #[arg(long, value_name = "N", default_value_t = SwarmOptions::BUDGET, requires = "swarm",
           value_parser = clap::value_parser!(u32).range(1..=20))]
     budget: u32,
-    /// End when this many seeds in a row have come nowhere new --swarm
+    /// End when this many seeds in a row have seen nothing new (with --swarm)
     #[arg(long, value_name = "N", requires = "swarm", value_parser = clap::value_parser!(u64).range(1..))]
     until_covered: Option<u64>,
-    /// Write each kind of finding to this folder, as a scenario that shows it --swarm
+    /// Write each way to each kind of finding to this folder, as a scenario (with --swarm)
     #[arg(long, value_name = "DIR", requires = "swarm")]
     keep: Option<PathBuf>,
 }
@@ -61,10 +61,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     let swarmed = progress::swarm(&options, out)?;
     let report = &swarmed.report;
-    for find in &report.finds {
-        if let Some(folder) = &own.keep {
-            files::write(&folder.join(find.file_name()), find.text().as_bytes())?;
-        }
+    if let Some(folder) = &own.keep {
+        keep(&report.finds, folder)?;
     }
     let mut swept = SweepOptions::new(options.plan.clone(), options.seeds.clone());
     swept.behaviour = options.behaviour;
@@ -84,6 +82,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(over.exit(&arguments.since))
 }
 
+fn keep(finds: &[Find], folder: &Path) -> Result<(), Failure> {
+    for find in finds {
+        files::prepare_folder(&folder.join(find.folder()))?;
+        for way in &find.ways {
+            files::write(&folder.join(find.path(way)), way.text().as_bytes())?;
+        }
+    }
+    Ok(())
+}
+
 /// Options of a sweep that a search does not have.
 fn refuse(arguments: &Arguments) -> Result<(), Failure> {
     let given = [
@@ -99,7 +107,7 @@ fn refuse(arguments: &Arguments) -> Result<(), Failure> {
         ),
         (
             arguments.verify,
-            "--verify: a search runs again what it reports, and nothing else",
+            "--verify: a search runs again the first run with each kind of finding, and no other",
         ),
         (
             arguments.formats.given(),
@@ -132,7 +140,7 @@ fn text(out: &Output, arguments: &Arguments, over: &Over<'_>, report: &SwarmRepo
 
 fn coverage(report: &CoverageReport) -> String {
     let visited = format!(
-        "{} of {} visited, none new in the last {}",
+        "{} of {} visited, nothing new in the last {}",
         grouped(report.visited),
         count(report.known, "point"),
         count(report.seeds_without_new, "seed")
@@ -154,19 +162,23 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
     for find in finds {
         let (runs, seed) = (grouped(find.runs), &find.first_seed);
         text.push_str(&format!("  {runs:>8}{seed:>12}  {}\n", find.same));
+        text.push_str(&wrapped(&ways(&find.ways), &" ".repeat(26)));
     }
     text.push('\n');
     match &arguments.swarm.keep {
         Some(folder) => {
-            for find in finds {
-                let path = folder.join(find.file_name());
+            for (find, way) in finds
+                .iter()
+                .filter_map(|find| Some((find, find.ways.first()?)))
+            {
+                let path = folder.join(find.path(way));
                 let path = shell_word(&path.to_string_lossy());
-                text.push_str(&format!("rebound run {path} --seed {}\n", find.run_seed));
+                text.push_str(&format!("rebound run {path} --seed {}\n", way.run_seed));
             }
         }
         None => {
             let path = shell_word(&over.plan.path);
-            let (behaviour, budget) = (over.behaviour.name, arguments.swarm.budget);
+            let (behaviour, budget) = (shell_word(over.behaviour.name), arguments.swarm.budget);
             text.push_str(&format!(
                 "rebound sweep {path} --behaviour {behaviour} --swarm --budget {budget} --seeds {} \
                  --keep finds\n",
@@ -175,4 +187,16 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
         }
     }
     text
+}
+
+/// What has to be added for a finding: every kind of thing that is enough alone, and a few
+/// combinations.
+fn ways(ways: &[Way]) -> String {
+    let alone = ways.iter().filter(|way| way.needs.len() <= 1).count();
+    let shown: Vec<String> = ways.iter().take(alone.max(3)).map(Way::name).collect();
+    let more = match ways.len() - shown.len() {
+        0 => String::new(),
+        more => format!(" ({})", count(more as u64, "more way")),
+    };
+    format!("needs {}{more}", shown.join(" or "))
 }

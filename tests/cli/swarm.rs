@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::commands::assert_valid;
 use crate::program::{CLEAN, Lab};
 
-const SEARCH: [&str; 5] = ["sweep", CLEAN, "--swarm", "--seeds", "0..60"];
+const SEARCH: [&str; 5] = ["sweep", CLEAN, "--swarm", "--seeds", "0..20"];
 
 #[test]
 fn a_find_is_kept_as_a_scenario_that_shows_it() {
@@ -13,9 +13,10 @@ fn a_find_is_kept_as_a_scenario_that_shows_it() {
     let ended = lab.run(&[&SEARCH[..], &["--keep", "new/finds"]].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
     for part in [
-        "searched with seeds 0..60: flagged",
+        "searched with seeds 0..20: flagged",
         "  coverage ",
         "never ",
+        "  needs ",
     ] {
         assert!(ended.stdout.contains(part), "{part}: {}", ended.stdout);
     }
@@ -32,13 +33,29 @@ fn a_find_is_kept_as_a_scenario_that_shows_it() {
 }
 
 #[test]
+fn the_hazards_of_9_1_are_reported_without_a_hint() {
+    let lab = Lab::new();
+    let search = ["sweep", "anything", "--behaviour", "9.1", "--swarm"];
+    let ended = lab.run(&[&search[..], &["--seeds", "0..300", "--keep", "finds"]].concat());
+    assert_eq!(ended.code, 1, "{}", ended.stderr);
+    for hazard in [
+        "bounce-role-changes-ab/nothing",
+        "connection-storm-by-client/switch-over",
+        "two-primaries-several-written/reset",
+    ] {
+        let kept = lab.path(&format!("finds/{hazard}.json"));
+        assert!(kept.exists(), "{hazard}: {}", ended.stdout);
+    }
+}
+
+#[test]
 fn its_json_is_valid_and_the_same_for_any_number_of_threads() {
     let lab = Lab::new();
     let of = |jobs| lab.json(&[&SEARCH[..], &["--jobs", jobs]].concat());
     let (code, report) = of("1");
     assert_eq!(code, 1);
     assert_valid(&lab, "swarm", &report);
-    assert_eq!(report["sweep"]["seeds"]["done"], 60);
+    assert_eq!(report["sweep"]["seeds"]["done"], 20);
     let visited = |report: &Value| report["coverage"]["visited"].as_u64();
     assert!(visited(&report) > Some(50));
     assert!(visited(&report) < report["coverage"]["known"].as_u64());
@@ -72,7 +89,7 @@ fn options_that_mean_nothing_to_it_are_refused_with_a_reason() {
             "depends on all seeds before it",
         ),
         (&["--detail"], "different scenarios"),
-        (&["--verify"], "runs again what it reports"),
+        (&["--verify"], "runs again the first run"),
         (&["--junit", "tests.xml"], "expected --format json"),
         (&["--keep", CLEAN], "cannot create"),
     ] {
@@ -92,12 +109,10 @@ fn a_model_that_contradicts_itself_is_reported_with_what_it_takes() {
     let broken = ["--behaviour", "8.0.1 but promoted-before-asked"];
     let ended = lab.run(&[&SEARCH[..], &broken].concat());
     assert_eq!(ended.code, 70, "{}", ended.stdout);
-    let (_, timeline) = (ended.stderr.split_once(" with the timeline ")).expect("a timeline");
-    let (timeline, _) = timeline.split_once(": a primary asks").expect("a reason");
-    let mut plan: Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
-    plan["timeline"] = serde_json::from_str(timeline).expect("JSON");
-    plan["live"] = false.into();
-    lab.write("again.json", &plan.to_string());
+    let (_, scenario) = (ended.stderr.split_once(" as the scenario ")).expect("a scenario");
+    let mut values = serde_json::Deserializer::from_str(scenario).into_iter::<Value>();
+    let scenario = values.next().expect("a value").expect("JSON");
+    lab.write("again.json", &scenario.to_string());
     let words: Vec<&str> = ended.stderr.split(' ').collect();
     let seed = words
         .iter()

@@ -1,239 +1,271 @@
-//! How soon searches find in `scenarios/anything.json` what is known: `reports/rediscovery.md`.
+//! How soon searches find what is known, in scenarios that give no hint: `reports/rediscovery.md`.
 //!
-//!     rediscover reports/rediscovery.json            searches, and prints what was measured
-//!     rediscover --check reports/rediscovery.json    repeats the first search for each row
+//!     rediscover FILE            searches, writes the numbers to FILE, and prints the tables
+//!     rediscover --check FILE    prints the tables of FILE, and repeats the beginning of each
+//!                                row's first search
 //!
 //! Run it by `reports/regenerate rediscovery`.
 
-use std::collections::BTreeMap;
-use std::error::Error;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use rebound_batch::rediscover::{Hazard, Quarry, Searches, Seeds, means};
+use rebound_batch::available_threads;
+use rebound_batch::rediscover::{Hazard, Known, Quarry, median, rediscover};
 use rebound_batch::swarm::Guide;
-use rebound_batch::{SwarmOptions, available_threads};
-use rebound_sim::results::{CheckId, SweepReport};
-use rebound_sim::scenario::{behaviour_named, load};
+use rebound_sim::results::SweepReport;
+use rebound_sim::scenario::{Plan, behaviour_named, load};
 use rebound_sim::valkey::Defect;
 use serde::{Deserialize, Serialize};
 
-/// The version that is broken.
-const SOUND: &str = "8.0.1";
-/// Hazards that 9.1 still has, by the scenarios that show them.
-const OPEN: (&str, [(&str, CheckId, &str); 4]) = (
-    "9.1",
-    [
-        ("clean-arrivals", CheckId::Bounce, "role-changes"),
-        ("canary", CheckId::Bounce, "mutual-replicas"),
-        ("canary", CheckId::ConnectionStorm, "by-client"),
-        ("psync-reply-lost", CheckId::TwoPrimaries, "one-written"),
-    ],
-);
-const STARTS: u64 = 9;
-const MOST: u64 = 200;
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+/// A scenario that is searched, and after how many seeds a search gives up.
+type Ground = (&'static str, u64);
+
+const STANDALONE: Ground = ("anything", 2_000);
+const CLUSTER: Ground = ("anything-cluster", 1_000);
+const SENTINEL: Ground = ("anything-sentinel", 1_000);
+
+const GUIDES: [Guide; 3] = [Guide::Nothing, Guide::Moments, Guide::Coverage];
+const STARTS: usize = 20;
+/// How many seeds of a search `--check` repeats.
+const CHECKED: u64 = 20;
+
+/// Hazards that 9.1 still has, by the scenarios that show them under an older version.
+const OPEN: [(&str, &str, &str); 4] = [
+    ("clean-arrivals", "bounce", "role-changes"),
+    ("canary", "bounce", "mutual-replicas"),
+    ("canary", "connection-storm", "by-client"),
+    ("psync-reply-lost", "two-primaries", "one-written"),
+];
 
 /// Something to be found, and how soon that was.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(PartialEq, Serialize, Deserialize)]
 struct Row {
+    searched: String,
     behaviour: String,
-    /// The scenario that knows it; none for a broken model.
-    scenario: Option<String>,
-    finding: Option<String>,
-    uniform: Seeds,
-    swarm: Seeds,
-    coverage: Seeds,
+    /// A finding, or a defect.
+    what: String,
+    /// The scenarios that have the finding by the same means; none for a defect.
+    scenarios: Vec<String>,
+    most: u64,
+    /// By guide and start, as `rediscover` gives them.
+    seeds: [Vec<u64>; 3],
 }
 
-fn main() -> Result<ExitCode, Box<dyn Error>> {
+/// What is to be found, with a row for each thing.
+#[derive(Default)]
+struct Wanted(Vec<(Quarry, Vec<Row>)>);
+
+fn main() -> Result<ExitCode> {
+    // Broken models panic, and are meant to.
+    rebound_batch::guard::note_panics(false);
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match &arguments[..] {
         [file] if file != "--check" => {
-            let rows = measure()?;
-            std::fs::write(file, serde_json::to_string_pretty(&rows)? + "\n")?;
+            let rows = Wanted::all()?.measure(STARTS, u64::MAX)?;
+            let lines = rows.iter().map(serde_json::to_string);
+            let lines = lines.collect::<serde_json::Result<Vec<_>>>()?;
+            std::fs::write(file, format!("[\n{}\n]\n", lines.join(",\n")))?;
             print(&rows);
             Ok(ExitCode::SUCCESS)
         }
         [check, file] if check == "--check" => {
             let rows: Vec<Row> = serde_json::from_str(&std::fs::read_to_string(file)?)?;
             print(&rows);
-            Ok(match is_current(&rows)? {
-                true => ExitCode::SUCCESS,
-                false => ExitCode::FAILURE,
-            })
+            let then: Vec<Row> = rows.into_iter().map(Row::checked).collect();
+            let now = Wanted::all()?.measure(1, CHECKED)?;
+            for row in now.iter().filter(|row| !then.contains(row)) {
+                eprintln!("{file} is stale: now {}", serde_json::to_string(row)?);
+            }
+            Ok(ExitCode::from(u8::from(then != now)))
         }
         _ => Err("usage: rediscover [--check] FILE".into()),
     }
 }
 
-fn searches(starts: u64) -> Result<Searches, Box<dyn Error>> {
-    Ok(Searches {
-        plan: Arc::new(load(Path::new("scenarios/anything.json"))?),
-        budget: SwarmOptions::BUDGET,
-        starts,
-        most: MOST,
-        threads: available_threads(),
-    })
+fn scenario(name: &str) -> Result<Plan> {
+    Ok(load(Path::new(&format!("scenarios/{name}.json")))?)
 }
 
-/// What is to be found, and the rows about that.
-struct Wanted {
-    quarry: Quarry,
-    rows: Vec<Row>,
-}
-
-/// The hazards of the library's scenarios of standalone servers, by behaviour, and the broken models.
-fn wanted() -> Result<Vec<Wanted>, Box<dyn Error>> {
-    let mut hazards: BTreeMap<String, (Vec<Hazard>, Vec<Row>)> = BTreeMap::new();
-    let reports = std::fs::read_to_string("reports/scenarios.json")?;
-    for report in serde_json::from_str::<Vec<SweepReport>>(&reports)? {
-        let plan = load(Path::new(&report.scenario_path))?;
-        if plan.cluster.is_some() || plan.sentinel.is_some() || report.scenario == "anything" {
-            continue;
-        }
-        let (hazards, rows) = hazards.entry(report.behaviour.clone()).or_default();
-        for (check, causes) in &report.causes {
-            for cause in causes.keys() {
-                hazards.push(Hazard {
-                    check: CheckId::named(check).ok_or("an unknown check")?,
-                    cause: cause.clone(),
-                    by: means(&plan),
-                });
-                rows.push(Row {
-                    behaviour: report.behaviour.clone(),
-                    scenario: Some(report.scenario.clone()),
-                    finding: Some(format!("{check}, {cause}")),
-                    ..Row::default()
-                });
+impl Wanted {
+    /// Every defect, and every finding of the library's scenarios.
+    fn all() -> Result<Wanted> {
+        let mut wanted = Wanted::default();
+        for defect in Defect::ALL {
+            // Those of clusters come last.
+            let ground = match defect < Defect::SecondVote {
+                true => STANDALONE,
+                false => CLUSTER,
+            };
+            // What is a defect in one version was the rule in an earlier one.
+            for sound in ["8.0.1", "9.1"] {
+                if let Some(broken) = behaviour_named(sound)?.broken_by(defect) {
+                    wanted.row(ground, sound, Known::Broken(broken), defect.name())?;
+                    break;
+                }
             }
         }
-    }
-    let (behaviour, open) = OPEN;
-    for (scenario, check, cause) in open {
-        let (hazards, rows) = hazards.entry(behaviour.to_owned()).or_default();
-        let plan = load(Path::new(&format!("scenarios/{scenario}.json")))?;
-        hazards.push(Hazard {
-            check,
-            cause: cause.to_owned(),
-            by: means(&plan),
-        });
-        rows.push(Row {
-            behaviour: behaviour.to_owned(),
-            scenario: Some(scenario.to_owned()),
-            finding: Some(format!("{}, {cause}", check.name())),
-            ..Row::default()
-        });
-    }
-    let mut wanted = Vec::new();
-    for (behaviour, (hazards, rows)) in hazards {
-        let quarry = Quarry::Hazards(behaviour_named(&behaviour)?, hazards);
-        wanted.push(Wanted { quarry, rows });
-    }
-    // Those of clusters come last, and there is no cluster here.
-    let defects = Defect::ALL.into_iter();
-    for defect in defects.take_while(|defect| *defect < Defect::SecondVote) {
-        let broken = behaviour_named(&format!("{SOUND} but {}", defect.name()))?;
-        let sound = behaviour_named(SOUND)?;
-        if broken.name == sound.name {
-            // This version has the defect.
-            continue;
+        for (name, check, cause) in OPEN {
+            wanted.hazard(name, "9.1", check, cause)?;
         }
-        let row = Row {
-            behaviour: broken.name.to_owned(),
-            ..Row::default()
-        };
-        wanted.push(Wanted {
-            quarry: Quarry::Broken { broken, sound },
-            rows: vec![row],
-        });
-    }
-    Ok(wanted)
-}
-
-fn measure() -> Result<Vec<Row>, Box<dyn Error>> {
-    let searches = searches(STARTS)?;
-    let wanted = wanted()?;
-    let quarries: Vec<Quarry> = wanted.iter().map(|one| one.quarry.clone()).collect();
-    let mut rows: Vec<Row> = wanted.into_iter().flat_map(|one| one.rows).collect();
-    for guide in [Guide::Coverage, Guide::Moments, Guide::Nothing] {
-        let found = searches.find(guide, &quarries)?.into_iter().flatten();
-        for (row, seeds) in rows.iter_mut().zip(found) {
-            match guide {
-                Guide::Nothing => row.uniform = seeds,
-                Guide::Moments => row.swarm = seeds,
-                Guide::Coverage => row.coverage = seeds,
+        let reports = std::fs::read_to_string("reports/scenarios.json")?;
+        let mut reports: Vec<SweepReport> = serde_json::from_str(&reports)?;
+        reports.retain(|report| !report.scenario.starts_with("anything"));
+        for report in reports {
+            for (check, causes) in &report.causes {
+                for cause in causes.keys() {
+                    wanted.hazard(&report.scenario, &report.behaviour, check, cause)?;
+                }
             }
         }
-        eprintln!("{guide:?} is done");
+        Ok(wanted)
     }
-    Ok(rows)
+
+    fn hazard(&mut self, name: &str, behaviour: &str, check: &str, cause: &str) -> Result<()> {
+        let plan = scenario(name)?;
+        let ground = match (&plan.cluster, &plan.sentinel) {
+            (Some(_), _) => CLUSTER,
+            (None, Some(_)) => SENTINEL,
+            (None, None) => STANDALONE,
+        };
+        let known = Known::Hazard(Hazard::of(&plan, check, cause));
+        let row = self.row(ground, behaviour, known, &format!("{check}, {cause}"))?;
+        row.scenarios.push(name.to_owned());
+        Ok(())
+    }
+
+    /// The row of a thing, which is added if it is new.
+    fn row(&mut self, ground: Ground, under: &str, known: Known, what: &str) -> Result<&mut Row> {
+        let (searched, most) = ground;
+        let new = Quarry {
+            plan: Arc::new(scenario(searched)?),
+            behaviour: behaviour_named(under)?,
+            known: Vec::new(),
+            most,
+        };
+        let is_same = |one: &Quarry| one.plan.name == searched && one.behaviour == new.behaviour;
+        let place = self.0.iter().position(|(one, _)| is_same(one));
+        let place = place.unwrap_or_else(|| {
+            self.0.push((new, Vec::new()));
+            self.0.len() - 1
+        });
+        let (quarry, rows) = &mut self.0[place];
+        let place = quarry.known.iter().position(|one| *one == known);
+        let place = place.unwrap_or_else(|| {
+            quarry.known.push(known);
+            rows.push(Row {
+                searched: searched.to_owned(),
+                behaviour: under.to_owned(),
+                what: what.to_owned(),
+                scenarios: Vec::new(),
+                most,
+                seeds: Default::default(),
+            });
+            rows.len() - 1
+        });
+        Ok(&mut rows[place])
+    }
+
+    fn measure(self, starts: usize, most: u64) -> Result<Vec<Row>> {
+        let (mut quarries, mut rows): (Vec<_>, Vec<_>) = self.0.into_iter().unzip();
+        for quarry in &mut quarries {
+            quarry.most = quarry.most.min(most);
+        }
+        let each = |quarry| GUIDES.map(|guide| (quarry, guide));
+        let searches: Vec<_> = quarries.iter().flat_map(each).collect();
+        let found = rediscover(&searches, 0..starts as u64, available_threads())?;
+        for (rows, by_guide) in rows.iter_mut().zip(found.chunks(GUIDES.len())) {
+            for (place, row) in rows.iter_mut().enumerate() {
+                row.seeds = std::array::from_fn(|guide| by_guide[guide][place].clone());
+            }
+        }
+        Ok(rows.into_iter().flatten().collect())
+    }
 }
 
-/// Whether the first search with coverage finds everything after as many seeds as it did.
-fn is_current(rows: &[Row]) -> Result<bool, Box<dyn Error>> {
-    let wanted = wanted()?;
-    let quarries: Vec<Quarry> = wanted.iter().map(|one| one.quarry.clone()).collect();
-    let now: Vec<Row> = wanted.into_iter().flat_map(|one| one.rows).collect();
-    let found = searches(1)?.find(Guide::Coverage, &quarries)?;
-    let mut is_current = rows.len() == now.len();
-    for ((was, now), found) in rows.iter().zip(&now).zip(found.into_iter().flatten()) {
-        let names = |row: &Row| {
-            (
-                row.behaviour.clone(),
-                row.scenario.clone(),
-                row.finding.clone(),
-            )
-        };
-        if names(was) != names(now) || was.coverage.first() != found.first() {
-            eprintln!("{:?}: now after {:?} seeds", names(now), found.first());
-            is_current = false;
+impl Row {
+    /// What `--check` finds if nothing has changed.
+    fn checked(mut self) -> Row {
+        for seeds in &mut self.seeds {
+            let first = seeds.first().filter(|seeds| **seeds <= CHECKED);
+            *seeds = vec![first.copied().unwrap_or(0)];
         }
+        self
     }
-    Ok(is_current)
+
+    fn medians(&self) -> [Option<u64>; 3] {
+        self.seeds.each_ref().map(|seeds| median(seeds, STARTS))
+    }
+
+    fn cells(&self) -> String {
+        let cell =
+            |median: Option<u64>| median.map_or(format!(">{}", self.most), |n| n.to_string());
+        self.medians().map(cell).join(" | ")
+    }
+
+    /// The medians of uniform searches and of those with coverage, if either finds it. What one
+    /// does not find counts as found when it gave up.
+    fn compared(&self) -> Option<[u64; 2]> {
+        let [uniform, _, coverage] = self.medians();
+        uniform.or(coverage)?;
+        Some([uniform, coverage].map(|median| median.unwrap_or(self.most)))
+    }
 }
 
 fn print(rows: &[Row]) {
-    let median = |seeds: &Seeds| seeds.median(STARTS);
-    let cell = |seeds: &Seeds| median(seeds).map_or(format!(">{MOST}"), |n| n.to_string());
-    let cells = |row: &Row| {
-        let all = [&row.uniform, &row.swarm, &row.coverage].map(cell);
-        all.join(" | ")
-    };
-    let (hazards, broken): (Vec<&Row>, Vec<&Row>) =
-        rows.iter().partition(|row| row.scenario.is_some());
-    println!("\n## Hazards of the library\n");
-    println!("| scenario | under | finding | uniform | swarm | with coverage |");
-    println!("|---|---|---|---:|---:|---:|");
-    for row in &hazards {
-        let (scenario, finding) = (row.scenario.as_deref(), row.finding.as_deref());
-        let scenario = scenario.unwrap_or_default();
-        println!(
-            "| [`{scenario}`](../scenarios/{scenario}.json) | `{}` | {} | {} |",
-            row.behaviour,
-            finding.unwrap_or_default(),
-            cells(row)
-        );
+    let mut tables = Vec::new();
+    for (searched, _) in [STANDALONE, CLUSTER, SENTINEL] {
+        let rows = rows.iter().filter(|row| row.searched == searched);
+        let (broken, hazards): (Vec<_>, Vec<_>) = rows.partition(|row| row.scenarios.is_empty());
+        tables.push((format!("Hazards in `{searched}`"), hazards));
+        tables.push((format!("Broken models in `{searched}`"), broken));
     }
-    println!("\n## Broken models\n");
-    println!("| model | uniform | swarm | with coverage |");
-    println!("|---|---:|---:|---:|");
-    for row in &broken {
-        println!("| `{}` | {} |", row.behaviour, cells(row));
-    }
+    tables.retain(|(_, rows)| !rows.is_empty());
     println!("\n## In all\n");
-    println!("| found by most searches | uniform | swarm | with coverage |");
-    println!("|---|---:|---:|---:|");
-    for (what, rows) in [("hazards", &hazards), ("broken models", &broken)] {
-        let found = |of: fn(&Row) -> &Seeds| {
-            let found = rows.iter().filter(|row| median(of(row)).is_some());
-            format!("{} of {}", found.count(), rows.len())
-        };
-        println!(
-            "| {what} | {} | {} | {} |",
-            found(|row| &row.uniform),
-            found(|row| &row.swarm),
-            found(|row| &row.coverage)
-        );
+    println!("| found by most searches | of | uniform | swarm | with coverage |");
+    println!("|---|---:|---:|---:|---:|");
+    for (heading, rows) in &tables {
+        let found = [0, 1, 2].map(|guide| {
+            let found = rows.iter().filter(|row| row.medians()[guide].is_some());
+            found.count().to_string()
+        });
+        println!("| {heading} | {} | {} |", rows.len(), found.join(" | "));
+    }
+    println!(
+        "\n| the slower of uniform and coverage needs | rows | coverage is sooner by, in the median | at least | at most |"
+    );
+    println!("|---|---:|---:|---:|---:|");
+    for (which, seeds) in [
+        ("any number of seeds", 1..=u64::MAX),
+        ("up to 30", 1..=30),
+        ("31 to 299", 31..=299),
+        ("300 or more", 300..=u64::MAX),
+    ] {
+        let pairs = rows.iter().filter_map(Row::compared);
+        let pairs = pairs.filter(|[one, other]| seeds.contains(one.max(other)));
+        let mut ratios: Vec<f64> = pairs
+            .map(|[slow, fast]| slow as f64 / fast as f64)
+            .collect();
+        ratios.sort_by(f64::total_cmp);
+        if let (Some(least), Some(most)) = (ratios.first(), ratios.last()) {
+            let (count, median) = (ratios.len(), ratios[ratios.len() / 2]);
+            println!("| {which} | {count} | {median:.1} × | {least:.1} × | {most:.1} × |");
+        }
+    }
+    for (heading, rows) in &tables {
+        println!("\n## {heading}\n");
+        println!("| what | under | uniform | swarm | with coverage |");
+        println!("|---|---|---:|---:|---:|");
+        for row in rows {
+            let link = |name| format!("[`{name}`](../scenarios/{name}.json)");
+            let links: Vec<String> = row.scenarios.iter().map(link).collect();
+            let what = match links.is_empty() {
+                true => format!("`{}`", row.what),
+                false => format!("{}, as in {}", row.what, links.join(", ")),
+            };
+            println!("| {what} | `{}` | {} |", row.behaviour, row.cells());
+        }
     }
 }

@@ -120,7 +120,7 @@ fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -
 }
 
 /// Something that a scenario can wait for.
-pub(crate) fn occasion(servers: &Servers, draw: &mut Draw) -> Value {
+fn occasion(servers: &Servers, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let kinds = match servers.kind {
         // A cluster has no FAILOVER whose steps could be waited for.
@@ -228,7 +228,7 @@ pub(crate) fn fault_of(
 }
 
 /// A command that begins a failover, and where it is run.
-pub(crate) fn failover(servers: &Servers, draw: &mut Draw) -> (String, String) {
+fn failover(servers: &Servers, draw: &mut Draw) -> (String, String) {
     let target = servers.replica(draw).unwrap_or("nowhere").to_owned();
     match servers.kind {
         Kind::Cluster => {
@@ -272,7 +272,7 @@ fn commands(servers: &Servers, draw: &mut Draw) -> (String, Vec<String>) {
 }
 
 /// A change of what decides a failover, or who may write meanwhile.
-pub(crate) fn config_set(draw: &mut Draw) -> String {
+fn config_set(draw: &mut Draw) -> String {
     let changed = match draw.between(0, 5) {
         0 => format!("min-replicas-to-write {}", draw.between(0, 2)),
         1 => format!("min-replicas-max-lag {}", draw.between(1, 3)),
@@ -288,7 +288,7 @@ pub(crate) fn config_set(draw: &mut Draw) -> String {
 }
 
 /// A command about which node has which part, to be run at any of them.
-pub(crate) fn of_the_kind(servers: &Servers, node: &str, draw: &mut Draw) -> String {
+fn of_the_kind(servers: &Servers, node: &str, draw: &mut Draw) -> String {
     match servers.kind {
         Kind::Cluster => match draw.between(0, 5) {
             0 => "CLUSTER SLOTS".to_owned(),

@@ -1,7 +1,6 @@
 //! The servers: who replicates whom, under which behaviours and configurations, and who watches.
 
-use rebound_sim::scenario::Plan;
-use rebound_sim::valkey::{BEHAVIOURS, Behaviour, ClientGuard, NodeId};
+use rebound_sim::valkey::{BEHAVIOURS, Behaviour, ClientGuard};
 use serde_json::{Map, Value, json};
 
 use crate::For;
@@ -64,37 +63,9 @@ impl Servers {
         }
     }
 
-    /// Those of a scenario that somebody wrote: who they are and what they are to each other.
-    pub(crate) fn of(plan: &Plan) -> Servers {
-        let nodes = plan.nodes.iter().map(|node| Node {
-            name: node.name.clone(),
-            replica_of: node.replica_of.map(|primary| usize::from(primary.0)),
-            behaviour: None,
-            config: None,
-        });
-        Servers {
-            whom: For::TheModel,
-            kind: match (&plan.cluster, &plan.sentinel) {
-                (Some(_), _) => Kind::Cluster,
-                (None, Some(_)) => Kind::Watched,
-                (None, None) => Kind::Standalone,
-            },
-            nodes: nodes.collect(),
-            keys_per_tag: 1,
-            behaviour: None,
-            config: None,
-            sentinel: None,
-        }
-    }
-
     /// The name of one of the nodes.
     pub(crate) fn node(&self, draw: &mut Draw) -> &str {
         &draw.entry(&self.nodes).name
-    }
-
-    /// The name of this node.
-    pub(crate) fn name(&self, node: NodeId) -> &str {
-        &self.nodes[usize::from(node.0)].name
     }
 
     /// The first primary's name.

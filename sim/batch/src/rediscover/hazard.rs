@@ -2,48 +2,68 @@
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use rebound_sim::results::{CheckId, RunReport};
-use rebound_sim::scenario::{Action, PathFault, Plan};
-use rebound_sim::valkey::{Command, CommandKind};
+use rebound_sim::results::RunReport;
+use rebound_sim::scenario::{Action, PathFault, Plan, SentinelAction};
+use rebound_sim::trace::NoTrace;
+use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind};
+use rebound_sim::world::Runner;
 
 use crate::error::Error;
-use crate::swarm::coverage::Visited;
-use crate::swarm::hunt::{Hunt, Tried};
+use crate::guard::guard_seed;
+use crate::swarm::hunt::Tried;
 
-/// Kinds of faults and of operators' commands.
-pub(super) type Means = BTreeSet<&'static str>;
-
-/// A finding's check and cause, and what it takes.
+/// A finding's check and cause, and the means by which a scenario comes to it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hazard {
-    /// The check.
-    pub check: CheckId,
-    /// The cause.
+    /// The check's name.
+    pub check: String,
+    /// The cause's name.
     pub cause: String,
-    /// What operators and faults do, as [`means`] has it.
-    pub by: Means,
+    /// Kinds of faults and of operators' commands.
+    pub by: BTreeSet<&'static str>,
 }
 
-/// By what means a scenario comes to what it shows: the kinds of faults and of operators' commands.
-pub fn means(plan: &Plan) -> Means {
-    let timeline = plan.timeline.iter().map(|item| &item.action);
-    let faults = plan.faults.specs.iter().map(|fault| &fault.action);
-    let mut means: BTreeSet<_> = timeline.chain(faults).flat_map(of_action).collect();
-    // What a file says from the start, operators can also say later.
-    let has_config = |value: &serde_json::Value| value.get("config").is_some();
-    let nodes = plan.written["nodes"].as_array();
-    if has_config(&plan.written) || nodes.is_some_and(|nodes| nodes.iter().any(has_config)) {
-        means.insert(CommandKind::ConfigSet.name());
+impl Hazard {
+    /// A finding of this scenario.
+    pub fn of(plan: &Plan, check: &str, cause: &str) -> Hazard {
+        let timeline = plan.timeline.iter().map(|item| &item.action);
+        let faults = plan.faults.specs.iter().map(|fault| &fault.action);
+        let mut by: BTreeSet<_> = timeline.chain(faults).flat_map(of_action).collect();
+        // What a file says from the start, a search brings about later.
+        let written = &plan.written;
+        let mut nodes = written["nodes"].as_array().into_iter().flatten();
+        if written["config"].is_object() || nodes.any(|node| node["config"].is_object()) {
+            by.insert(CommandKind::ConfigSet.name());
+        }
+        let network = written["network"].to_string();
+        let lasting = [("\"latency\"", "spike"), ("\"loss_ppm\"", "loss")];
+        let lasting = lasting.iter().filter(|(field, _)| network.contains(field));
+        by.extend(lasting.map(|(_, fault)| fault));
+        Hazard {
+            check: check.to_owned(),
+            cause: cause.to_owned(),
+            by,
+        }
     }
-    means
+
+    fn is_in(&self, report: &RunReport) -> bool {
+        let causes = report.causes.get(&self.check);
+        // Of two primaries, the cause only says which ones clients wrote to. More is no less.
+        let written = ["none-written", "one-written", "several-written"];
+        let worse = written.into_iter().skip_while(|cause| *cause != self.cause);
+        let mut counting = worse.chain([self.cause.as_str()]);
+        causes.is_some_and(|causes| counting.any(|cause| causes.contains_key(cause)))
+    }
 }
 
 fn of_action(action: &Action) -> Vec<&'static str> {
     let one = match action {
         Action::Operator(_, commands) => return commands.iter().map(of_command).collect(),
         Action::Point(..) | Action::Restart(_) => return Vec::new(),
-        Action::Sentinel(..) => "sentinel",
+        Action::Sentinel(_, SentinelAction::Commands(_)) => "SENTINEL",
+        Action::Sentinel(..) => "a fault of a Sentinel",
         Action::Paths(_, PathFault::Cut(_), _) => "cut",
         Action::Paths(_, PathFault::Clog(_), _) => "clog",
         Action::Paths(_, PathFault::Spike(_), _) => "spike",
@@ -63,47 +83,58 @@ fn of_command(command: &Command) -> &'static str {
         "FAILOVER ABORT"
     } else if matches!(command, Command::Failover { force: true, .. }) {
         "FAILOVER FORCE"
+    } else if matches!(command, Command::ClusterFailover(ClusterFailover::Force)) {
+        "CLUSTER FAILOVER FORCE"
+    } else if matches!(command, Command::ClusterFailover(ClusterFailover::Takeover)) {
+        "CLUSTER FAILOVER TAKEOVER"
     } else {
         command.kind().name()
     }
 }
 
-/// What the findings of a run take, by check and cause: as far as anybody has asked.
-#[derive(Default)]
-pub(super) struct Needs<'h>(BTreeMap<(CheckId, &'h str), Means>);
-
-impl<'h> Needs<'h> {
-    /// Whether a run has a hazard, by no other means than its scenario and the `usual` ones.
-    pub(super) fn show(
-        &mut self,
-        hazard: &'h Hazard,
-        hunt: &Hunt,
-        tried: &Tried,
-        usual: &Means,
-    ) -> Result<bool, Error> {
-        if !hazard.is_in(&tried.report) {
-            return Ok(false);
-        }
-        let needs = match self.0.entry((hazard.check, &hazard.cause)) {
-            Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => new.insert(hazard.needs(hunt, tried)?),
-        };
-        Ok(needs.difference(usual).all(|one| hazard.by.contains(one)))
-    }
+/// A run of a search, and the same with less of what was added, by the items that are left.
+pub(super) struct Reduced<'t> {
+    tried: &'t Tried,
+    behaviour: &'static Behaviour,
+    /// How many items of the timeline are the scenario's own.
+    own: usize,
+    reports: BTreeMap<Vec<usize>, RunReport>,
 }
 
-impl Hazard {
-    fn is_in(&self, report: &RunReport) -> bool {
-        let causes = report.causes.get(self.check.name());
-        causes.is_some_and(|causes| causes.contains_key(&self.cause))
+impl<'t> Reduced<'t> {
+    pub(super) fn new(tried: &'t Tried, searched: &Plan, behaviour: &'static Behaviour) -> Self {
+        Reduced {
+            tried,
+            behaviour,
+            own: searched.timeline.len(),
+            reports: BTreeMap::new(),
+        }
     }
 
-    /// By what means a run that has it does: those without which it has it, too, are left out.
-    fn needs(&self, hunt: &Hunt, tried: &Tried) -> Result<Means, Error> {
-        let trial = tried.trial.clone().least(|fewer| {
-            let again = hunt.run(fewer.clone(), &mut Visited::default())?;
-            Ok::<_, Error>(self.is_in(&again.report))
-        })?;
-        Ok(means(&*hunt.plan(&trial)?))
+    /// Whether the run has a hazard, and still has it without all that was added by other means.
+    pub(super) fn shows(&mut self, hazard: &Hazard) -> Result<bool, Error> {
+        let Tried { plan, trial, .. } = self.tried;
+        if !hazard.is_in(&self.tried.report) {
+            return Ok(false);
+        }
+        let stays = |place: &usize| {
+            let means = of_action(&plan.timeline[*place].action);
+            *place < self.own || means.iter().all(|one| hazard.by.contains(one))
+        };
+        let left = (0..plan.timeline.len()).filter(stays).collect();
+        let report = match self.reports.entry(left) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                let items = new.key().iter().map(|place| plan.timeline[*place].clone());
+                let less = Plan {
+                    timeline: items.collect(),
+                    ..Plan::clone(plan)
+                };
+                new.insert(guard_seed(plan, self.behaviour, trial.seed, || {
+                    Runner::new(Arc::new(less), self.behaviour).run(trial.seed, &mut NoTrace)
+                })?)
+            }
+        };
+        Ok(hazard.is_in(report))
     }
 }

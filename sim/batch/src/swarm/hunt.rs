@@ -1,18 +1,20 @@
 //! What each run of a search adds to the scenario, and what later runs learn from it.
 
-use std::collections::BTreeMap;
-use std::convert::Infallible;
+use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
-use rebound_engine::{Chooser, StreamId};
-use rebound_generate::swarm::{Aim, Disturbance, Spot, Swarm};
-use rebound_sim::results::{RunReport, SweepTally};
+use rebound_generate::Draw;
+use rebound_generate::swarm::{Aim, Disturbance, Swarm};
+use rebound_sim::results::{CheckId, RunReport, Same, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 use serde_json::Value;
 
-use super::coverage::{Coverage, Point, Visited, Watch};
+use super::coverage::{Coverage, Visited, Watch};
+use super::leads::Leads;
 use crate::error::Error;
 use crate::guard::guard_seed;
 
@@ -23,9 +25,7 @@ pub enum Guide {
     Nothing,
     /// On occasions of a failover, of a few kinds in each run.
     Moments,
-    /// Half of the seeds on occasions of a failover; a quarter just when and where runs of the plain
-    /// scenario came somewhere, each moment as often as any other, however short it is; a quarter at
-    /// any time and anywhere. Each finds what the others do not.
+    /// In the situations that earlier runs reached, more often where that led to something new.
     Coverage,
 }
 
@@ -34,34 +34,47 @@ pub enum Guide {
 pub(crate) struct Trial {
     /// What it adds to the scenario.
     pub added: Vec<Disturbance>,
-    /// The seed of the run: that of a plain run, if it adds to what that one did.
+    /// The seed of the run: that of an earlier one, if it returns to where that was.
     pub seed: u64,
+    /// The situation to which it returns, by its place among the leads.
+    pub lead: Option<usize>,
 }
 
 impl Trial {
     /// What is left of it without the things that it `is_same` without.
-    ///
-    /// # Errors
-    /// The first of `is_same`.
-    pub(crate) fn least<E>(
-        mut self,
-        mut is_same: impl FnMut(&Trial) -> Result<bool, E>,
-    ) -> Result<Trial, E> {
-        for index in (0..self.added.len()).rev() {
+    pub(super) fn least(mut self, mut is_same: impl FnMut(&Trial) -> bool) -> Trial {
+        let mut left = self.added.len();
+        while let Some(index) = left.checked_sub(1) {
             let mut fewer = self.clone();
             fewer.added.remove(index);
-            if is_same(&fewer)? {
+            left = index;
+            if is_same(&fewer) {
+                // What was needed beside that thing may not be without it.
                 self = fewer;
+                left = self.added.len();
             }
         }
-        Ok(self)
+        self
     }
 }
 
-/// A run to which nothing was added, and where and when it came, by the moment.
-struct Plain {
-    seed: u64,
-    moments: Vec<Vec<Spot>>,
+/// What became of a trial.
+pub(crate) struct Tried {
+    pub trial: Trial,
+    /// The scenario with what it adds.
+    pub plan: Arc<Plan>,
+    pub report: RunReport,
+    /// The run, counted as those of a sweep are.
+    pub tally: SweepTally,
+    /// Where it came.
+    pub visited: Visited,
+}
+
+/// The kinds of a run's findings.
+pub(super) fn kinds(report: &RunReport) -> BTreeSet<Same> {
+    let findings = report.findings.iter();
+    let findings = findings.filter(|finding| finding.check != CheckId::BudgetExceeded);
+    findings.map(Same::of).collect()
 }
 
 /// A search, as far as it has come.
@@ -70,46 +83,12 @@ pub(crate) struct Hunt {
     behaviour: &'static Behaviour,
     guide: Guide,
     swarm: Swarm,
+    /// The seeds that are left, and how many were tried.
+    seeds: Range<u64>,
+    done: usize,
     coverage: Coverage,
-    plain: Vec<Plain>,
-}
-
-/// How many runs show where a scenario comes.
-const PLAIN: u64 = 4;
-
-/// The size of the next round, once `done` seeds were tried. What a round learns serves the next one.
-pub(crate) fn round(done: u64) -> u64 {
-    if done == 0 { PLAIN } else { 64 }
-}
-
-/// Draws what a seed adds to.
-struct Dice {
-    chooser: Chooser,
-    stream: StreamId,
-}
-
-impl Dice {
-    fn new(seed: u64) -> Dice {
-        let mut chooser = Chooser::default();
-        let stream = chooser.stream("swarm/moments");
-        chooser.reset(seed);
-        Dice { chooser, stream }
-    }
-
-    fn one_of<'t, T>(&mut self, them: &'t [T]) -> &'t T {
-        let place = self.chooser.below(self.stream, "which", them.len() as u64);
-        &them[place as usize]
-    }
-}
-
-/// What became of a trial.
-pub(crate) struct Tried {
-    pub trial: Trial,
-    pub report: RunReport,
-    /// The run, counted as those of a sweep are.
-    pub tally: SweepTally,
-    /// Where it came.
-    pub first: Vec<(Point, Spot)>,
+    leads: Leads,
+    found: BTreeSet<Same>,
 }
 
 impl Hunt {
@@ -118,139 +97,124 @@ impl Hunt {
         behaviour: &'static Behaviour,
         guide: Guide,
         budget: u32,
+        seeds: Range<u64>,
     ) -> Hunt {
         Hunt {
             plan: Arc::clone(plan),
             behaviour,
             guide,
             swarm: Swarm::new(plan, budget),
+            seeds,
+            done: 0,
             coverage: Coverage::default(),
-            plain: Vec::new(),
+            leads: Leads::default(),
+            found: BTreeSet::new(),
         }
     }
 
-    /// What the search tries with a seed, after what it has learnt so far.
-    pub(crate) fn trial(&self, seed: u64) -> Trial {
+    /// The next seeds and their trials, which can run side by side; none when all are tried. Rounds
+    /// are short while there is much to learn.
+    pub(crate) fn round(&mut self) -> Option<Vec<(u64, Trial)>> {
+        let size = (1 + self.done / 4).min(128);
+        let seeds: Vec<u64> = self.seeds.by_ref().take(size).collect();
+        self.done += seeds.len();
+        let trials = seeds.iter().map(|seed| (*seed, self.trial(*seed)));
+        (!seeds.is_empty()).then(|| trials.collect())
+    }
+
+    fn trial(&mut self, seed: u64) -> Trial {
+        let draw = &mut Draw::of(seed, "swarm");
         let added = match self.guide {
-            Guide::Nothing => self.swarm.draw(seed, Aim::Anywhere),
-            Guide::Moments => self.swarm.draw(seed, Aim::Moments),
-            Guide::Coverage if self.plain.is_empty() => return self.aimed(seed),
-            Guide::Coverage => match seed % 4 {
-                0 => return self.aimed(seed),
-                2 => self.swarm.draw(seed, Aim::Anywhere),
-                _ => self.swarm.draw(seed, Aim::Moments),
+            Guide::Nothing => self.swarm.blind(Aim::Anywhere, draw),
+            Guide::Moments => self.swarm.blind(Aim::Moments, draw),
+            // Without new plain runs, all would begin as the first seed did.
+            Guide::Coverage if self.leads.is_empty() || draw.once_in(16) => Vec::new(),
+            // For what situations do not tell apart.
+            Guide::Coverage if draw.once_in(8) => self.swarm.blind(Aim::Anywhere, draw),
+            Guide::Coverage => match self.leads.follow(&self.swarm, draw) {
+                // What waits for an occasion also hits under another seed.
+                Some(trial) if draw.once_in(5) => return Trial { seed, ..trial },
+                Some(trial) => return trial,
+                None => Vec::new(),
             },
         };
-        Trial { added, seed }
-    }
-
-    /// What a plain run did, and something at moments of it.
-    fn aimed(&self, seed: u64) -> Trial {
-        let features = self.swarm.features();
-        if self.plain.is_empty() || features.is_empty() {
-            let added = Vec::new();
-            return Trial { added, seed };
-        }
-        let mut dice = Dice::new(seed);
-        let plain = dice.one_of(&self.plain);
-        let added = (0..self.swarm.budget()).map(|index| {
-            let spots = dice.one_of(&plain.moments);
-            let spot = dice.one_of(spots);
-            let feature = *dice.one_of(features);
-            self.swarm.thing(seed, index, feature, spot)
-        });
-        Trial {
-            added: added.collect(),
-            seed: plain.seed,
-        }
+        let lead = None;
+        Trial { added, seed, lead }
     }
 
     /// The scenario of a trial.
-    pub(crate) fn scenario(&self, trial: &Trial) -> Value {
+    pub(super) fn scenario(&self, trial: &Trial) -> Value {
         self.swarm.scenario(&trial.added)
     }
 
-    /// The plan of a trial.
-    ///
-    /// # Errors
-    /// If what was added does not fit, which is a mistake of this program.
-    pub(crate) fn plan(&self, trial: &Trial) -> Result<Arc<Plan>, Error> {
+    /// If what was added does not fit, that is a mistake of this program.
+    fn plan(&self, trial: &Trial) -> Result<Arc<Plan>, Error> {
         let text = self.scenario(trial).to_string();
         Ok(Arc::new(parse(&text, &self.plan.path)?))
     }
 
-    /// Makes the run.
+    /// Makes the run, and watches where it comes.
     ///
     /// # Errors
     /// If the model panics.
-    pub(crate) fn run(&self, trial: Trial, visited: &mut Visited) -> Result<Tried, Error> {
-        match self.go(&trial, visited) {
-            Ok((report, tally)) => Ok(Tried {
-                trial,
+    pub(crate) fn run(&self, trial: &Trial) -> Result<Tried, Error> {
+        let plan = self.plan(trial)?;
+        let tried = guard_seed(&plan, self.behaviour, trial.seed, || {
+            let mut runner = Runner::new(Arc::clone(&plan), self.behaviour);
+            let mut watch = Watch::new(&plan);
+            let report = runner.run(trial.seed, &mut watch);
+            let mut tally = SweepTally::default();
+            tally.add_groups(runner.groups());
+            Tried {
+                trial: trial.clone(),
+                plan: Arc::clone(&plan),
                 report,
                 tally,
-                first: visited.first().to_vec(),
-            }),
-            Err(error) => Err(self.with_added(error, trial)),
-        }
+                visited: watch.visited(),
+            }
+        });
+        tried.map_err(|error| self.with_added(error, trial))
     }
 
-    fn go(&self, trial: &Trial, visited: &mut Visited) -> Result<(RunReport, SweepTally), Error> {
+    /// Makes the run only.
+    ///
+    /// # Errors
+    /// If the model panics.
+    pub(super) fn report(&self, trial: &Trial) -> Result<RunReport, Error> {
         let plan = self.plan(trial)?;
-        let seed = trial.seed;
-        let mut tally = SweepTally::default();
-        let report = guard_seed(&plan, self.behaviour, seed, || {
-            let mut runner = Runner::new(Arc::clone(&plan), self.behaviour);
-            let report = runner.run(seed, &mut Watch::new(&plan, visited));
-            tally.add_groups(runner.groups());
-            report
-        })?;
-        Ok((report, tally))
+        guard_seed(&plan, self.behaviour, trial.seed, || {
+            Runner::new(Arc::clone(&plan), self.behaviour).run(trial.seed, &mut NoTrace)
+        })
     }
 
     /// Says of a panic what of all that the search added it takes: nobody could repeat it otherwise.
-    fn with_added(&self, error: Error, trial: Trial) -> Error {
-        let Error::Panicked {
-            mut what,
-            mut panic,
-        } = error
-        else {
+    fn with_added(&self, error: Error, trial: &Trial) -> Error {
+        let Error::Panicked { what, mut panic } = error else {
             return error;
         };
-        let Ok::<_, Infallible>(trial) = trial.least(|fewer| {
-            let run = self.go(fewer, &mut Visited::default());
-            let Err(Error::Panicked { panic: again, .. }) = run else {
-                return Ok(false);
+        let trial = trial.clone().least(|fewer| {
+            let Err(Error::Panicked { panic: again, .. }) = self.report(fewer) else {
+                return false;
             };
             panic = again;
-            Ok(true)
+            true
         });
-        what.push_str(&format!(
-            " with the timeline {}",
-            self.scenario(&trial)["timeline"]
-        ));
+        let what = format!("{what} as the scenario {}", self.scenario(&trial));
         Error::Panicked { what, panic }
     }
 
-    /// Takes in where a trial came. Returns whether no other had come to some of that.
-    pub(crate) fn learn(&mut self, trial: &Trial, first: &[(Point, Spot)]) -> bool {
-        if trial.added.is_empty() && (self.plain.len() as u64) < PLAIN {
-            let mut moments: BTreeMap<u16, Vec<Spot>> = BTreeMap::new();
-            for (point, spot) in first {
-                moments.entry(point.moment()).or_default().push(*spot);
-            }
-            if !moments.is_empty() {
-                self.plain.push(Plain {
-                    seed: trial.seed,
-                    moments: moments.into_values().collect(),
-                });
-            }
-        }
-        self.coverage.add(first) > 0
+    /// Takes in a run, in the order of seeds. Returns whether it came to a point, or had a kind of
+    /// finding, that no other had.
+    pub(crate) fn learn(&mut self, tried: &Tried) -> bool {
+        let known = self.found.len();
+        self.found.extend(kinds(&tried.report));
+        let is_new = self.coverage.add(&tried.visited.points) || self.found.len() > known;
+        self.leads.add(&tried.trial, &tried.visited.route, is_new);
+        is_new
     }
 
     /// Where the trials have come.
-    pub(crate) fn coverage(&self) -> &Coverage {
+    pub(super) fn coverage(&self) -> &Coverage {
         &self.coverage
     }
 }

@@ -4,9 +4,10 @@
 //! Seeds are tried in rounds. What a round learns decides what the next one tries, so a search is
 //! the same for any number of threads.
 
-pub(crate) mod coverage;
+mod coverage;
 mod find;
 pub(crate) mod hunt;
+mod leads;
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use coverage::{CoverageReport, Unvisited};
-pub use find::Find;
+pub use find::{Find, Way};
 pub use hunt::Guide;
 
 use crate::error::Error;
@@ -27,10 +28,9 @@ use crate::observer::Observer;
 use crate::pool::{Collector, Order, Pool};
 use crate::seeds::Seeds;
 use crate::sweep::{SweepProgress, sweep_of};
-use crate::verify::mismatch;
-use coverage::{Domain, Visited};
-use find::Finds;
-use hunt::{Hunt, Tried, round};
+use coverage::Domain;
+use find::{Examined, Finds};
+use hunt::{Hunt, Tried};
 
 /// What to search, and how.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ pub struct SwarmOptions {
     pub behaviour: &'static Behaviour,
     /// The seeds.
     pub seeds: Seeds,
-    /// How many things a run adds.
+    /// How many things a run adds at most.
     pub budget: u32,
     /// How it is chosen what they are.
     pub guide: Guide,
@@ -63,9 +63,9 @@ impl SwarmOptions {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SwarmReport {
-    /// Always `rebound.swarm/1`.
+    /// Always `rebound.swarm/2`.
     pub schema: String,
-    /// How many things a run added.
+    /// How many things a run added at most.
     pub budget: u32,
     /// Its runs, as those of any sweep. Their scenarios differ: a seed does not give its run again
     /// without what was added.
@@ -78,7 +78,7 @@ pub struct SwarmReport {
 
 impl SwarmReport {
     /// The value of [`SwarmReport::schema`].
-    pub const SCHEMA: &str = "rebound.swarm/1";
+    pub const SCHEMA: &str = "rebound.swarm/2";
 }
 
 /// A search that is over, or was stopped.
@@ -92,7 +92,7 @@ pub struct Swarmed {
     pub complete: bool,
 }
 
-/// Searches. Each run that a find is known by is made again, in a world of its own.
+/// Searches. The first run with each kind of finding is made again, in a world of its own.
 ///
 /// # Errors
 /// If a run gave two different results, or the model panicked.
@@ -105,48 +105,47 @@ pub fn swarm(
         options.behaviour,
         options.guide,
         options.budget,
+        options.seeds.0.clone(),
     );
     let pool = Pool::new(options.threads, Order::OfJobs);
     let mut course = Course::new(options, observer);
-    let mut next = options.seeds.0.start;
-    let mut stopped = course.tick().is_break();
-    while !stopped && next < options.seeds.0.end && !course.is_covered(options) {
-        let round = round(next - options.seeds.0.start);
-        let end = options.seeds.0.end.min(next.saturating_add(round));
+    let mut finds = Finds::default();
+    while !course.stopped
+        && !course.is_covered(options)
+        && let Some(round) = hunt.round()
+        && course.tick().is_continue()
+    {
+        let run = |(seed, trial): &(u64, _), stop: &_| {
+            let tried = hunt.run(trial)?;
+            Ok::<_, Error>((finds.examine(&hunt, *seed, &tried, stop)?, tried))
+        };
         pool.run(
-            next..end,
-            Visited::default,
-            |visited, seed, _| hunt.run(hunt.trial(seed), visited).into(),
+            &round,
+            || (),
+            |(), job, stop| run(job, stop).into(),
             &mut course,
         )?;
-        stopped = course.stopped;
-        for (seed, tried) in (next..).zip(std::mem::take(&mut course.round)) {
-            course.take(seed, tried, &mut hunt);
-        }
-        next = end;
-    }
-    for (trial, trace_hash) in course.finds.first_runs() {
-        let again = hunt.run(trial.clone(), &mut Visited::default())?.report;
-        if again.trace_hash != *trace_hash {
-            let text = mismatch(trial.seed, trace_hash, &again.trace_hash);
-            return Err(Error::Nondeterminism(text));
+        for ((seed, _), (examined, tried)) in round.iter().zip(std::mem::take(&mut course.round)) {
+            if !course.is_covered(options) {
+                finds.add(*seed, examined);
+                course.take(*seed, tried, &mut hunt);
+            }
         }
     }
     Ok(Swarmed {
-        report: course.report(options, &hunt),
+        report: course.report(options, &hunt, &finds),
         progress: course.progress,
-        complete: !stopped,
+        complete: !course.stopped,
     })
 }
 
 /// A search under way.
 struct Course<'o, O> {
     tally: SweepTally,
-    finds: Finds,
-    /// The seeds since the last one that came to a new point.
+    /// The seeds since the last one that saw something new.
     without_new: u64,
     /// What the seeds of this round have given, in their order.
-    round: Vec<Tried>,
+    round: Vec<(Examined, Tried)>,
     progress: SweepProgress,
     began: Instant,
     max_time: Option<Duration>,
@@ -158,7 +157,6 @@ impl<'o, O: Observer<SweepProgress>> Course<'o, O> {
     fn new(options: &SwarmOptions, observer: &'o mut O) -> Course<'o, O> {
         Course {
             tally: SweepTally::default(),
-            finds: Finds::default(),
             without_new: 0,
             round: Vec::new(),
             progress: SweepProgress {
@@ -183,16 +181,15 @@ impl<'o, O: Observer<SweepProgress>> Course<'o, O> {
 
     /// Takes in the run of a seed. In order of seeds.
     fn take(&mut self, seed: u64, tried: Tried, hunt: &mut Hunt) {
-        self.without_new = match hunt.learn(&tried.trial, &tried.first) {
+        self.without_new = match hunt.learn(&tried) {
             true => 0,
             false => self.without_new + 1,
         };
-        self.finds.add(seed, &tried);
         self.tally.add(seed, &tried.report);
         self.tally.merge(tried.tally);
     }
 
-    fn report(&self, options: &SwarmOptions, hunt: &Hunt) -> SwarmReport {
+    fn report(&self, options: &SwarmOptions, hunt: &Hunt, finds: &Finds) -> SwarmReport {
         let plan = &options.plan;
         let of = sweep_of(plan, options.behaviour, &options.seeds);
         let domain = Domain::new(plan, options.behaviour);
@@ -201,17 +198,17 @@ impl<'o, O: Observer<SweepProgress>> Course<'o, O> {
             budget: options.budget,
             sweep: self.tally.report(of),
             coverage: hunt.coverage().report(&domain, self.without_new),
-            finds: self.finds.report(options, hunt),
+            finds: finds.report(options, hunt),
         }
     }
 }
 
-impl<O: Observer<SweepProgress>> Collector<Tried> for Course<'_, O> {
-    fn done(&mut self, _: usize, tried: Tried) {
+impl<O: Observer<SweepProgress>> Collector<(Examined, Tried)> for Course<'_, O> {
+    fn done(&mut self, _: usize, (examined, tried): (Examined, Tried)) {
         self.progress.seeds += 1;
         self.progress.events += tried.report.events;
         self.progress.flagged += u64::from(tried.report.verdict == Verdict::Flagged);
-        self.round.push(tried);
+        self.round.push((examined, tried));
     }
 
     fn tick(&mut self) -> ControlFlow<()> {
@@ -228,4 +225,4 @@ impl<O: Observer<SweepProgress>> Collector<Tried> for Course<'_, O> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -8,13 +8,15 @@ use rebound_sim::world::Runner;
 
 use super::*;
 
-fn options(seeds: &str, guide: Guide) -> SwarmOptions {
+pub(crate) fn options(seeds: &str, guide: Guide) -> SwarmOptions {
     let text = r#"{
         "name": "small",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-        "clients": [{"name": "app", "count": 2, "policy": "warm"}],
+        "clients": [{"name": "app", "count": 2, "policy": "warm",
+            "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}}}],
         "timeline": [{"at": "300ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],
-        "phases": {"faults_until": "1s", "load_until": "1200ms"}
+        "phases": {"faults_until": "3s", "load_until": "4s", "settle_within": "2s"},
+        "budget": {"max_events": 3000}
     }"#;
     let plan = parse(text, "small.json").expect("a scenario");
     SwarmOptions {
@@ -32,7 +34,7 @@ fn options(seeds: &str, guide: Guide) -> SwarmOptions {
 #[test]
 fn threads_change_nothing() {
     for guide in [Guide::Nothing, Guide::Moments, Guide::Coverage] {
-        let one = options("5..205", guide);
+        let one = options("5..45", guide);
         let three = SwarmOptions {
             threads: 3,
             ..one.clone()
@@ -44,27 +46,33 @@ fn threads_change_nothing() {
 
 #[test]
 fn a_find_is_a_scenario_that_shows_it() {
-    let found = swarm(&options("0..200", Guide::Coverage), &mut ()).expect("a search");
+    let found = swarm(&options("0..60", Guide::Coverage), &mut ()).expect("a search");
     let finds = found.report.finds;
     assert!(finds.len() > 3, "{finds:?}");
+    assert!(finds.iter().any(|find| find.ways.len() > 1));
     for find in finds {
-        let plan = parse(&find.text(), &find.file_name()).expect("a scenario");
-        let seed = find.run_seed.parse().expect("a seed");
-        let behaviour = plan.behaviour;
-        let report = Runner::new(Arc::new(plan), behaviour).run(seed, &mut NoTrace);
-        assert!(find.same.find(&report).is_some(), "{}", find.text());
+        assert!(!find.ways.is_empty(), "{}", find.same);
+        for way in &find.ways {
+            let plan = parse(&way.text(), "way.json").expect("a scenario");
+            let seed = way.run_seed.parse().expect("a seed");
+            let behaviour = plan.behaviour;
+            let report = Runner::new(Arc::new(plan), behaviour).run(seed, &mut NoTrace);
+            assert!(find.same.find(&report).is_some(), "{}", way.text());
+            let within = |other: &&Way| other.needs.iter().all(|one| way.needs.contains(one));
+            assert_eq!(find.ways.iter().filter(within).count(), 1, "{find:?}");
+        }
     }
 }
 
 #[test]
 fn a_search_ends_when_nothing_is_new() {
     let options = SwarmOptions {
-        until_covered: Some(100),
+        until_covered: Some(15),
         ..options("0..100000", Guide::Coverage)
     };
     let found = swarm(&options, &mut ()).expect("a search");
     assert!(found.complete);
     let seeds = found.report.sweep.seeds.done;
     assert!(seeds < 50_000, "{seeds}");
-    assert!(found.report.coverage.seeds_without_new >= 100);
+    assert_eq!(found.report.coverage.seeds_without_new, 15);
 }

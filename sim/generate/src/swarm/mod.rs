@@ -1,126 +1,98 @@
-//! A search that aims: what one run adds to a scenario, and where.
+//! What a run of a search adds to a scenario, and where.
 //!
-//! Each seed draws which features its run may have ([`Feature`]: kinds of faults, and further steps
-//! of operators), and then a few things of these features. A run with few features shows more of
-//! each than one in which a little of everything happens (Groce et al., "Swarm testing", ISSTA
-//! 2012). They happen where failovers are delicate, or at any time, as [`Aim`] says.
+//! A run adds a few things ([`Disturbance`]), each of a kind ([`Feature`]). They are aimed at a
+//! [`Scene`] of an earlier run, or drawn without knowing any run ([`Aim`]).
 //!
-//! What a run adds are items of the timeline. So each is a scenario of its own, which needs nothing
-//! of this to be run again.
+//! What a run adds are items of the timeline and groups of clients. So each run is a scenario of
+//! its own, which needs nothing of this to be run again.
 
 mod disturbance;
 mod feature;
 mod moment;
+mod scene;
+mod steps;
 
-use rebound_engine::Time;
-use rebound_sim::scenario::{Occasion, Plan};
+use std::sync::Arc;
+
+use rebound_sim::scenario::{Occasion, Plan, parse};
 use rebound_sim::valkey::NodeId;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub use disturbance::Disturbance;
 pub use feature::Feature;
+pub use moment::SENTINEL_DECIDES;
+pub use scene::{Scene, Side};
 
 use crate::draw::Draw;
-use crate::servers::Servers;
 use moment::Moment;
+use steps::{NEWCOMERS, Stage};
 
-/// Where things are put.
+/// Where things are put if no run is known.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Aim {
-    /// At any time, anywhere: what the other is measured against.
+    /// At any time, anywhere.
     Anywhere,
-    /// At the moments of a failover, near the operator's steps, and at the nodes concerned.
+    /// On occasions that a failover may have, and near the operator's steps. Each run has about half
+    /// of all features, and so more of each (Groce et al., "Swarm testing", ISSTA 2012).
     Moments,
-}
-
-/// An instant of a run, and the nodes at which something happened then.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Spot {
-    /// The instant.
-    pub at: Time,
-    /// The node, or the two between which a message was.
-    pub nodes: [Option<NodeId>; 2],
 }
 
 /// A scenario to which each seed adds something.
 pub struct Swarm {
+    plan: Arc<Plan>,
     written: Value,
-    servers: Servers,
-    /// When the scenario's own steps are.
+    /// When the scenario's own steps are, in nanoseconds.
     steps: Vec<u64>,
-    /// When everything heals, and when the load ends, in nanoseconds.
-    ends: Ends,
     features: Vec<Feature>,
-    budget: u64,
-}
-
-/// Until when things may begin, in nanoseconds.
-#[derive(Copy, Clone)]
-struct Ends {
-    faults: u64,
-    commands: u64,
+    budget: usize,
 }
 
 /// Items that a timeline may have.
 const MOST_ITEMS: usize = 1_000;
 
 impl Swarm {
-    /// Adds `budget` things to each run of this scenario.
-    pub fn new(plan: &Plan, budget: u32) -> Swarm {
-        let mut written = plan.written_for_runs();
-        if !written.get("timeline").is_some_and(Value::is_array) {
-            written.insert("timeline".to_owned(), Value::Array(Vec::new()));
+    /// Adds up to `budget` things to each run of this scenario.
+    pub fn new(plan: &Arc<Plan>, budget: u32) -> Swarm {
+        let mut written = Value::Object(plan.written_for_runs());
+        if !written["timeline"].is_array() {
+            written["timeline"] = json!([]);
         }
         let steps = plan.timeline.iter().filter_map(|item| match item.occasion {
             Occasion::At(at) => Some((at + item.after).nanos()),
             Occasion::When { .. } => None,
         });
-        let servers = Servers::of(plan);
-        let ends = Ends {
-            faults: plan.limits.heal_at.nanos(),
-            commands: plan.limits.load_until.nanos(),
-        };
-        Swarm {
-            written: Value::Object(written),
+        let mut swarm = Swarm {
+            plan: Arc::clone(plan),
+            written,
             steps: steps.collect(),
-            features: Feature::of(&servers, ends),
-            servers,
-            ends,
-            budget: budget.into(),
+            features: Feature::all().filter(|one| one.fits(plan)).collect(),
+            budget: budget as usize,
+        };
+        if !swarm.has_room_for_newcomers() {
+            swarm.features.retain(|one| *one != Feature::Newcomers);
         }
+        swarm
     }
 
-    /// What the run of a seed adds.
-    pub fn draw(&self, seed: u64, aim: Aim) -> Vec<Disturbance> {
-        let draw = &mut Draw::of(seed, "swarm");
-        let mut features: Vec<Feature> = self.features.clone();
-        if aim == Aim::Moments {
-            features.retain(|_| draw.once_in(2));
-        }
-        if features.is_empty() {
-            features.clone_from(&self.features);
-        }
-        if features.is_empty() || self.budget == 0 {
-            return Vec::new();
-        }
-        (0..self.budget)
-            .map(|_| {
-                let feature = *draw.entry(&features);
-                let moment = self.moment(aim, draw);
-                let near: Vec<&str> = moment.node().into_iter().collect();
-                let steps = feature.steps(&self.servers, &near, draw);
-                Disturbance {
-                    feature,
-                    moment,
-                    steps,
-                }
-            })
-            .collect()
+    /// Whether the scenario stays within its limits of clients, keys and memory, whoever comes.
+    fn has_room_for_newcomers(&self) -> bool {
+        let Some(groups) = self.written["clients"].as_array() else {
+            return false;
+        };
+        let copies = self.budget * NEWCOMERS.div_ceil(groups.len().max(1));
+        let crowd = groups.iter().cycle().take(copies * groups.len());
+        let crowd = crowd.cloned().map(|mut group| {
+            group["count"] = json!(1);
+            group
+        });
+        let mut scenario = self.written.clone();
+        self.admit(&mut scenario, crowd);
+        parse(&scenario.to_string(), &self.plan.path).is_ok()
     }
 
-    /// How many things a run adds.
+    /// How many things a run adds at most.
     pub fn budget(&self) -> usize {
-        self.budget as usize
+        self.budget
     }
 
     /// What can be added, by kind.
@@ -128,37 +100,125 @@ impl Swarm {
         &self.features
     }
 
-    /// The seed's `index`th thing of a kind at a spot of another run. Until then, a run of the same
-    /// seed goes as that one did.
-    pub fn thing(&self, seed: u64, index: usize, feature: Feature, spot: &Spot) -> Disturbance {
-        let draw = &mut Draw::of(seed, &format!("swarm/thing/{index}"));
-        let near = spot.nodes.iter().flatten();
-        let near: Vec<&str> = near.map(|node| self.servers.name(*node)).collect();
+    /// As many things as the budget allows, drawn without knowing any run.
+    pub fn blind(&self, aim: Aim, draw: &mut Draw) -> Vec<Disturbance> {
+        let mut features = self.features.clone();
+        features.retain(|_| aim == Aim::Anywhere || draw.once_in(2));
+        if features.is_empty() {
+            return Vec::new();
+        }
+        let mut scene = Scene::opening(&self.plan);
+        let nodes: Vec<NodeId> = scene.nodes().collect();
+        let thing = |_| {
+            let feature = *draw.entry(&features);
+            let any_time = draw.between(0, feature.end(&self.plan) / 1_000) * 1_000;
+            let step = match self.steps.is_empty() {
+                true => any_time,
+                false => *draw.entry(&self.steps),
+            };
+            let node = *draw.entry(&nodes);
+            scene.about[0] = Some(node);
+            let moment = match aim {
+                Aim::Anywhere => Moment::at(any_time),
+                Aim::Moments if draw.once_in(4) => Moment::near(step, draw),
+                Aim::Moments => Moment::on_occasion(&self.plan, node, step, draw),
+            };
+            let side = *draw.entry(&Side::BOTH);
+            self.thing((feature, side), &scene, moment, draw)
+        };
+        (0..self.budget).map(thing).collect()
+    }
+
+    /// A thing of a kind, at one side of a scene of an earlier run.
+    pub fn aimed(&self, what: (Feature, Side), scene: &Scene, draw: &mut Draw) -> Disturbance {
+        let moment = Moment::within(&self.plan, scene, what.0.end(&self.plan), draw);
+        self.thing(what, scene, moment, draw)
+    }
+
+    /// What makes a thing in a scene show. Each is drawn or not:
+    /// - if the scene `is_calm`, a failover at the same nodes within a second;
+    /// - newcomers, since a fault that no client meets does no harm;
+    /// - other settings, from the start of the run.
+    pub fn company(
+        &self,
+        thing: &Disturbance,
+        scene: &Scene,
+        is_calm: bool,
+        draw: &mut Draw,
+    ) -> Vec<Disturbance> {
+        let scene = Scene {
+            about: thing.nodes.map(Some),
+            ..scene.clone()
+        };
+        let mut company = Vec::new();
+        let mut add = |feature, moment: &Moment, draw: &mut Draw| {
+            if self.features.contains(&feature) {
+                let side = *draw.entry(&Side::BOTH);
+                company.push(self.thing((feature, side), &scene, moment.clone(), draw));
+            }
+        };
+        let mut failovers = self.features.clone();
+        failovers.retain(|one| one.is_failover());
+        let mut moment = thing.moment.clone();
+        if is_calm && !thing.feature.is_failover() && !failovers.is_empty() && draw.once_in(2) {
+            moment = moment.after(draw.between(0, 10) * 100_000_000);
+            add(*draw.entry(&failovers), &moment, draw);
+        }
+        if !draw.once_in(3) {
+            add(Feature::Newcomers, &moment, draw);
+        }
+        if draw.once_in(3) {
+            add(Feature::ConfigSet, &Moment::at(0), draw);
+        }
+        company
+    }
+
+    fn thing(
+        &self,
+        (feature, side): (Feature, Side),
+        scene: &Scene,
+        moment: Moment,
+        draw: &mut Draw,
+    ) -> Disturbance {
+        let (node, other) = scene.pair(side, draw);
+        let stage = Stage {
+            plan: &self.plan,
+            scene,
+            node,
+            other,
+        };
         Disturbance {
             feature,
-            moment: Moment::at_or_soon_after(spot.at, draw),
-            steps: feature.steps(&self.servers, &near, draw),
+            moment,
+            nodes: [node, other],
+            steps: stage.steps(feature, draw),
         }
     }
 
     /// The scenario with what a run adds.
     pub fn scenario(&self, added: &[Disturbance]) -> Value {
         let mut scenario = self.written.clone();
-        let items = added.iter().flat_map(|one| one.items(self.ends));
+        let end = |one: &Disturbance| one.feature.end(&self.plan);
+        let (clients, others): (Vec<_>, Vec<_>) =
+            (added.iter()).partition(|one| one.feature == Feature::Newcomers);
         if let Some(timeline) = scenario["timeline"].as_array_mut() {
             let room = MOST_ITEMS.saturating_sub(timeline.len());
-            timeline.extend(items.take(room));
+            timeline.extend(others.iter().flat_map(|one| one.items(end(one))).take(room));
         }
+        let groups = clients.iter().flat_map(|one| one.groups(end(one)));
+        self.admit(&mut scenario, groups);
         scenario
     }
 
-    fn moment(&self, aim: Aim, draw: &mut Draw) -> Moment {
-        match aim {
-            Aim::Anywhere => Moment::At(draw.between(0, self.ends.faults)),
-            Aim::Moments if draw.once_in(4) && !self.steps.is_empty() => {
-                Moment::near(*draw.entry(&self.steps), draw)
-            }
-            Aim::Moments => Moment::on_occasion(&self.servers, draw),
+    /// Adds groups, under names that are free: what a search has found can be searched again.
+    fn admit(&self, scenario: &mut Value, groups: impl Iterator<Item = Value>) {
+        let is_free = |name: &String| self.plan.groups.iter().all(|group| group.name != *name);
+        let names = (1..).map(|n| format!("newcomer-{n}")).filter(is_free);
+        if let Some(Value::Array(clients)) = scenario.get_mut("clients") {
+            clients.extend(groups.zip(names).map(|(mut group, name)| {
+                group["name"] = json!(name);
+                group
+            }));
         }
     }
 }

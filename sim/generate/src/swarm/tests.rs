@@ -2,16 +2,19 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 
-use rebound_sim::scenario::{Plan, load, parse};
+use rebound_sim::scenario::{Occasion, Plan, Trigger, load, parse};
 use rebound_sim::valkey::NodeId;
+use serde_json::json;
 
-use super::{Aim, Feature, Spot, Swarm};
+use super::{Aim, Feature, Scene, Side, Swarm};
+use crate::Draw;
 
 const AIMS: [Aim; 2] = [Aim::Anywhere, Aim::Moments];
 
 /// The library's scenarios, and some that chance has written.
-fn plans() -> Vec<Plan> {
+fn plans() -> Vec<Arc<Plan>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios");
     let files = std::fs::read_dir(&folder).expect("the scenarios");
     let files = files.map(|file| file.expect("a file").path());
@@ -21,42 +24,79 @@ fn plans() -> Vec<Plan> {
         let text = crate::scenario(seed).to_string();
         parse(&text, "random.json").expect("a scenario")
     });
-    let plans: Vec<Plan> = library.chain(random).collect();
+    let plans: Vec<Arc<Plan>> = library.chain(random).map(Arc::new).collect();
     assert!(plans.len() > 300);
     plans
+}
+
+fn plan(scenario: &serde_json::Value) -> Arc<Plan> {
+    let plan = parse(&scenario.to_string(), "swarm.json");
+    Arc::new(plan.unwrap_or_else(|error| panic!("{error}\n{scenario}")))
 }
 
 #[test]
 fn whatever_is_added_the_scenario_is_valid() {
     let mut features = BTreeSet::new();
-    for plan in plans() {
-        let swarm = Swarm::new(&plan, 4);
-        for seed in 0..12 {
-            let mut added = swarm.draw(seed, AIMS[(seed % 2) as usize]);
-            for at in [plan.limits.heal_at, plan.limits.deadline] {
-                let scenario = swarm.scenario(&added).to_string();
-                if let Err(error) = parse(&scenario, "swarm.json") {
-                    panic!("{} with seed {seed}: {error}\n{scenario}", plan.path);
-                }
-                features.extend(added.iter().map(|one| one.feature));
-                let Some(feature) = swarm.features().first() else {
-                    break;
-                };
-                let nodes = [Some(NodeId(0)), plan.nodes.get(1).map(|_| NodeId(1))];
-                added.push(swarm.thing(seed, 0, *feature, &Spot { at, nodes }));
-            }
+    for (seed, own) in (0..).zip(plans()) {
+        let swarm = Swarm::new(&own, 4);
+        let draw = &mut Draw::of(seed, "test");
+        for aim in AIMS {
+            plan(&swarm.scenario(&swarm.blind(aim, draw)));
+        }
+        let late = Scene {
+            from: own.limits.heal_at,
+            occasion: Occasion::When {
+                trigger: Trigger::Promoted(NodeId(0)),
+                not_before: own.limits.heal_at,
+            },
+            ..Scene::opening(&own)
+        };
+        let scenes = [Scene::opening(&own), late];
+        for feature in swarm.features() {
+            let scene = draw.entry(&scenes);
+            let thing = swarm.aimed((*feature, *draw.entry(&Side::BOTH)), scene, draw);
+            let mut added = swarm.company(&thing, scene, true, draw);
+            added.push(thing);
+            plan(&swarm.scenario(&added));
+            features.insert(*feature);
         }
     }
     assert_eq!(features.len(), Feature::all().count(), "{features:?}");
 }
 
+/// Two nodes on ports of their own, and a group whose name a search would like to use.
+fn pair(clients: u32) -> Arc<Plan> {
+    plan(&json!({
+        "name": "pair",
+        "nodes": [{"name": "a", "port": 7000}, {"name": "b", "port": 7001, "replica_of": "a"}],
+        "clients": [{"name": "newcomer-1", "count": clients, "policy": "valkey-java"}],
+    }))
+}
+
+fn with(own: &Arc<Plan>, feature: Feature, scene: &Scene) -> serde_json::Value {
+    let swarm = Swarm::new(own, 1);
+    swarm.scenario(&[swarm.aimed((feature, Side::First), scene, &mut Draw::of(0, "test"))])
+}
+
 #[test]
-fn the_same_seed_adds_the_same() {
-    let plan = &plans()[0];
-    for aim in AIMS {
-        let of = |seed| Swarm::new(plan, 3).draw(seed, aim);
-        assert_eq!(of(7), of(7));
-        let different = (0..50).map(|seed| format!("{:?}", of(seed)));
-        assert_eq!(different.collect::<BTreeSet<_>>().len(), 50);
-    }
+fn a_failover_is_asked_of_whoever_is_the_primary_by_then() {
+    let own = pair(1);
+    let swapped = Scene {
+        primaries: vec![Some(NodeId(1)), None],
+        ..Scene::opening(&own)
+    };
+    let command = &with(&own, Feature::Force, &swapped)["timeline"][0]["do"]["command"];
+    assert_eq!(command["node"], "b");
+    assert!(command.to_string().contains("FAILOVER TO a 7000 FORCE"));
+}
+
+#[test]
+fn newcomers_use_the_scenarios_libraries_and_come_only_if_there_is_room() {
+    let own = pair(1);
+    let more = plan(&with(&own, Feature::Newcomers, &Scene::opening(&own)));
+    assert_eq!(more.groups[1].name, "newcomer-2");
+    assert_eq!(more.groups[1].policy, own.groups[0].policy);
+    let may_come = |own| Swarm::new(own, 1).features().contains(&Feature::Newcomers);
+    assert!(may_come(&own));
+    assert!(!may_come(&pair(100_000)));
 }

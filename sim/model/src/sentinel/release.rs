@@ -53,7 +53,7 @@ impl Release {
 
     /// Whether it can coordinate a failover (PR 1292). With that it says no hello where a pause
     /// would hold it back, and frees a replica that is stuck in a failover.
-    pub(crate) const fn coordinates(self) -> bool {
+    pub const fn coordinates(self) -> bool {
         match self {
             Release::V8_0 => false,
             Release::V9_0_0 | Release::V9_0 | Release::V9_1_0 => true,

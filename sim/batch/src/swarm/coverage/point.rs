@@ -114,7 +114,7 @@ const ENDS: usize = 1 + Gate::COUNT * Outcome::COUNT;
 const DECIDED: usize = ROLES.len() * ENDS * Purpose::COUNT;
 const ARRIVED: usize = Receiver::COUNT * Carried::COUNT;
 /// How many things can happen.
-pub(crate) const SEEN: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
+const SEEN: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
 /// How many points there are.
 pub(crate) const POINTS: usize = Phase::COUNT * InFlight::COUNT * SEEN;
 

@@ -19,7 +19,7 @@ pub struct CoverageReport {
     /// Points to which runs of this scenario can come in principle. Some of them exclude each
     /// other in ways that nobody has worked out.
     pub known: u64,
-    /// How many seeds lie behind the last that came to a new point.
+    /// How many seeds lie behind the last that came to a new point, or had a new kind of finding.
     pub seeds_without_new: u64,
     /// What was never seen, by phase. What was seen in no phase at all comes first, and is not
     /// repeated.
@@ -45,7 +45,7 @@ impl Coverage {
         for seen in domain.seen() {
             let row = rows.entry(in_words(seen)).or_default();
             for phase in domain.phases().filter(|phase| domain.can_be(seen, *phase)) {
-                let visits = |in_flight| self.runs(Point::new(seen, phase, in_flight)) > 0;
+                let visits = |in_flight| self.contains(Point::new(seen, phase, in_flight));
                 *row.entry(phase).or_default() |= in_flight.iter().copied().any(visits);
             }
         }

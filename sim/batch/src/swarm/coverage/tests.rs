@@ -19,20 +19,20 @@ fn no_run_comes_where_none_can() {
         .map(|(seen, phase, what)| (Point::new(seen, phase, what), (seen, phase, what)))
         .collect();
     let mut strangers = BTreeSet::new();
-    let mut visited = Visited::default();
     for seed in 0..300 {
         let text = rebound_generate::scenario(seed).to_string();
         let plan = Arc::new(parse(&text, "random.json").expect("a scenario"));
         let behaviour = plan.behaviour;
         let mut runner = Runner::new(Arc::clone(&plan), behaviour);
-        runner.run(seed, &mut Watch::new(&plan, &mut visited));
+        let mut watch = Watch::new(&plan);
+        runner.run(seed, &mut watch);
+        let visited = watch.visited().points;
         let domain = Domain::new(&plan, behaviour);
         let points: BTreeSet<Point> = domain.points().collect();
-        let unknown = visited
-            .first()
-            .iter()
-            .filter(|(point, _)| !points.contains(point));
-        strangers.extend(unknown.map(|(point, _)| format!("{:?}, seed {seed}", names[point])));
+        let unknown = names
+            .keys()
+            .filter(|point| visited.contains(**point) && !points.contains(point));
+        strangers.extend(unknown.map(|point| format!("{:?}, seed {seed}", names[point])));
     }
     assert!(strangers.is_empty(), "{strangers:#?}");
 }

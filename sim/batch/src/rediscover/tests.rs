@@ -1,0 +1,58 @@
+//! What counts as found, and that aiming pays.
+
+use rebound_sim::valkey::Defect;
+
+use super::*;
+use crate::swarm::tests::options;
+
+fn quarry(known: impl Fn(&'static Behaviour) -> Known, most: u64) -> Quarry {
+    let behaviour = Behaviour::named("8.0.1").expect("a version");
+    Quarry {
+        plan: options("0..1", Guide::Coverage).plan,
+        behaviour,
+        known: vec![known(behaviour)],
+        most,
+    }
+}
+
+/// The median of three starts.
+fn seeds(quarry: &Quarry, guide: Guide) -> Option<u64> {
+    let found = rediscover(&[(quarry, guide)], 0..3, 1).expect("searches");
+    median(&found[0][0], 3)
+}
+
+fn two_primaries(by: &'static str) -> Quarry {
+    let hazard = Hazard {
+        check: "two-primaries".to_owned(),
+        cause: "none-written".to_owned(),
+        by: [by].into(),
+    };
+    quarry(|_| Known::Hazard(hazard.clone()), 150)
+}
+
+#[test]
+fn a_lost_reply_is_found_by_aim_and_not_by_chance() {
+    let by_reset = two_primaries("reset");
+    assert!(seeds(&by_reset, Guide::Coverage).is_some());
+    assert_eq!(seeds(&by_reset, Guide::Nothing), None);
+    // The same runs have the finding, but by other means.
+    assert!(seeds(&two_primaries("REPLICAOF"), Guide::Nothing).is_some());
+}
+
+#[test]
+fn a_defect_counts_if_it_changes_findings_and_not_only_luck() {
+    let with = |defect| {
+        let broken = |sound: &'static Behaviour| sound.broken_by(defect).expect("a defect");
+        let quarry = quarry(|sound| Known::Broken(broken(sound)), 60);
+        seeds(&quarry, Guide::Coverage)
+    };
+    assert!(with(Defect::DemotedForGood).is_some());
+    // It changes every trace from the first handshake on, and does no harm.
+    assert_eq!(with(Defect::VersionUnsaid), None);
+}
+
+#[test]
+fn a_median_needs_more_than_half_of_the_starts() {
+    assert_eq!(median(&[9, 0, 2, 5], 4), Some(9));
+    assert_eq!(median(&[9, 0, 2, 0], 4), None);
+}

@@ -1,0 +1,301 @@
+//! What the servers of a run are at each instant, without their names, data and clocks.
+
+use rebound_engine::Time;
+use rebound_generate::swarm::{SENTINEL_DECIDES, Scene};
+use rebound_sim::scenario::{Occasion, Plan, Trigger};
+use rebound_sim::sentinel::{Note as SentinelNote, Party, SentinelId};
+use rebound_sim::trace::FaultKind;
+use rebound_sim::valkey::{ClusterEvent, FailoverState, LinkState, NodeId, Note, Role};
+
+use super::point::{InFlight, Phase};
+
+/// What matters of a node.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Part {
+    is_dead: bool,
+    role: Role,
+    /// Whether it began in the other role.
+    has_changed: bool,
+    link: LinkState,
+    failover: FailoverState,
+    candidacy: Candidacy,
+}
+
+/// How far a replica in a cluster has come in replacing its primary.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Candidacy {
+    #[default]
+    None,
+    Waits,
+    AsksForVotes,
+}
+
+/// What the servers are. Two scenes with the same situation are taken to offer the same chances.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Situation {
+    /// Sorted: it does not matter which node plays which.
+    parts: Vec<Part>,
+    in_flight: InFlight,
+    /// What a Sentinel has decided last.
+    decided: Option<SentinelNote>,
+    /// Whether a fault holds up a server, or what servers say to each other.
+    is_hindered: bool,
+    phase: Phase,
+}
+
+impl Situation {
+    /// Whether a failover or an election is under way.
+    pub(crate) fn is_delicate(&self) -> bool {
+        match self.phase {
+            Phase::WaitingForSync | Phase::InProgress | Phase::Election => true,
+            Phase::Usual | Phase::TooFewPrimaries | Phase::TooManyPrimaries => self
+                .parts
+                .iter()
+                .any(|part| part.candidacy == Candidacy::Waits),
+        }
+    }
+}
+
+/// The scenes of a run, in their order.
+pub(crate) type Route = Vec<(Situation, Scene)>;
+
+/// A run with more scenes than this goes round in circles.
+const MOST_SCENES: usize = 100;
+
+/// Follows the servers through a run.
+pub(super) struct Servers<'p> {
+    plan: &'p Plan,
+    parts: Vec<Part>,
+    /// The scene that would begin now, but for its times.
+    scene: Scene,
+    /// Which Sentinels try to fail over.
+    trying: u64,
+    decided: Option<SentinelNote>,
+    hindrances: u32,
+    /// When each trigger fired last.
+    fired: Vec<(Trigger, Time)>,
+    pub(super) phase: Phase,
+    pub(super) in_flight: InFlight,
+    pub(super) route: Route,
+}
+
+impl<'p> Servers<'p> {
+    pub(super) fn new(plan: &'p Plan) -> Servers<'p> {
+        let parts = plan.nodes.iter().map(|node| match node.replica_of {
+            None => Part::default(),
+            Some(_) => Part {
+                role: Role::Replica,
+                link: LinkState::Up,
+                ..Part::default()
+            },
+        });
+        let mut servers = Servers {
+            plan,
+            parts: parts.collect(),
+            scene: Scene::opening(plan),
+            trying: 0,
+            decided: None,
+            hindrances: 0,
+            fired: Vec::new(),
+            phase: Phase::default(),
+            in_flight: InFlight::default(),
+            route: Vec::new(),
+        };
+        servers.changed(Time::ZERO, None);
+        servers
+    }
+
+    pub(super) fn role(&self, node: NodeId) -> Role {
+        self.parts[usize::from(node.0)].role
+    }
+
+    /// A node says something.
+    pub(super) fn node(&mut self, at: Time, id: NodeId, note: &Note) {
+        let place = usize::from(id.0);
+        let part = &mut self.parts[place];
+        let node_at = |addr| self.plan.addresses.node(addr);
+        let mut trigger = None;
+        match *note {
+            Note::Role {
+                role,
+                primary,
+                link,
+                ..
+            } => {
+                let primary = primary.and_then(node_at);
+                let former = std::mem::replace(&mut self.scene.primaries[place], primary);
+                if part.is_dead || part.role != role {
+                    (trigger, self.scene.about) = match role {
+                        Role::Primary => (Some(Trigger::Promoted(id)), [former, Some(id)]),
+                        Role::Replica => (Some(Trigger::Demoted(id)), [Some(id), primary]),
+                    };
+                    part.has_changed ^= part.role != role;
+                    part.candidacy = Candidacy::None;
+                }
+                (part.is_dead, part.role, part.link) = (false, role, link);
+            }
+            Note::Failover { state, target, .. } => {
+                part.failover = state;
+                let target = target.and_then(node_at).or(self.scene.primaries[place]);
+                self.scene.about = [Some(id), target];
+                trigger = Some(Trigger::FailoverState(id, state));
+            }
+            Note::Cluster(
+                ClusterEvent::ElectionPlanned { .. } | ClusterEvent::ElectionReset { .. },
+            ) => self.stands(id, Candidacy::Waits),
+            Note::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
+                self.stands(replica, Candidacy::Waits);
+            }
+            Note::Cluster(ClusterEvent::ElectionStarted { .. }) => {
+                self.stands(id, Candidacy::AsksForVotes);
+            }
+            Note::Cluster(
+                ClusterEvent::CannotFailOver { .. } | ClusterEvent::ManualFailoverEnded { .. },
+            ) => part.candidacy = Candidacy::None,
+            Note::Gate { .. }
+            | Note::Released { .. }
+            | Note::Operator { .. }
+            | Note::Cluster(_)
+            | Note::Repeated { .. }
+            | Note::Published { .. }
+            | Note::Resync { .. }
+            | Note::Process(_) => return,
+        }
+        self.changed(at, trigger);
+    }
+
+    fn stands(&mut self, node: NodeId, candidacy: Candidacy) {
+        let place = usize::from(node.0);
+        self.parts[place].candidacy = candidacy;
+        self.scene.about = [self.scene.primaries[place], Some(node)];
+    }
+
+    /// A fault begins or ends at a node, or between two.
+    pub(super) fn fault(&mut self, at: Time, kind: FaultKind, [from, to]: [NodeId; 2]) {
+        match kind {
+            FaultKind::Crash | FaultKind::Shutdown | FaultKind::HostDown => {
+                let part = &mut self.parts[usize::from(to.0)];
+                *part = Part {
+                    is_dead: true,
+                    role: part.role,
+                    has_changed: part.has_changed,
+                    ..Part::default()
+                };
+            }
+            FaultKind::Cut
+            | FaultKind::Clog
+            | FaultKind::Spike
+            | FaultKind::Loss
+            | FaultKind::Refuse
+            | FaultKind::Pause
+            | FaultKind::Slow => self.hindrances += 1,
+            FaultKind::Healed => self.hindrances = self.hindrances.saturating_sub(1),
+            FaultKind::Reset | FaultKind::Restart | FaultKind::HostUp => return,
+        }
+        if self.phase == Phase::Usual {
+            self.scene.about = [Some(to), Some(from)];
+        }
+        self.changed(at, None);
+    }
+
+    /// A Sentinel says something.
+    pub(super) fn sentinel(&mut self, at: Time, by: SentinelId, what: SentinelNote, about: Party) {
+        let bit = 1_u64 << (by.0 % 64);
+        let over = [
+            SentinelNote::ElectedLeader,
+            SentinelNote::NotElected,
+            SentinelNote::SwitchPrimary,
+            SentinelNote::Dies,
+            SentinelNote::HostDown,
+        ];
+        if what == SentinelNote::TryFailover {
+            self.trying |= bit;
+        } else if over.contains(&what) {
+            self.trying &= !bit;
+        }
+        let decides = SENTINEL_DECIDES.contains(&what);
+        if let (true, Party::Node(node)) = (decides, about) {
+            self.decided = Some(what);
+            if !self.scene.about.contains(&Some(node)) {
+                self.scene.about = [self.scene.primaries[usize::from(node.0)], Some(node)];
+            }
+        }
+        self.changed(at, decides.then_some(Trigger::Says(None, what)));
+    }
+
+    /// Begins a scene, if the situation is another. A timeline could wait for that by `trigger`.
+    pub(super) fn changed(&mut self, at: Time, trigger: Option<Trigger>) {
+        self.phase = self.phase_now();
+        let mut occasion = trigger.map(|trigger| self.fires(trigger, at));
+        if at >= self.scene.until || self.route.len() >= MOST_SCENES {
+            return;
+        }
+        // Nothing fits between two things at one instant.
+        if let Some((_, last)) = self.route.pop_if(|(_, last)| last.from >= at)
+            && let Occasion::When { .. } = last.occasion
+        {
+            occasion = occasion.or(Some(last.occasion));
+        }
+        let mut parts = self.parts.clone();
+        parts.sort_unstable();
+        let situation = Situation {
+            parts,
+            in_flight: self.in_flight,
+            decided: self.decided,
+            is_hindered: self.hindrances > 0,
+            phase: self.phase,
+        };
+        match self.route.last_mut() {
+            Some((same, last)) if *same == situation => return last.until = self.scene.until,
+            Some((_, last)) => last.until = at,
+            None => {}
+        }
+        let scene = Scene {
+            from: at,
+            occasion: occasion.unwrap_or(Occasion::At(just_after(at))),
+            ..self.scene.clone()
+        };
+        self.route.push((situation, scene));
+    }
+
+    /// The occasion that waits for this firing of a trigger, and for no earlier one.
+    fn fires(&mut self, trigger: Trigger, at: Time) -> Occasion {
+        let not_before = match self.fired.iter_mut().find(|(one, _)| *one == trigger) {
+            Some((_, last)) => just_after(std::mem::replace(last, at)).min(at),
+            None => {
+                self.fired.push((trigger, at));
+                Time::ZERO
+            }
+        };
+        Occasion::When {
+            trigger,
+            not_before,
+        }
+    }
+
+    fn phase_now(&self) -> Phase {
+        let any = |is: fn(&Part) -> bool| self.parts.iter().any(is);
+        if any(|part| part.failover == FailoverState::InProgress) {
+            return Phase::InProgress;
+        } else if any(|part| part.failover == FailoverState::WaitForSync) {
+            return Phase::WaitingForSync;
+        } else if self.trying != 0 || any(|part| part.candidacy == Candidacy::AsksForVotes) {
+            return Phase::Election;
+        }
+        let now = (self.parts.iter()).filter(|part| !part.is_dead && part.role == Role::Primary);
+        let at_first = (self.plan.nodes.iter()).filter(|node| node.replica_of.is_none());
+        match now.count().cmp(&at_first.count()) {
+            std::cmp::Ordering::Less => Phase::TooFewPrimaries,
+            std::cmp::Ordering::Equal => Phase::Usual,
+            std::cmp::Ordering::Greater => Phase::TooManyPrimaries,
+        }
+    }
+}
+
+/// The next whole microsecond: an item of the timeline would come before what happens at its time.
+fn just_after(time: Time) -> Time {
+    match time.nanos() {
+        0 => time,
+        nanos => Time::ZERO + rebound_engine::Duration::micros(nanos / 1_000 + 1),
+    }
+}

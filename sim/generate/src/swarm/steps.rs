@@ -1,0 +1,337 @@
+//! What a thing of each kind consists of.
+
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{AddressBook, HashSlot, NodeId};
+use serde_json::{Value, json};
+
+use super::disturbance::Step;
+use super::moment::{long, soon, written};
+use super::{Feature, Scene};
+use crate::actions::{Length, fault_of};
+use crate::draw::Draw;
+
+/// The most clients that come as one thing.
+pub(super) const NEWCOMERS: usize = 6;
+
+/// Settings that decide a failover, or who is served meanwhile.
+const SETTINGS: [&str; 7] = [
+    "min-replicas-to-write 1",
+    "min-replicas-to-write 2",
+    "replica-read-only no",
+    "replica-serve-stale-data no",
+    "repl-timeout 2",
+    "repl-diskless-sync-delay 0",
+    "repl-backlog-size 16kb",
+];
+
+/// Where a thing happens.
+pub(super) struct Stage<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) scene: &'a Scene,
+    /// The node that is hit.
+    pub(super) node: NodeId,
+    /// Its counterpart.
+    pub(super) other: NodeId,
+}
+
+impl Stage<'_> {
+    /// One thing of a kind.
+    pub(super) fn steps(&self, feature: Feature, draw: &mut Draw) -> Vec<Step> {
+        let here = |command: &str| vec![self.run(self.node, command)];
+        match feature {
+            Feature::Fault(kind) => vec![self.fault(kind, draw)],
+            Feature::Partition => vec![self.partition(draw)],
+            Feature::Newcomers => self.newcomers(draw),
+            Feature::Failover => vec![self.failover(false, draw)],
+            Feature::Force => vec![self.failover(true, draw)],
+            Feature::Abort => {
+                let old = self.scene.about[0].unwrap_or_else(|| self.shard(draw).0);
+                vec![self.run(old, "FAILOVER ABORT")]
+            }
+            Feature::ReplicaOf if draw.once_in(3) => here("REPLICAOF NO ONE"),
+            Feature::ReplicaOf => here(&format!("REPLICAOF {}", self.address(self.other))),
+            Feature::SwitchOver => self.switch_over(draw),
+            Feature::Takeover => self.takeover(draw),
+            Feature::Resharding => self.resharding(draw),
+            Feature::Membership => self.membership(draw),
+            Feature::ClientPause => {
+                // Also beyond the end of all faults: whoever pauses clients may forget it.
+                let ms = 2 * self.length(draw) / 1_000_000;
+                let whom = draw.one_of(&["WRITE", "ALL"]);
+                here(&format!("CLIENT PAUSE {ms} {whom}"))
+            }
+            Feature::ClientKill => {
+                let kind = draw.one_of(&["normal", "pubsub", "replica"]);
+                here(&format!("CLIENT KILL TYPE {kind}"))
+            }
+            Feature::ConfigSet => self.config_set(draw),
+            Feature::Shutdown => self.shutdown(draw),
+            Feature::SentinelFault => {
+                let who = match draw.once_in(2) {
+                    true => "sentinel/leader".to_owned(),
+                    false => self.sentinel(draw),
+                };
+                let kind = draw.one_of(&["pause", "crash", "host_down"]);
+                let (action, length) = fault_of(kind, &who, Default::default(), draw);
+                vec![Step::new(action).lasting(length, self.length(draw))]
+            }
+            Feature::SentinelFailover => {
+                let sentinels = self.plan.sentinel.as_ref();
+                let can = sentinels.is_some_and(|all| all.config.release.coordinates());
+                let how = match can && draw.once_in(2) {
+                    true => "coordinated",
+                    false => "classic",
+                };
+                vec![Step::new(json!({"sentinel": {"failover": how}}))]
+            }
+            Feature::SentinelReset => vec![commands(&self.sentinel(draw), &["SENTINEL RESET *"])],
+        }
+    }
+
+    fn name(&self, node: NodeId) -> &str {
+        self.plan.node_name(node)
+    }
+
+    /// Host and port, as commands take them.
+    fn address(&self, node: NodeId) -> String {
+        let entry = self.plan.addresses.entry(AddressBook::of(node));
+        format!("{} {}", entry.host, entry.port)
+    }
+
+    fn sentinel(&self, draw: &mut Draw) -> String {
+        let count = self.plan.sentinels().count() as u64;
+        format!("sentinel/{}", draw.between(0, count - 1))
+    }
+
+    fn run(&self, node: NodeId, command: &str) -> Step {
+        commands(self.name(node), &[command])
+    }
+
+    fn run_at(&self, nodes: impl Iterator<Item = NodeId>, command: &str) -> Vec<Step> {
+        nodes.map(|node| self.run(node, command)).collect()
+    }
+
+    fn replicates(&self, replica: NodeId, primary: NodeId) -> bool {
+        self.scene.primary_of(primary).is_none() && self.scene.primary_of(replica) == Some(primary)
+    }
+
+    /// A primary and a replica that can take over from it.
+    fn shard(&self, draw: &mut Draw) -> (NodeId, NodeId) {
+        if self.replicates(self.other, self.node) {
+            return (self.node, self.other);
+        }
+        let shard = self.scene.shard(self.node, draw);
+        shard.unwrap_or((self.node, self.other))
+    }
+
+    /// How long something lasts. Half of the lengths are on the scale of the scenario, so that they
+    /// outlast its time-outs, whatever these are.
+    fn length(&self, draw: &mut Draw) -> u64 {
+        let tenths = self.plan.limits.heal_at.nanos() / 100_000_000;
+        match tenths > 1 && draw.once_in(2) {
+            true => draw.between(1, tenths * 2 / 3) * 100_000_000,
+            false => long(draw),
+        }
+    }
+
+    /// A fault of the node, or of paths: usually of those from the node to its counterpart.
+    fn fault(&self, kind: &str, draw: &mut Draw) -> Step {
+        let (node, other) = (self.name(self.node), self.name(self.other));
+        let is_replicated = self.replicates(self.other, self.node);
+        let (from, to) = match draw.between(0, 7) {
+            0 if !self.plan.groups.is_empty() => ("clients", node),
+            _ if node == other => ("all", node),
+            1 => ("all", node),
+            2 => ("nodes", "nodes"),
+            // A replica opens the link. Its primary connects to it only to hand over.
+            3..7 if is_replicated => (other, node),
+            _ => (node, other),
+        };
+        let (mut action, length) = fault_of(kind, node, (from.to_owned(), to.to_owned()), draw);
+        let fields = &mut action[kind];
+        if fields.get("from").is_some() && draw.once_in(3) {
+            fields["both_ways"] = json!(true);
+        }
+        match kind == "crash" && draw.once_in(3) {
+            true => Step::new(action),
+            false => Step::new(action).lasting(length, self.length(draw)),
+        }
+    }
+
+    fn partition(&self, draw: &mut Draw) -> Step {
+        let others = self.scene.nodes().filter(|node| *node != self.node);
+        let mut others: Vec<&str> = others.map(|node| self.name(node)).collect();
+        others.extend(self.plan.sentinel.as_ref().map(|_| "sentinel"));
+        let cut = json!({"from": others, "to": self.name(self.node), "both_ways": true});
+        Step::new(json!({"cut": cut})).lasting(Length::Field("lasts"), self.length(draw))
+    }
+
+    /// Clients as the scenario has them, for a few commands, at the node or where their group starts.
+    fn newcomers(&self, draw: &mut Draw) -> Vec<Step> {
+        let groups = &self.plan.groups;
+        let first = draw.between(0, groups.len() as u64 - 1) as usize;
+        let places = (0..groups.len()).cycle().skip(first).take(NEWCOMERS);
+        let newcomer = |place: usize| {
+            let mut group: Value = self.plan.written["clients"][place].clone();
+            let workload = &groups[place].workload;
+            let few = 12 * u64::from(workload.pipeline);
+            group["count"] = json!(1);
+            group["workload"]["commands"] = json!(workload.commands.unwrap_or(few).min(few));
+            if groups[place].policy.sentinel.is_none() && !draw.once_in(4) {
+                group["start"] = json!(self.name(self.node));
+            }
+            // Some hit a window of a millisecond, others stay for seconds.
+            let think = match draw.once_in(2) {
+                true => 100_000,
+                false => 4 * soon(draw),
+            };
+            group["workload"]["pace"] = json!({"closed": {"workers": 1, "think": written(think)}});
+            Step::new(group).after(draw.between(0, 2) * think)
+        };
+        places.map(newcomer).collect()
+    }
+
+    fn failover(&self, force: bool, draw: &mut Draw) -> Step {
+        let (old, new) = self.shard(draw);
+        if self.plan.cluster.is_some() {
+            let how = if force { " FORCE" } else { "" };
+            return self.run(new, &format!("CLUSTER FAILOVER{how}"));
+        }
+        let mut command = "FAILOVER".to_owned();
+        if force || !draw.once_in(3) {
+            command += &format!(" TO {}", self.address(new));
+        }
+        if force {
+            command += " FORCE";
+        }
+        if force || draw.once_in(2) {
+            command += &format!(" TIMEOUT {}", long(draw) / 4_000_000);
+        }
+        self.run(old, &command)
+    }
+
+    /// The replica is promoted first, or the primary demoted.
+    fn switch_over(&self, draw: &mut Draw) -> Vec<Step> {
+        let (old, new) = self.shard(draw);
+        let follows = format!("REPLICAOF {}", self.address(new));
+        let demotes = match draw.once_in(3) {
+            // A careful operator waits for the replicas first. `WAIT` is about one's own writes.
+            true => {
+                let wait = format!("WAIT {} 5000", self.plan.nodes.len() - 1);
+                commands(self.name(old), &["SET 999 x", &wait, &follows])
+            }
+            false => self.run(old, &follows),
+        };
+        let mut steps = vec![self.run(new, "REPLICAOF NO ONE"), demotes];
+        if draw.once_in(2) {
+            steps.reverse();
+        }
+        let others = self.scene.nodes().filter(|node| ![old, new].contains(node));
+        steps.extend(self.run_at(others, &follows));
+        in_turn(steps, draw)
+    }
+
+    fn takeover(&self, draw: &mut Draw) -> Vec<Step> {
+        let (_, new) = self.shard(draw);
+        let everywhere = draw.once_in(3);
+        let takes = |node: &NodeId| *node == new || everywhere && self.is_first_replica(*node);
+        self.run_at(
+            self.scene.nodes().filter(takes),
+            "CLUSTER FAILOVER TAKEOVER",
+        )
+    }
+
+    fn is_first_replica(&self, node: NodeId) -> bool {
+        let primary = self.scene.primary_of(node);
+        let mut nodes = self.scene.nodes();
+        primary.is_some() && nodes.find(|one| self.scene.primary_of(*one) == primary) == Some(node)
+    }
+
+    /// By `MIGRATESLOTS`, or by `SETSLOT` with its last two steps in either order.
+    fn resharding(&self, draw: &mut Draw) -> Vec<Step> {
+        let Some(cluster) = &self.plan.cluster else {
+            return Vec::new();
+        };
+        let keys = self.plan.groups.iter().map(|group| group.workload.keys);
+        let key = draw.between(1, keys.min().unwrap_or(1).into()) - 1;
+        let slot = HashSlot::of_key(key as u32, cluster.keys_per_tag);
+        let had_it = |node: &NodeId| {
+            let mut ranges = cluster.slots[usize::from(node.0)].iter();
+            ranges.any(|(first, last)| (*first..=*last).contains(&slot))
+        };
+        let first_owner = self.scene.nodes().find(had_it).unwrap_or(self.node);
+        let source = self.scene.primary_of(first_owner).unwrap_or(first_owner);
+        let can_take = |node| node != source && self.scene.primary_of(node).is_none();
+        let target = self.scene.any(can_take, draw).unwrap_or(self.other);
+        let (slot, from, to) = (slot.0, self.name(source), self.name(target));
+        if draw.once_in(3) {
+            let command = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {to}");
+            return vec![self.run(source, &command)];
+        }
+        let set = |node, how, name| self.run(node, &format!("CLUSTER SETSLOT {slot} {how} {name}"));
+        let mut steps = vec![
+            set(target, "IMPORTING", from),
+            set(source, "MIGRATING", to),
+            set(target, "NODE", to),
+            set(source, "NODE", to),
+        ];
+        if draw.once_in(2) {
+            steps.swap(2, 3);
+        }
+        in_turn(steps, draw)
+    }
+
+    fn membership(&self, draw: &mut Draw) -> Vec<Step> {
+        let is_primary = |node| node != self.node && self.scene.primary_of(node).is_none();
+        let command = match draw.between(0, 4) {
+            0 => format!("CLUSTER MEET {}", self.address(self.other)),
+            1 | 2 => {
+                let primary = self.scene.any(is_primary, draw).unwrap_or(self.other);
+                format!("CLUSTER REPLICATE {}", self.name(primary))
+            }
+            _ => {
+                let others = self.scene.nodes().filter(|node| *node != self.node);
+                return self.run_at(others, &format!("CLUSTER FORGET {}", self.name(self.node)));
+            }
+        };
+        vec![self.run(self.node, &command)]
+    }
+
+    /// One or two settings, usually at all nodes.
+    fn config_set(&self, draw: &mut Draw) -> Vec<Step> {
+        let settings = [(); 2].map(|()| format!("CONFIG SET {}", draw.one_of(&SETTINGS)));
+        let mut run: Vec<&str> = settings.iter().map(String::as_str).collect();
+        run.dedup();
+        let everywhere = !draw.once_in(4);
+        let nodes = self.scene.nodes();
+        let nodes = nodes.filter(|node| everywhere || *node == self.node);
+        nodes.map(|node| commands(self.name(node), &run)).collect()
+    }
+
+    fn shutdown(&self, draw: &mut Draw) -> Vec<Step> {
+        let node = self.name(self.node);
+        let how = draw.one_of(&["SHUTDOWN", "SHUTDOWN NOSAVE", "SHUTDOWN NOW"]);
+        let mut steps = match draw.once_in(2) {
+            true => vec![commands(node, &["CONFIG REWRITE", how])],
+            false => vec![commands(node, &[how])],
+        };
+        if !draw.once_in(4) {
+            steps.push(Step::new(json!({"restart": {"node": node}})).after(long(draw)));
+        }
+        steps
+    }
+}
+
+fn commands(node: &str, run: &[&str]) -> Step {
+    Step::new(json!({"command": {"node": node, "run": run}}))
+}
+
+/// One after the other, as fast as a script or as slowly as a person.
+fn in_turn(mut steps: Vec<Step>, draw: &mut Draw) -> Vec<Step> {
+    let mut later = 0;
+    for step in &mut steps {
+        step.later = later;
+        later += long(draw) / 4;
+    }
+    steps
+}
