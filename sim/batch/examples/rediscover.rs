@@ -175,7 +175,7 @@ impl Wanted {
         }
         let each = |quarry| GUIDES.map(|guide| (quarry, guide));
         let searches: Vec<_> = quarries.iter().flat_map(each).collect();
-        let found = rediscover(&searches, 0..starts as u64, available_threads())?;
+        let found = rediscover(&searches, starts, available_threads())?;
         for (rows, by_guide) in rows.iter_mut().zip(found.chunks(GUIDES.len())) {
             for (place, row) in rows.iter_mut().enumerate() {
                 row.seeds = std::array::from_fn(|guide| by_guide[guide][place].clone());

@@ -4,7 +4,6 @@
 mod different;
 mod hazard;
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_sim::scenario::Plan;
@@ -53,14 +52,14 @@ const APART: u64 = 1_000_000;
 /// If a sound model panics.
 pub fn rediscover(
     searches: &[(&Quarry, Guide)],
-    starts: Range<u64>,
+    starts: usize,
     threads: usize,
 ) -> Result<Vec<Vec<Vec<u64>>>, Error> {
-    let half = starts.clone().count().div_ceil(2);
+    let half = starts.div_ceil(2);
     let is_open = |seeds: &Vec<u64>| seeds.iter().filter(|seeds| **seeds == 0).count() < half;
     let work = |(): &mut (), (quarry, guide): &(&Quarry, Guide)| {
         let mut all = vec![Vec::new(); quarry.known.len()];
-        for start in starts.clone() {
+        for start in 0..starts as u64 {
             let open = quarry.known.iter().zip(&mut all);
             let open = open.filter(|(_, seeds)| is_open(seeds));
             quarry.search(*guide, start * APART, open.collect())?;

@@ -17,7 +17,7 @@ fn quarry(known: impl Fn(&'static Behaviour) -> Known, most: u64) -> Quarry {
 
 /// The median of three starts.
 fn seeds(quarry: &Quarry, guide: Guide) -> Option<u64> {
-    let found = rediscover(&[(quarry, guide)], 0..3, 1).expect("searches");
+    let found = rediscover(&[(quarry, guide)], 3, 1).expect("searches");
     median(&found[0][0], 3)
 }
 

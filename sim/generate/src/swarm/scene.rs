@@ -55,6 +55,12 @@ impl Scene {
         self.primaries[usize::from(node.0)]
     }
 
+    /// The node that this one replicates, unless that is a replica itself.
+    pub(super) fn above(&self, node: NodeId) -> Option<NodeId> {
+        let primary = self.primary_of(node);
+        primary.filter(|primary| self.primary_of(*primary).is_none())
+    }
+
     /// The node that is hit, and its counterpart: the same only if there is no other.
     pub(super) fn pair(&self, side: Side, draw: &mut Draw) -> (NodeId, NodeId) {
         // Bystanders matter too, now and then.
@@ -75,14 +81,13 @@ impl Scene {
 
     /// A primary and one of its replicas, `near` a node if possible.
     pub(super) fn shard(&self, near: NodeId, draw: &mut Draw) -> Option<(NodeId, NodeId)> {
-        let above = |node| {
-            let primary = self.primary_of(node);
-            primary.filter(|primary| self.primary_of(*primary).is_none())
+        let is_near = |node| {
+            self.above(node)
+                .is_some_and(|primary| [node, primary].contains(&near))
         };
-        let is_near = |node| above(node).is_some_and(|primary| [node, primary].contains(&near));
         let replica = self.any(is_near, draw);
-        let replica = replica.or_else(|| self.any(|node| above(node).is_some(), draw))?;
-        Some((above(replica)?, replica))
+        let replica = replica.or_else(|| self.any(|node| self.above(node).is_some(), draw))?;
+        Some((self.above(replica)?, replica))
     }
 
     /// One of the nodes that fit.

@@ -111,13 +111,9 @@ impl Stage<'_> {
         nodes.map(|node| self.run(node, command)).collect()
     }
 
-    fn replicates(&self, replica: NodeId, primary: NodeId) -> bool {
-        self.scene.primary_of(primary).is_none() && self.scene.primary_of(replica) == Some(primary)
-    }
-
     /// A primary and a replica that can take over from it.
     fn shard(&self, draw: &mut Draw) -> (NodeId, NodeId) {
-        if self.replicates(self.other, self.node) {
+        if self.scene.above(self.other) == Some(self.node) {
             return (self.node, self.other);
         }
         let shard = self.scene.shard(self.node, draw);
@@ -137,7 +133,7 @@ impl Stage<'_> {
     /// A fault of the node, or of paths: usually of those from the node to its counterpart.
     fn fault(&self, kind: &str, draw: &mut Draw) -> Step {
         let (node, other) = (self.name(self.node), self.name(self.other));
-        let is_replicated = self.replicates(self.other, self.node);
+        let is_replicated = self.scene.above(self.other) == Some(self.node);
         let (from, to) = match draw.between(0, 7) {
             0 if !self.plan.groups.is_empty() => ("clients", node),
             _ if node == other => ("all", node),

@@ -246,7 +246,10 @@ impl<'p> Servers<'p> {
             phase: self.phase,
         };
         match self.route.last_mut() {
-            Some((same, last)) if *same == situation => return last.until = self.scene.until,
+            Some((same, last)) if *same == situation => {
+                last.until = self.scene.until;
+                return;
+            }
             Some((_, last)) => last.until = at,
             None => {}
         }
