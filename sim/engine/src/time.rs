@@ -183,12 +183,17 @@ impl fmt::Display for Duration {
             .find(|(_, scale)| self.0 >= *scale)
             .unwrap_or(&("s", 1_000_000_000));
         let (whole, rest) = (self.0 / scale, self.0 % scale);
-        let thousandths = u64::try_from(u128::from(rest) * 1000 / u128::from(*scale)).unwrap_or(0);
-        if thousandths == 0 {
-            return f.pad(&format!("{whole}{unit}"));
+        // A trace has one in most lines, so it takes no memory unless it is to be padded.
+        let mut pad = |text: fmt::Arguments<'_>| match f.width() {
+            Some(_) => f.pad(&text.to_string()),
+            None => f.write_fmt(text),
+        };
+        match rest * 1_000 / scale {
+            0 => pad(format_args!("{whole}{unit}")),
+            part if part % 100 == 0 => pad(format_args!("{whole}.{}{unit}", part / 100)),
+            part if part % 10 == 0 => pad(format_args!("{whole}.{:02}{unit}", part / 10)),
+            part => pad(format_args!("{whole}.{part:03}{unit}")),
         }
-        let decimals = format!("{thousandths:03}");
-        f.pad(&format!("{whole}.{}{unit}", decimals.trim_end_matches('0')))
     }
 }
 

@@ -127,7 +127,8 @@ pub(crate) fn moments(spans: impl Iterator<Item = (Time, Time)>) -> Vec<Moment> 
 pub(crate) struct Search<O: Object> {
     pub(crate) object: O,
     open: Open,
-    states: States<O>,
+    /// In order and each once, while the search goes on. Mostly there is one.
+    states: Vec<State<O>>,
     /// Steps that are taken to end one operation: others that take effect before it in some state.
     most_steps: u32,
 }
@@ -146,7 +147,7 @@ impl<O: Object> Search<O> {
         Search {
             object,
             open,
-            states: BTreeSet::from([first]),
+            states: vec![first],
             most_steps,
         }
     }
@@ -182,22 +183,25 @@ impl<O: Object> Search<O> {
             return Ok(true);
         };
         let bit = 1 << slot;
-        let (kept, seen) = self.ended(bit)?;
-        if kept.is_empty() {
-            self.states.extend(seen);
-            return Ok(false);
+        if matches!(self.states[..], [only] if only.done & bit != 0) {
+            self.object.ended(index);
+        } else {
+            let (kept, seen) = self.ended(bit)?;
+            if kept.is_empty() {
+                self.states.extend(seen);
+                return Ok(false);
+            }
+            self.object.ended(index);
+            let needed = kept
+                .iter()
+                .filter(|state| !self.object.is_covered(**state, &kept));
+            self.states.clear();
+            self.states.extend(needed);
         }
         self.open.0[slot] = None;
-        self.object.ended(index);
-        let covered = |state: &State<O>| self.object.is_covered(*state, &kept);
-        self.states = kept
-            .iter()
-            .filter(|state| !covered(state))
-            .map(|state| Configuration {
-                done: state.done & !bit,
-                ..*state
-            })
-            .collect();
+        for state in &mut self.states {
+            state.done &= !bit;
+        }
         self.settle_all();
         Ok(true)
     }
@@ -240,11 +244,11 @@ impl<O: Object> Search<O> {
     }
 
     fn settle_all(&mut self) {
-        let states = std::mem::take(&mut self.states);
-        self.states = states
-            .into_iter()
-            .map(|state| self.object.settled(&self.open, state))
-            .collect();
+        for state in &mut self.states {
+            *state = self.object.settled(&self.open, *state);
+        }
+        self.states.sort_unstable();
+        self.states.dedup();
     }
 
     /// What the object can hold now.

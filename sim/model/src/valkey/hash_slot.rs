@@ -98,27 +98,41 @@ impl HashSlot {
         if key >= NAMED_KEYS {
             return HashSlot(key as u16 % HASH_SLOTS);
         }
-        let mut digits = [0_u8; 10];
-        let mut from = digits.len();
-        let mut rest = key / keys_per_tag;
-        loop {
-            from -= 1;
-            digits[from] = b'0' + (rest % 10) as u8;
-            rest /= 10;
-            if rest == 0 {
-                break;
-            }
-        }
-        HashSlot(crc16(&digits[from..]) % HASH_SLOTS)
+        let tag = key / keys_per_tag;
+        let crc = FIRST_TAGS.get(tag as usize).copied();
+        HashSlot(crc.unwrap_or_else(|| crc16_of_number(tag)) % HASH_SLOTS)
     }
+}
+
+/// The checksums of the tags that most scenarios use.
+static FIRST_TAGS: [u16; 4_096] = {
+    let mut sums = [0; 4_096];
+    let mut tag = 0;
+    while tag < sums.len() {
+        sums[tag] = crc16_of_number(tag as u32);
+        tag += 1;
+    }
+    sums
+};
+
+/// [`crc16`] of a number's decimal digits.
+const fn crc16_of_number(number: u32) -> u16 {
+    let before = if number < 10 {
+        0
+    } else {
+        crc16_of_number(number / 10)
+    };
+    crc16_step(before, b'0' + (number % 10) as u8)
 }
 
 /// CRC16 with polynomial 0x1021, as the cluster specification has it (XMODEM).
 #[inline]
 fn crc16(bytes: &[u8]) -> u16 {
-    bytes.iter().fold(0, |crc: u16, byte| {
-        (crc << 8) ^ CRC16[usize::from((crc >> 8) as u8 ^ byte)]
-    })
+    bytes.iter().copied().fold(0, crc16_step)
+}
+
+const fn crc16_step(crc: u16, byte: u8) -> u16 {
+    (crc << 8) ^ CRC16[((crc >> 8) as u8 ^ byte) as usize]
 }
 
 static CRC16: [u16; 256] = table();

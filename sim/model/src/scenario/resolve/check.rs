@@ -84,11 +84,14 @@ pub fn loss_ppm(path: impl Into<String>, ppm: u32) -> Result<()> {
 
 /// `base` with the fields of `changes` in place of its own. An object within it is changed field by
 /// field, too.
-pub(crate) fn with_changes<T: serde::Serialize + DeserializeOwned>(
+pub(crate) fn with_changes<T: Clone + serde::Serialize + DeserializeOwned>(
     path: &str,
     base: &T,
     changes: &Map<String, Value>,
 ) -> Result<T> {
+    if changes.is_empty() {
+        return Ok(base.clone());
+    }
     let mut value =
         serde_json::to_value(base).map_err(|error| Problem::new(path, error.to_string()))?;
     if let Value::Object(fields) = &mut value {
