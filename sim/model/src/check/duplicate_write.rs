@@ -4,11 +4,12 @@
 //! sent again, it takes effect again. A write whose first execution is in a history that was given up
 //! is no such write.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::client::{ClientId, Note as ClientNote};
+use crate::client::{ClientId, Note as ClientNote, WriteRange};
 use crate::scenario::Plan;
 use crate::trace::Event;
 use crate::valkey::{CommandKind, NodeId, Note as NodeNote, WriteId};
@@ -24,11 +25,23 @@ struct Repeated {
     changed: bool,
 }
 
+/// Whose write was repeated, which, and as which of the run's repetitions.
+type Place = (ClientId, WriteId, u64);
+
+/// Repetitions in the order in which they happened.
+fn in_order(repeated: impl Iterator<Item = (Place, Repeated)>) -> Vec<Repeated> {
+    let mut all: Vec<_> = repeated.collect();
+    all.sort_by_key(|((.., number), _)| *number);
+    all.into_iter().map(|(_, one)| one).collect()
+}
+
 /// The check.
 pub(super) struct DuplicateWrite {
     plan: Arc<Plan>,
     /// Of commands that have no end yet.
-    repeated: Vec<Repeated>,
+    repeated: BTreeMap<Place, Repeated>,
+    /// How many the run has had.
+    count: u64,
 }
 
 impl Check for DuplicateWrite {
@@ -37,19 +50,21 @@ impl Check for DuplicateWrite {
     fn new(plan: &Arc<Plan>) -> DuplicateWrite {
         DuplicateWrite {
             plan: plan.clone(),
-            repeated: Vec::new(),
+            repeated: BTreeMap::new(),
+            count: 0,
         }
     }
 
     fn memory(&self) -> u64 {
-        memory::of_list::<Repeated>(self.repeated.len())
+        memory::of_list::<(Place, Repeated)>(self.repeated.len())
     }
 
     fn reset(&mut self) {
         self.repeated.clear();
+        self.count = 0;
     }
 
-    #[inline]
+    #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, _known: &Known, findings: &mut Findings) {
         if let Event::Node(
             by,
@@ -61,13 +76,17 @@ impl Check for DuplicateWrite {
         ) = *event
             && let Some(client) = self.plan.client_at(peer)
         {
-            self.repeated.push(Repeated {
-                at: now,
-                by,
-                client,
-                write,
-                changed,
-            });
+            self.count += 1;
+            self.repeated.insert(
+                (client, write, self.count),
+                Repeated {
+                    at: now,
+                    by,
+                    client,
+                    write,
+                    changed,
+                },
+            );
         }
         if let Event::Client(
             client,
@@ -80,25 +99,13 @@ impl Check for DuplicateWrite {
         ) = *event
             && !self.repeated.is_empty()
         {
-            let writes = writes.first.0..writes.first.0.saturating_add(writes.count.into());
-            let own = |one: &Repeated| one.client == client && writes.contains(&one.write.0);
-            let all: Vec<Repeated> = self.repeated.iter().copied().filter(own).collect();
-            self.repeated.retain(|one| !own(one));
-            if let Some(first) = all.first() {
-                let cause = cause(&all);
-                findings.harmed(cause, client);
-                findings.add(cause, || {
-                    let why = self.why(kind, &all);
-                    let command = (client, command, kind);
-                    Found::of_command(cause, first.at, command, why)
-                });
-            }
+            self.judge((client, command, kind), writes, findings);
         }
     }
 
     /// A repetition of a command without an end: nobody knows yet that there was one.
     fn end(&mut self, _ending: &Ending<'_>, _known: &Known, findings: &mut Findings) {
-        for repeated in &self.repeated {
+        for repeated in &in_order(std::mem::take(&mut self.repeated).into_iter()) {
             let cause = cause(&[*repeated]);
             findings.harmed(cause, repeated.client);
             findings.add(cause, || Found {
@@ -121,6 +128,27 @@ fn cause(all: &[Repeated]) -> Cause {
 }
 
 impl DuplicateWrite {
+    /// A command has ended, perhaps with repetitions of its writes.
+    #[cold]
+    fn judge(
+        &mut self,
+        command: (ClientId, u32, CommandKind),
+        writes: WriteRange,
+        findings: &mut Findings,
+    ) {
+        let (client, _, kind) = command;
+        let after = WriteId(writes.first.0.saturating_add(writes.count.into()));
+        let own = (client, writes.first, 0)..(client, after, 0);
+        let all = in_order(self.repeated.extract_if(own, |_, _| true));
+        if let Some(first) = all.first() {
+            let cause = cause(&all);
+            findings.harmed(cause, client);
+            findings.add(cause, || {
+                Found::of_command(cause, first.at, command, self.why(kind, &all))
+            });
+        }
+    }
+
     fn again(&self, repeated: &Repeated) -> String {
         let name = self.plan.node_name(repeated.by);
         format!("It was sent again, and {name} carried it out although its data had it already.")

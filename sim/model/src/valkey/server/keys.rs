@@ -186,10 +186,10 @@ impl Server {
         if matches!(op, ReplOp::FlushAll(_)) {
             return self.touch_all_watched();
         }
-        if let Some(key) = op.key() {
-            for by in self.watched.of(key) {
-                self.clients[by.0 as usize].dirty_cas = true;
-            }
+        // Who is marked need not watch anything any more, and costs the next write nothing.
+        while let Some(by) = op.key().and_then(|key| self.watched.of(key).next()) {
+            self.clients[by.0 as usize].dirty_cas = true;
+            self.watched.forget(by);
         }
     }
 
