@@ -82,30 +82,23 @@ enum Mode {
     Following(Following),
 }
 
-/// Draws that a stream has ready.
-const DRAWS: usize = 7;
+/// Draws that are made at a time: the four blocks that ChaCha works out side by side.
+const DRAWS: u64 = 32;
 
-/// What a stream answers next: a draw looks at this line of the cache and no other, and only
-/// each seventh at the generator behind it.
-#[derive(Clone)]
+/// The draws that a stream has ready.
 #[repr(align(64))]
-struct Stream {
-    /// The run (counted by [`Chooser::reset`]) to which the draws belong.
-    run: u32,
-    /// How many of them are used up.
-    used: u32,
-    draws: [u64; DRAWS],
-}
+struct Batch([[u8; 8]; DRAWS as usize]);
 
 /// Answers every random question of a run.
 #[derive(Default)]
 pub struct Chooser {
     key: [u8; 32],
-    run: u32,
     mode: Mode,
-    streams: Vec<Stream>,
-    /// Opened at the first question in a run.
-    generators: Vec<ChaCha8Rng>,
+    /// By stream: how many draws it has taken under the present key.
+    drawn: Vec<u64>,
+    batches: Vec<Batch>,
+    /// By stream: its number among ChaCha's.
+    numbers: Vec<u64>,
     names: Vec<StreamName>,
     /// The present, for who wants to know when something was decided.
     pub(crate) now: Time,
@@ -120,13 +113,11 @@ impl Chooser {
     /// callers keep names distinct.
     pub fn stream(&mut self, name: impl Into<StreamName>) -> StreamId {
         let id = u32::try_from(self.names.len()).expect("fewer than 2^32 streams");
-        self.names.push(name.into());
-        self.streams.push(Stream {
-            run: 0,
-            used: DRAWS as u32,
-            draws: [0; DRAWS],
-        });
-        self.generators.push(ChaCha8Rng::from_seed([0; 32]));
+        let name = name.into();
+        self.drawn.push(0);
+        self.batches.push(Batch(Default::default()));
+        self.numbers.push(xxh3_64(name.name.as_bytes()));
+        self.names.push(name);
         StreamId(id)
     }
 
@@ -149,11 +140,7 @@ impl Chooser {
         self.key = [0; 32];
         self.key[..8].copy_from_slice(&seed.to_le_bytes());
         self.key[8..24].copy_from_slice(&purpose);
-        self.run = self.run.checked_add(1).unwrap_or_else(|| {
-            // After 2³² runs: no stream may hold draws of an earlier run by that number.
-            self.streams.iter_mut().for_each(|stream| stream.run = 0);
-            1
-        });
+        self.drawn.fill(0);
     }
 
     /// From here to the next [`reset`](Self::reset), keeps every answer that is not the calmest,
@@ -218,7 +205,7 @@ impl Chooser {
     }
 
     /// Two numbers by one draw, each below its own `n` of at most 2³². Calmly both are zero.
-    #[inline]
+    #[inline(always)]
     pub fn two_below(
         &mut self,
         stream: StreamId,
@@ -266,7 +253,7 @@ impl Chooser {
     }
 
     /// A duration of a distribution. Calmly it is the median; by a schedule it may be any.
-    #[inline]
+    #[inline(always)]
     pub fn sample(
         &mut self,
         stream: StreamId,
@@ -275,8 +262,8 @@ impl Chooser {
     ) -> Duration {
         let median = || distribution.sample(1 << 63);
         let question = || Question::duration((Duration::ZERO, LONGEST), median());
-        let answer = |raw| distribution.sample(raw).0;
-        Duration(self.ask(stream, topic, question, answer))
+        let drawn = distribution.sample(self.draw(stream));
+        Duration(self.decide(stream, topic, question, drawn.0))
     }
 
     /// Every question takes one draw, whatever it is and whatever the mode.
@@ -289,6 +276,18 @@ impl Chooser {
         answer: impl FnOnce(u64) -> u64,
     ) -> u64 {
         let drawn = answer(self.draw(stream));
+        self.decide(stream, topic, question, drawn)
+    }
+
+    /// What was drawn, unless a schedule says otherwise.
+    #[inline(always)]
+    fn decide(
+        &mut self,
+        stream: StreamId,
+        topic: impl Into<Topic>,
+        question: impl FnOnce() -> Question,
+        drawn: u64,
+    ) -> u64 {
         match self.mode {
             Mode::Seeded => drawn,
             Mode::Recording(_) | Mode::Following(_) => {
@@ -301,27 +300,22 @@ impl Chooser {
     #[inline(always)]
     fn draw(&mut self, stream: StreamId) -> u64 {
         let place = stream.0 as usize;
-        let own = &self.streams[place];
-        if own.run != self.run || own.used == DRAWS as u32 {
-            self.refill(place);
+        let before = self.drawn[place];
+        self.drawn[place] += 1;
+        if before.is_multiple_of(DRAWS) {
+            self.refill(place, before);
         }
-        let own = &mut self.streams[place];
-        let raw = own.draws[own.used as usize];
-        own.used += 1;
-        raw
+        u64::from_le_bytes(self.batches[place].0[(before % DRAWS) as usize])
     }
 
-    #[inline(never)]
-    fn refill(&mut self, place: usize) {
-        let generator = &mut self.generators[place];
-        let stream = &mut self.streams[place];
-        if stream.run != self.run {
-            *generator = ChaCha8Rng::from_seed(self.key);
-            generator.set_stream(xxh3_64(self.names[place].name.as_bytes()));
-            stream.run = self.run;
-        }
-        stream.draws = std::array::from_fn(|_| generator.next_u64());
-        stream.used = 0;
+    /// Makes the batch that follows so many draws. ChaCha can begin anywhere, so no stream keeps a
+    /// generator.
+    #[cold]
+    fn refill(&mut self, place: usize, before: u64) {
+        let mut generator = ChaCha8Rng::from_seed(self.key);
+        generator.set_stream(self.numbers[place]);
+        generator.set_word_pos(u128::from(before) * 2);
+        generator.fill_bytes(self.batches[place].0.as_flattened_mut());
     }
 
     #[cold]
@@ -386,6 +380,16 @@ mod tests {
         let first: Vec<u64> = (0..2).map(|_| raw(&mut chooser, streams[0])).collect();
         assert_eq!(first, [0xe936_20af_746f_063c, 0xf68b_2cbd_7608_8872]);
         assert_eq!(chooser.below(streams[1], "any", 1_000), 267);
+    }
+
+    #[test]
+    fn batches_join_to_one_stream_of_chacha() {
+        let (mut chooser, streams) = seeded(42, &["a"]);
+        let mut generator = ChaCha8Rng::from_seed(chooser.key);
+        generator.set_stream(xxh3_64(b"a"));
+        for _ in 0..=3 * DRAWS {
+            assert_eq!(raw(&mut chooser, streams[0]), generator.next_u64());
+        }
     }
 
     proptest! {

@@ -152,13 +152,19 @@ impl<E: Copy> Agenda<E> {
     }
 
     /// Schedules `event` at `at`, or now if that has passed.
-    #[inline(always)]
+    #[inline(never)]
     pub fn schedule(&mut self, at: Time, event: E) {
-        let tie = match self.tie_break {
-            TieBreak::Fifo => 0,
-            TieBreak::Seeded => self.chooser.below(self.tie_stream, "order", 1 << 32) as u32,
-        };
-        self.queue.push(at.max(self.chooser.now), tie, event);
+        let at = at.max(self.chooser.now);
+        match self.tie_break {
+            TieBreak::Fifo => self.queue.push(at, 0, event),
+            TieBreak::Seeded => self.schedule_by_lot(at, event),
+        }
+    }
+
+    #[inline(never)]
+    fn schedule_by_lot(&mut self, at: Time, event: E) {
+        let tie = self.chooser.below(self.tie_stream, "order", 1 << 32) as u32;
+        self.queue.push(at, tie, event);
     }
 
     /// Events that have happened so far in this run.

@@ -58,6 +58,15 @@ macro_rules! numbers {
 
 numbers!(u8, u16, u32, u64);
 
+impl Hashed for () {
+    #[inline(always)]
+    fn put(&self, _: &mut Bytes, at: usize) -> usize {
+        at
+    }
+
+    fn any(_: Draw<'_>) {}
+}
+
 impl Hashed for bool {
     #[inline(always)]
     fn put(&self, bytes: &mut Bytes, at: usize) -> usize {

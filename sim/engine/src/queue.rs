@@ -1,19 +1,42 @@
 //! The queue of pending events, in a total order.
 //!
-//! Most events lie a network delay or a think time ahead, within milliseconds. Those are kept in
-//! buckets of equal width, unsorted; only the bucket that is due is sorted. Events further ahead
-//! wait in a heap until the buckets reach them. The order is the same as with a single heap, at
-//! less than half the cost.
+//! It is a hierarchical timing wheel (Varghese and Lauck, 1987). Time is counted in ticks, and a tick's
+//! number is read as digits. An event lies in the bucket of the first digit in which its tick differs
+//! from the present one, so buckets are wider the further ahead they are. When a bucket is due, its
+//! events are spread over narrower ones. Most buckets hold one event, which is then the next without
+//! a comparison; only events of the same tick are put in order, by a heap.
 
-use super::heap::{Entry, Heap};
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
 use super::memory;
+use super::pool::{LinkId, Pool};
 use super::time::Time;
 
-/// A bucket is 2¹⁶ ns (65 µs) wide: a few events at a time in a busy run.
-const WIDTH_BITS: u32 = 16;
+/// A tick is 2⁹ ns: less than a server takes for a command.
+const TICK_BITS: u32 = 9;
 
-/// Buckets ahead of the present one: 67 ms.
-const BUCKETS: u64 = 1024;
+/// The lowest digit counts up to half a millisecond, which is more than most network delays.
+const DIGIT_BITS: u32 = 10;
+
+/// So many digits count up to six days. All that is later has the last tick.
+const DIGITS: u32 = 4;
+const LAST_TICK: u64 = (1 << (DIGITS * DIGIT_BITS)) - 1;
+
+/// One for each value of each digit. Two levels of words say which are occupied.
+const BUCKETS: usize = (DIGITS as usize) << DIGIT_BITS;
+const _: () = assert!(BUCKETS == 64 * 64);
+
+/// A pending event.
+struct Entry<E> {
+    at: Time,
+    /// The tie in the upper half and the insertion number in the lower, so no two are equal.
+    order: u64,
+    event: E,
+}
+
+/// An entry's time and order, and where it is.
+type Due = Reverse<(Time, u64, LinkId)>;
 
 /// A priority queue ordered by (time, tie, insertion number).
 ///
@@ -21,105 +44,40 @@ const BUCKETS: u64 = 1024;
 /// which they were pushed. Events carry their own identity; cancelling is up to the receiver (a
 /// stale timer is ignored when it fires).
 pub struct Queue<E> {
-    /// What bucket number `present` held when its time came, the earliest last.
-    due: Vec<Entry<E>>,
-    /// What has been added since at times up to the end of that bucket.
-    late: Heap<E>,
-    /// The buckets after `present`, each at its number modulo [`BUCKETS`].
-    ahead: Buckets<E>,
-    /// Which of them hold something.
-    occupied: [u64; (BUCKETS / 64) as usize],
-    /// What lies beyond the buckets.
-    far: Heap<E>,
+    entries: Pool<Entry<E>>,
+    /// The entries up to the end of the present tick.
+    due: BinaryHeap<Due>,
+    /// The others. Those of a bucket are all earlier than those of the next, and in no order.
+    buckets: Box<[LinkId; BUCKETS]>,
+    /// A bit for each bucket that holds something.
+    occupied: [u64; 64],
+    /// A bit for each of those words that is not zero.
+    occupied_words: u64,
+    /// The present tick.
     present: u64,
-    len: usize,
-    pushed: u64,
+    pushed: u32,
+    popped: u32,
 }
 
 impl<E: Copy> Default for Queue<E> {
     fn default() -> Self {
         Queue {
-            due: Vec::new(),
-            late: Heap::default(),
-            ahead: Buckets::default(),
-            occupied: [0; (BUCKETS / 64) as usize],
-            far: Heap::default(),
+            entries: Pool::default(),
+            due: BinaryHeap::new(),
+            buckets: Box::new([LinkId::END; BUCKETS]),
+            occupied: [0; 64],
+            occupied_words: 0,
             present: 0,
-            len: 0,
             pushed: 0,
+            popped: 0,
         }
     }
 }
 
-/// The end of a chain.
-const END: u32 = u32::MAX;
-
-/// What lies in the buckets: chains in one piece of memory, in which what is freed last is used
-/// first. It stays as small as what is pending, and near the processor.
-struct Buckets<E> {
-    first: [u32; BUCKETS as usize],
-    links: Vec<Link<E>>,
-    free: u32,
-}
-
-/// An entry, and the one after it in its bucket.
-struct Link<E> {
-    entry: Entry<E>,
-    next: u32,
-}
-
-impl<E> Default for Buckets<E> {
-    fn default() -> Self {
-        Buckets {
-            first: [END; BUCKETS as usize],
-            links: Vec::new(),
-            free: END,
-        }
-    }
-}
-
-impl<E: Copy> Buckets<E> {
-    #[inline(always)]
-    fn push(&mut self, bucket: usize, entry: Entry<E>) {
-        if self.free == END {
-            self.grow(entry.key, entry.event);
-        }
-        let place = self.free;
-        let link = &mut self.links[place as usize];
-        self.free = link.next;
-        link.entry = entry;
-        link.next = std::mem::replace(&mut self.first[bucket], place);
-    }
-
-    /// Adds a free link; what it holds does not matter.
-    #[cold]
-    fn grow(&mut self, key: u128, event: E) {
-        self.free = self.links.len() as u32;
-        let entry = Entry { key, event };
-        self.links.push(Link { entry, next: END });
-    }
-
-    /// Moves a bucket's entries to the end of `to`.
-    fn take(&mut self, bucket: usize, to: &mut Vec<Entry<E>>) {
-        let mut at = std::mem::replace(&mut self.first[bucket], END);
-        while let Some(link) = self.links.get_mut(at as usize) {
-            to.push(link.entry);
-            let next = std::mem::replace(&mut link.next, self.free);
-            self.free = at;
-            at = next;
-        }
-    }
-
-    fn clear(&mut self) {
-        self.first.fill(END);
-        self.links.clear();
-        self.free = END;
-    }
-}
-
-/// The number of the bucket in which `at` lies.
-fn bucket(at: Time) -> u64 {
-    at.0 >> WIDTH_BITS
+/// The number of the tick in which `at` lies.
+#[inline(always)]
+fn tick(at: Time) -> u64 {
+    (at.0 >> TICK_BITS).min(LAST_TICK)
 }
 
 impl<E: Copy> Queue<E> {
@@ -129,65 +87,62 @@ impl<E: Copy> Queue<E> {
     /// # Panics
     /// After 2³² pushes since the last [`clear`](Self::clear): a run's event budget is far below
     /// that.
-    #[inline(never)]
+    #[inline(always)]
     pub fn push(&mut self, at: Time, tie: u32, event: E) {
-        assert!(
-            self.pushed < u64::from(u32::MAX),
-            "more than 2^32 events in one run"
-        );
-        let order = u64::from(tie) << 32 | self.pushed;
-        self.pushed += 1;
-        self.len += 1;
-        let key = u128::from(at.0) << 64 | u128::from(order);
-        self.place(Entry { key, event });
+        self.pushed = (self.pushed.checked_add(1)).expect("fewer than 2^32 events in one run");
+        let order = u64::from(tie) << 32 | u64::from(self.pushed);
+        let id = (self.entries).insert(LinkId::END, || Entry { at, order, event });
+        self.place(id, tick(at));
     }
 
     #[inline(always)]
-    fn place(&mut self, entry: Entry<E>) {
-        let number = bucket(entry.at());
-        if number <= self.present {
-            self.late.push(entry);
-        } else if number - self.present < BUCKETS {
-            let place = number % BUCKETS;
-            self.occupied[(place / 64) as usize] |= 1 << (place % 64);
-            self.ahead.push(place as usize, entry);
-        } else {
-            self.far.push(entry);
+    fn place(&mut self, id: LinkId, tick: u64) {
+        if tick <= self.present {
+            return self.make_due(id);
         }
+        let differing = tick ^ self.present;
+        let bucket_by = |digit: u32| {
+            let value = (tick >> (digit * DIGIT_BITS)) as usize % (1 << DIGIT_BITS);
+            (digit as usize) << DIGIT_BITS | value
+        };
+        let bucket = match differing >> DIGIT_BITS {
+            0 => bucket_by(0),
+            higher if higher >> DIGIT_BITS == 0 => bucket_by(1),
+            _ => bucket_by(differing.ilog2() / DIGIT_BITS) % BUCKETS,
+        };
+        self.entries[id].next = std::mem::replace(&mut self.buckets[bucket], id);
+        self.occupied[bucket / 64] |= 1 << (bucket % 64);
+        self.occupied_words |= 1 << (bucket / 64);
+    }
+
+    #[inline(never)]
+    fn make_due(&mut self, id: LinkId) {
+        let Entry { at, order, .. } = self.entries[id].value;
+        self.due.push(Reverse((at, order, id)));
     }
 
     /// Takes the earliest event, if it is before `end`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pop_before(&mut self, end: Time) -> Option<(Time, E)> {
-        if self.due.is_empty() && self.late.first().is_none() {
-            self.advance();
-        }
-        let (next, late) = match (self.late.first(), self.due.last()) {
-            (Some(late), Some(due)) if late.key < due.key => (late, true),
-            (_, Some(due)) => (due, false),
-            (Some(late), None) => (late, true),
-            (None, None) => return None,
-        };
-        let next = *next;
-        if next.at() >= end {
+        let id = self.unlink_earliest()?;
+        let Entry { at, event, .. } = self.entries[id].value;
+        if at >= end {
+            self.place(id, tick(at));
             return None;
         }
-        if late {
-            self.late.pop();
-        } else {
-            self.due.pop();
-        }
-        self.len -= 1;
-        Some((next.at(), next.event))
+        self.entries.remove(id);
+        self.popped += 1;
+        self.present = self.present.max(tick(at));
+        Some((at, event))
     }
 
     /// The time of the earliest event; [`Time::NEVER`] if nothing is pending.
     pub(crate) fn earliest(&mut self) -> Time {
-        if self.due.is_empty() && self.late.first().is_none() {
-            self.advance();
-        }
-        let next = self.late.first().into_iter().chain(self.due.last());
-        next.map(Entry::at).min().unwrap_or(Time::NEVER)
+        self.unlink_earliest().map_or(Time::NEVER, |id| {
+            let at = self.entries[id].value.at;
+            self.place(id, tick(at));
+            at
+        })
     }
 
     /// Takes the earliest event; events at [`Time::NEVER`] stay.
@@ -196,83 +151,67 @@ impl<E: Copy> Queue<E> {
         self.pop_before(Time::NEVER)
     }
 
-    /// Moves on to the next bucket that holds something, and takes in what the buckets now
-    /// reach.
+    /// Takes the earliest entry out of the heap or out of its bucket.
+    #[inline(always)]
+    fn unlink_earliest(&mut self) -> Option<LinkId> {
+        while self.due.is_empty() {
+            let (bucket, first) = self.empty_first_bucket()?;
+            if self.entries[first].next == LinkId::END {
+                return Some(first);
+            }
+            self.spread(bucket, first);
+        }
+        self.due.pop().map(|Reverse((.., id))| id)
+    }
+
+    /// Returns the first bucket that held something, and its list.
+    #[inline(always)]
+    fn empty_first_bucket(&mut self) -> Option<(usize, LinkId)> {
+        let word = self.occupied_words.trailing_zeros() as usize;
+        let bits = self.occupied.get_mut(word)?;
+        let bucket = word * 64 + bits.trailing_zeros() as usize % 64;
+        *bits &= *bits - 1;
+        self.occupied_words &= self.occupied_words - u64::from(*bits == 0);
+        let first = std::mem::replace(&mut self.buckets[bucket], LinkId::END);
+        Some((bucket, first))
+    }
+
+    /// Moves on to where a bucket begins, and gives its entries their places as seen from there.
     #[inline(never)]
-    fn advance(&mut self) {
-        let near = self.next_occupied();
-        let far = self.far.first().map(|entry| bucket(entry.at()));
-        let Some(next) = near.into_iter().chain(far).min() else {
-            return;
-        };
-        self.present = next;
-        if near == Some(next) {
-            let place = next % BUCKETS;
-            self.occupied[(place / 64) as usize] &= !(1 << (place % 64));
-            self.ahead.take(place as usize, &mut self.due);
-            self.due
-                .sort_unstable_by_key(|entry| std::cmp::Reverse(entry.key));
-        }
-        while self
-            .far
-            .first()
-            .is_some_and(|entry| bucket(entry.at()) - next < BUCKETS)
-        {
-            if let Some(entry) = self.far.pop() {
-                self.place(entry);
-            }
+    fn spread(&mut self, bucket: usize, first: LinkId) {
+        let lower_bits = (bucket as u32 >> DIGIT_BITS) * DIGIT_BITS;
+        self.present = tick(self.entries[first].value.at) >> lower_bits << lower_bits;
+        let mut id = first;
+        while let Some(link) = self.entries.get(id) {
+            let next = link.next;
+            self.place(id, tick(link.value.at));
+            id = next;
         }
     }
 
-    /// The number of the first bucket after `present` that holds something.
-    fn next_occupied(&self) -> Option<u64> {
-        let first = self.present + 1;
-        let words = BUCKETS / 64;
-        let start = first % BUCKETS;
-        // The word in which the search begins is looked at twice: from the start on, and at the
-        // end up to it.
-        for step in 0..=words {
-            let word = (start / 64 + step) % words;
-            let mut bits = self.occupied[word as usize];
-            if step == 0 {
-                bits &= u64::MAX << (start % 64);
-            } else if step == words {
-                bits &= !(u64::MAX << (start % 64));
-            }
-            if bits != 0 {
-                let place = word * 64 + u64::from(bits.trailing_zeros());
-                return Some(first + (place + BUCKETS - start) % BUCKETS);
-            }
-        }
-        None
-    }
-
-    /// Bytes that `pending` events take.
+    /// Bytes that `pending` events take, if all are due at once.
     pub(crate) fn memory(pending: usize) -> u64 {
-        // In a bucket's chain, and as many again when that is sorted.
-        memory::of_list::<Link<E>>(pending) + memory::of_list::<Entry<E>>(pending)
+        Pool::<Entry<E>>::memory(pending) + memory::of_list::<Due>(pending)
     }
 
     /// How many events are pending.
     pub fn len(&self) -> usize {
-        self.len
+        (self.pushed - self.popped) as usize
     }
 
     /// Whether nothing is pending.
     pub fn is_empty(&self) -> bool {
-        self.len == 0
+        self.len() == 0
     }
 
     /// Forgets everything but the memory it holds.
     pub fn clear(&mut self) {
+        self.entries.clear();
         self.due.clear();
-        self.late.clear();
-        self.far.clear();
-        self.ahead.clear();
-        self.occupied.fill(0);
+        while self.empty_first_bucket().is_some() {}
         self.present = 0;
-        self.len = 0;
         self.pushed = 0;
+        self.popped = 0;
     }
 }
 
@@ -286,8 +225,8 @@ mod tests {
         /// sorted list.
         #[test]
         fn pops_in_order_of_time_tie_and_insertion(
-            // Times within a bucket, within the buckets, and far beyond them.
-            range in prop::sample::select(vec![50_u64, 40_000_000, 30_000_000_000]),
+            // Times within a tick, and of more and more digits.
+            range in prop::sample::select(vec![50, 5_000, 40_000_000, 30_000_000_000, u64::MAX]),
             steps in prop::collection::vec((any::<u64>(), 0u32..3, any::<bool>()), 0..400)
         ) {
             let mut queue = Queue::default();
@@ -307,6 +246,37 @@ mod tests {
                 prop_assert_eq!(queue.pop(), Some((Time(at), event)));
             }
             prop_assert_eq!(queue.pop(), None);
+        }
+
+        /// As a run uses it: events lie ahead of the present by spans of all sizes, it is asked for
+        /// events that are not due yet, and it was used before.
+        #[test]
+        fn looking_ahead_changes_no_order(
+            runs in prop::collection::vec(
+                prop::collection::vec((any::<u64>(), 16_u32..64, any::<bool>()), 0..300), 2)
+        ) {
+            let mut queue = Queue::default();
+            for steps in runs {
+                queue.clear();
+                let mut sorted = std::collections::BTreeSet::new();
+                let mut now = Time::ZERO;
+                for (number, (span, shift, push)) in steps.into_iter().enumerate() {
+                    let ahead = Time(now.0 + (span >> shift));
+                    if push {
+                        queue.push(ahead, 0, number);
+                        sorted.insert((ahead, number));
+                        continue;
+                    }
+                    let earliest = sorted.first().map_or(Time::NEVER, |(at, _)| *at);
+                    if span % 2 == 0 {
+                        prop_assert_eq!(queue.earliest(), earliest);
+                    }
+                    let due = if earliest < ahead { sorted.pop_first() } else { None };
+                    prop_assert_eq!(queue.pop_before(ahead), due);
+                    prop_assert_eq!(queue.len(), sorted.len());
+                    now = earliest.min(ahead);
+                }
+            }
         }
     }
 

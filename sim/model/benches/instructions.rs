@@ -99,9 +99,9 @@ fn at_most(instructions: u64) -> LibraryBenchmarkConfig {
 
 // One run. It gives the world back, so that taking it down does not count.
 #[library_benchmark(setup = warmed)]
-#[bench::two_hundred_clients(args = (two_hundred_clients(), 1), config = at_most(571_000_000))]
-#[bench::bouncing(args = (bouncing(), 100), config = at_most(93_000_000))]
-#[bench::cluster(args = (cluster(), 1), config = at_most(116_000_000))]
+#[bench::two_hundred_clients(args = (two_hundred_clients(), 1), config = at_most(332_000_000))]
+#[bench::bouncing(args = (bouncing(), 100), config = at_most(72_000_000))]
+#[bench::cluster(args = (cluster(), 1), config = at_most(72_000_000))]
 fn run(mut runner: Runner) -> (Runner, RunReport) {
     let report = runner.run(0, &mut NoTrace);
     (runner, report)

@@ -1,29 +1,22 @@
 //! How fast runs are, of few clients and of many, and how fast a server and a client are alone.
 //! Compare ratios within one sitting; machines are noisy.
 
+mod machine;
+
 use std::hint::black_box;
 use std::path::Path;
 use std::sync::Arc;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use rebound_engine::{Calm, Chooser, Duration, StreamId, Time};
-use rebound_net::HostId;
+use rebound_engine::{Chooser, StreamId, Time};
 use rebound_sim::Runner;
 use rebound_sim::client::{self, Client, ClientId, ClientSpec, Context, Workload};
 use rebound_sim::scenario::{self, Plan};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::{
-    AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, ElementLog, Input,
-    NodeId, Packets, ParticularsLog, Reply, Request, Server, Snapshots, Start, Tag, Topologies,
-    Turn, WriteId,
-};
+use rebound_sim::valkey::{AddressBook, Command, Reply, Topologies, WriteId};
 use serde_json::json;
 
-const OLD: NodeId = NodeId(0);
-
-fn behaviour() -> &'static Behaviour {
-    Behaviour::named("8.0.1").expect("a known behaviour")
-}
+use machine::{Machine, OLD, behaviour};
 
 /// Runs of one seed, without a trace; the throughput is events.
 fn run(criterion: &mut Criterion, name: &str, samples: usize, plan: Plan) {
@@ -69,81 +62,11 @@ fn ten_thousand_clients(criterion: &mut Criterion) {
     run(criterion, "ten thousand clients", 10, plan);
 }
 
-/// Chance that always gives the first answer.
-struct First;
-
-impl Chance for First {
-    fn below(&mut self, _: &'static str, _: u64, _: Calm) -> u64 {
-        0
-    }
-}
-
-/// What a server needs around it.
-#[derive(Default)]
-struct Machine {
-    config: Config,
-    addresses: AddressBook,
-    snapshots: Snapshots,
-    elements: ElementLog,
-    packets: Packets,
-    topologies: Topologies,
-    particulars: ParticularsLog,
-    effects: Vec<Effect>,
-}
-
-impl Machine {
-    /// Lets a server do something with all of it, always at the same instant.
-    fn with_turn(&mut self, act: impl FnOnce(&mut Turn<'_>)) {
-        act(&mut Turn {
-            now: Time::ZERO,
-            pops_until: Time::NEVER,
-            config: &mut self.config,
-            behaviour: behaviour(),
-            addresses: &self.addresses,
-            snapshots: &mut self.snapshots,
-            elements: &mut self.elements,
-            packets: &mut self.packets,
-            topologies: &mut self.topologies,
-            particulars: &mut self.particulars,
-            chance: &mut First,
-            module: None,
-            effects: &mut self.effects,
-        });
-    }
-}
-
 /// One turn of a primary, with a GET from each of a hundred connections; the throughput is
 /// requests.
 fn server_turn(criterion: &mut Criterion) {
-    let mut machine = Machine {
-        addresses: AddressBook::new([("old".to_owned(), 6379)]),
-        ..Machine::default()
-    };
-    let mut server = Server::new(OLD);
-    server.reset(OLD);
-    let start = Start::Earlier {
-        phase: Duration::millis(100),
-        clock: Clock::default(),
-        in_turn: false,
-    };
-    machine.with_turn(|turn| server.boot(None, start, turn));
-    let accept = |host| server.accept(HostId(host), &machine.config);
-    let clients: Vec<ConnSlot> = (1..=100).filter_map(accept).collect();
-    let mut turn = || {
-        machine.effects.clear();
-        for (key, client) in (0..).zip(&clients) {
-            let request = Request {
-                tag: Tag::command(0),
-                command: Command::Get(key),
-            };
-            server.deliver(Input::Request(*client, request));
-        }
-        machine.with_turn(|turn| {
-            server.turn(turn);
-        });
-        let sent = |effect: &&Effect| matches!(effect, Effect::Send(..));
-        machine.effects.iter().filter(sent).count()
-    };
+    let (mut machine, mut server, clients) = Machine::with_primary(100);
+    let mut turn = || machine.answers(&mut server, &clients, Command::Get);
     assert_eq!(turn(), 100, "every request is answered");
     let mut group = criterion.benchmark_group("server");
     group.throughput(Throughput::Elements(100));

@@ -1,13 +1,19 @@
-//! The work for an event does not grow with the number of clients. It is counted in instructions, by
-//! valgrind: a test must not depend on time.
+//! The work for an event does not grow with the number of clients, nor that for a command with how many
+//! one client has open. It is counted in instructions, by valgrind: a test must not depend on time.
+
+#[path = "../benches/machine/mod.rs"]
+mod machine;
 
 use std::process::Command;
 use std::sync::Arc;
 
 use rebound_sim::Runner;
+use rebound_sim::results::RunReport;
 use rebound_sim::scenario;
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::valkey::{self, WriteId};
+
+use machine::{Machine, behaviour};
 
 /// Where the run to be counted is named: a shape's name and a number of clients.
 const ASKED: &str = "REBOUND_COUNTED_RUN";
@@ -32,7 +38,7 @@ struct Shape {
 const SPREAD: &str = r#"{"from": "0ms", "to": "900ms"}"#;
 const AT_ONCE: &str = r#""0ms""#;
 
-const SHAPES: [Shape; 8] = [
+const SHAPES: [Shape; 9] = [
     Shape {
         name: "commands",
         arrive: SPREAD,
@@ -81,7 +87,63 @@ const SHAPES: [Shape; 8] = [
         workload: r#""mix": {"subscribe": 1}, "commands": 1"#,
         timeline: r#"{"at": "950ms", "do": {"reset": {"from": "clients", "to": "old"}}}"#,
     },
+    Shape {
+        name: "repeats",
+        arrive: r#"{"from": "0ms", "to": "100ms"}"#,
+        workload: r#""mix": {"incr": 1}, "commands": 4"#,
+        timeline: r#"
+            {"at": "110ms", "do": {"clog": {"from": "clients", "to": "old", "direction": "backward", "lasts": "600ms"}}},
+            {"at": "700ms", "do": {"reset": {"from": "clients", "to": "old"}}}"#,
+    },
 ];
+
+/// What one client has many of at the same time: its name, the client's policy, and its commands. The
+/// server is paused while they arrive.
+const CROWDS: [(&str, &str, &str); 3] = [
+    (
+        "deadlines",
+        r#"{"preset": "warm", "command_timeout": "200ms", "on_timeout": "keep"}"#,
+        "get",
+    ),
+    ("backlog", r#""warm""#, "get"),
+    ("subscriptions", r#""warm""#, "subscribe"),
+];
+
+/// A run of two nodes and one group of clients.
+fn run(name: &str, group: &str, timeline: &str) -> RunReport {
+    let most = r#""config": {"maxclients": 100000}"#;
+    let text = format!(
+        r#"{{"name": "{name}",
+            "nodes": [{{"name": "old", {most}}}, {{"name": "new", "replica_of": "old", {most}}}],
+            "clients": [{{"name": "app", "start": "old", {group}}}],
+            "timeline": [{timeline}],
+            "phases": {{"faults_until": "1s", "load_until": "1100ms"}}}}"#
+    );
+    let plan = scenario::parse(&text, name).unwrap_or_else(|error| panic!("{error}"));
+    Runner::new(Arc::new(plan), behaviour()).run(0, &mut NoTrace)
+}
+
+/// Runs a crowd of so many open commands, and returns how many were issued.
+fn crowd((name, policy, command): (&str, &str, &str), open: u64) -> u64 {
+    let (every, commands) = (200_000 / open, 2 * open);
+    let group = format!(
+        r#""count": 1, "policy": {policy}, "arrive": "0ms",
+           "workload": {{"pace": {{"open": {{"every": "{every}us", "max_open": {open}}}}},
+                        "mix": {{"{command}": 1}}, "commands": {commands}}}"#
+    );
+    let pause =
+        r#"{"at": "5ms", "do": {"command": {"node": "old", "run": ["CLIENT PAUSE 700 ALL"]}}}"#;
+    run(name, &group, pause).commands.issued
+}
+
+/// All watch one key, and then all write it. No client of a scenario says `WATCH`. Returns the number of
+/// commands.
+fn watchers(clients: u64) -> u64 {
+    let (mut machine, mut server, all) = Machine::with_primary(clients as u32);
+    let watching = machine.answers(&mut server, &all, |_| valkey::Command::Watch(0));
+    let writing = machine.answers(&mut server, &all, |n| valkey::Command::Set(0, WriteId(n)));
+    (watching + writing) as u64
+}
 
 impl Shape {
     /// Runs it with so many clients, and returns the number of events.
@@ -96,40 +158,31 @@ impl Shape {
             true => "",
             false => r#""pace": {"closed": {"workers": 1, "think": "100ms"}}, "#,
         };
-        let most = r#""config": {"maxclients": 100000}"#;
-        let text = format!(
-            r#"{{"name": "{name}",
-                "nodes": [{{"name": "old", {most}}}, {{"name": "new", "replica_of": "old", {most}}}],
-                "clients": [{{"name": "app", "count": {clients}, "start": "old", "policy": "warm",
-                              "arrive": {arrive}, "workload": {{{pace}{workload}}}}}],
-                "timeline": [{timeline}],
-                "phases": {{"faults_until": "1s", "load_until": "1100ms"}}}}"#
+        let group = format!(
+            r#""count": {clients}, "policy": "warm", "arrive": {arrive}, "workload": {{{pace}{workload}}}"#
         );
-        let plan = scenario::parse(&text, name).unwrap_or_else(|error| panic!("{error}"));
-        let behaviour = Behaviour::named("8.0.1").expect("a known behaviour");
-        let report = Runner::new(Arc::new(plan), behaviour).run(0, &mut NoTrace);
-        report.events
+        run(name, &group, timeline).events
     }
+}
 
-    /// The instructions that a run takes in a process of its own, and its events.
-    fn counted(&self, clients: u64) -> (u64, u64) {
-        let output = Command::new("valgrind")
-            .args(["--tool=callgrind", "--callgrind-out-file=/dev/null"])
-            .arg(std::env::current_exe().expect("this program has a path"))
-            .args(["--exact", "a_counted_run", "--ignored", "--nocapture"])
-            .env(ASKED, format!("{} {clients}", self.name))
-            .output()
-            .expect("valgrind starts");
-        let said =
-            [output.stdout, output.stderr].map(|said| String::from_utf8_lossy(&said).into_owned());
-        let number = |text: &str, name: &str| -> u64 {
-            let after = text.split(name).nth(1);
-            let digits = after.and_then(|after| after.split_whitespace().next());
-            let number = digits.and_then(|digits| digits.parse().ok());
-            number.unwrap_or_else(|| panic!("no number after {name:?} in\n{}{}", said[0], said[1]))
-        };
-        (number(&said[1], "Collected :"), number(&said[0], "events:"))
-    }
+/// The instructions that a run takes in a process of its own, and its events.
+fn counted(name: &str, clients: u64) -> (u64, u64) {
+    let output = Command::new("valgrind")
+        .args(["--tool=callgrind", "--callgrind-out-file=/dev/null"])
+        .arg(std::env::current_exe().expect("this program has a path"))
+        .args(["--exact", "a_counted_run", "--ignored", "--nocapture"])
+        .env(ASKED, format!("{name} {clients}"))
+        .output()
+        .expect("valgrind starts");
+    let said =
+        [output.stdout, output.stderr].map(|said| String::from_utf8_lossy(&said).into_owned());
+    let number = |text: &str, name: &str| -> u64 {
+        let after = text.split(name).nth(1);
+        let digits = after.and_then(|after| after.split_whitespace().next());
+        let number = digits.and_then(|digits| digits.parse().ok());
+        number.unwrap_or_else(|| panic!("no number after {name:?} in\n{}{}", said[0], said[1]))
+    };
+    (number(&said[1], "Collected :"), number(&said[0], "events:"))
 }
 
 /// Not a test: what the tests below run under valgrind.
@@ -144,8 +197,14 @@ fn a_counted_run() {
         return;
     };
     let run = asked.split_once(' ').and_then(|(name, clients)| {
-        let shape = SHAPES.iter().find(|shape| shape.name == name)?;
-        Some(shape.run(clients.parse().ok()?))
+        let many = clients.parse().ok()?;
+        if let Some(shape) = SHAPES.iter().find(|shape| shape.name == name) {
+            Some(shape.run(many))
+        } else if let Some(of_one) = CROWDS.into_iter().find(|crowd| crowd.0 == name) {
+            Some(crowd(of_one, many))
+        } else {
+            (name == "watchers").then(|| watchers(many))
+        }
     });
     println!("events: {}", run.expect("a shape and a number of clients"));
 }
@@ -156,9 +215,7 @@ fn does_not_grow(name: &str) {
         eprintln!("!! valgrind is ABSENT: the work of runs is NOT COUNTED");
         return;
     }
-    let shape = SHAPES.iter().find(|shape| shape.name == name);
-    let shape = shape.expect("a shape's name");
-    let [few, some, many] = CLIENTS.map(|clients| shape.counted(clients));
+    let [few, some, many] = CLIENTS.map(|clients| counted(name, clients));
     let further =
         |(before, fewer): (u64, u64), (after, more): (u64, u64)| (after - before) / (more - fewer);
     let (before, after) = (further(few, some), further(some, many));
@@ -189,4 +246,9 @@ shapes! {
     blocked_clients_of_a_crashed_node_cost_the_same_with_many: "blocked",
     blocked_clients_that_are_cut_off_cost_the_same_with_many: "resets",
     subscribers_that_are_cut_off_cost_the_same_with_many: "subscribers",
+    repeated_writes_cost_the_same_with_many: "repeats",
+    watchers_of_one_key_cost_the_same_with_many: "watchers",
+    deadlines_of_one_client_cost_the_same_with_many: "deadlines",
+    commands_that_had_to_wait_cost_the_same_with_many: "backlog",
+    subscriptions_of_one_client_cost_the_same_with_many: "subscriptions",
 }

@@ -34,8 +34,8 @@ impl Hosts {
         while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
             match (arrival, side) {
                 (Arrival::Message { message, .. }, Side::Acceptor) => {
-                    let now = agenda.now();
-                    self.network.send(agenda, now, conn, side, message);
+                    let (now, message) = (agenda.now(), *message);
+                    self.network.send(agenda, now, conn, side, &message);
                 }
                 (Arrival::Message { .. }, Side::Initiator) => self.awaited -= 1,
                 (Arrival::Closed(why), _) => panic!("a connection ended: {why:?}"),
@@ -123,7 +123,7 @@ fn requests(criterion: &mut Criterion) {
                 hosts.awaited = hosts.connections.len();
                 for conn in &hosts.connections {
                     let network = &mut hosts.network;
-                    network.send(&mut agenda, now, *conn, Side::Initiator, 1);
+                    network.send(&mut agenda, now, *conn, Side::Initiator, &1);
                 }
                 settle(&mut hosts, &mut agenda);
             });

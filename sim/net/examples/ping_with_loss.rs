@@ -33,14 +33,18 @@ impl World for Hosts {
         match self.network.handle(agenda, event) {
             // The client begins once it is connected.
             Some(Notice::Connected(conn)) => {
-                self.network.send(agenda, now, conn, Side::Initiator, 1);
+                self.network.send(agenda, now, conn, Side::Initiator, &1);
             }
             Some(Notice::Arrivals(conn, side)) => {
                 while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
-                    if let Arrival::Message { sent_at, message } = arrival {
+                    if let Arrival::Message {
+                        sent_at,
+                        message: &message,
+                    } = arrival
+                    {
                         self.last = message;
                         self.late += u32::from(now.since(sent_at) > Duration::millis(100));
-                        self.network.send(agenda, now, conn, side, message + 1);
+                        self.network.send(agenda, now, conn, side, &(message + 1));
                     }
                     if more == More::No {
                         break;

@@ -3,12 +3,10 @@
 //! A loss never removes anything from a pipe: it delays it, and with it everything behind it
 //! (head-of-line blocking). Each pipe has at most one event pending, for its head.
 
-use std::collections::VecDeque;
-
 use super::nagle::Nagle;
-use super::path::{Fate, NONE};
+use super::path::{Fate, NONE, Route};
 use super::types::{HostId, TcpTimers};
-use rebound_engine::{Duration, Time};
+use rebound_engine::{Duration, LinkId, Pool, Time};
 
 /// Later segments that must get through before a lost one is sent again early: RACK and the
 /// classic three duplicate acknowledgements agree there (RFC 8985, RFC 5681).
@@ -104,10 +102,16 @@ pub(super) struct Item<M> {
     pub content: Content<M>,
 }
 
+/// What is in all pipes of a network. Most pipes are empty most of the time.
+pub(super) type Items<M> = Pool<Item<M>>;
+
 /// One direction of a connection.
-pub(super) struct Pipe<M> {
-    /// What has been sent and not been taken, oldest first.
-    pub items: VecDeque<Item<M>>,
+pub(super) struct Pipe {
+    /// What has been sent and not been taken, oldest first: a list among the [`Items`].
+    first: LinkId,
+    last: LinkId,
+    /// What decides its segments' fates, from the handshake on.
+    pub route: Option<Route>,
     /// When the pending event for the head is due; [`Time::NEVER`] if there is none.
     pub armed_at: Time,
     /// When something was last sent.
@@ -127,10 +131,12 @@ pub(super) struct Pipe<M> {
     pub clogged: bool,
 }
 
-impl<M> Default for Pipe<M> {
+impl Default for Pipe {
     fn default() -> Self {
         Pipe {
-            items: VecDeque::new(),
+            first: LinkId::END,
+            last: LinkId::END,
+            route: None,
             armed_at: Time::NEVER,
             last_sent_at: Time::ZERO,
             hasten_until: Time::ZERO,
@@ -143,59 +149,131 @@ impl<M> Default for Pipe<M> {
     }
 }
 
-impl<M> Pipe<M> {
-    /// Resets the pipe, but keeps its memory. Returns the number of items that were in it.
-    pub(crate) fn renew(&mut self) -> usize {
-        let count = self.items.len();
-        let mut items = std::mem::take(&mut self.items);
-        items.clear();
+impl Pipe {
+    /// The route of a pipe that is in use.
+    #[inline]
+    pub fn route(&self) -> Route {
+        self.route
+            .expect("a connection has routes from its first SYN on")
+    }
+
+    /// Whether nothing is in it.
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.first == LinkId::END
+    }
+
+    /// What is in it, oldest first.
+    pub fn iter<'a, M>(&self, items: &'a Items<M>) -> impl Iterator<Item = &'a Item<M>> {
+        items.iter(self.first).map(|(_, item)| item)
+    }
+
+    /// The oldest of what is in it.
+    #[inline]
+    pub fn front<'a, M>(&self, items: &'a Items<M>) -> Option<&'a Item<M>> {
+        items.get(self.first).map(|link| &link.value)
+    }
+
+    /// The newest of what is in it.
+    #[inline]
+    pub fn back<'a, M>(&self, items: &'a Items<M>) -> Option<&'a Item<M>> {
+        items.get(self.last).map(|link| &link.value)
+    }
+
+    /// Drops what follows `kept`, or all. Gives the number of items.
+    fn drop_after<M>(&mut self, items: &mut Items<M>, kept: Option<LinkId>) -> usize {
+        let rest = kept.map_or(&mut self.first, |kept| &mut items[kept].next);
+        let mut next = std::mem::replace(rest, LinkId::END);
+        self.last = kept.unwrap_or(LinkId::END);
+        let mut count = 0;
+        while next != LinkId::END {
+            next = items.remove(next);
+            count += 1;
+        }
+        count
+    }
+
+    /// Drops everything in it. Gives the number of items.
+    pub fn empty<M>(&mut self, items: &mut Items<M>) -> usize {
+        let count = self.drop_after(items, None);
         *self = Pipe {
-            items,
+            route: self.route,
+            cut: self.cut,
+            clogged: self.clogged,
+            retries_armed: self.retries_armed,
             ..Pipe::default()
         };
         count
     }
 
-    /// Drops everything in it. Gives the number of items.
-    pub fn empty(&mut self) -> usize {
-        let (cut, clogged) = (self.cut, self.clogged);
-        let retries_armed = self.retries_armed;
-        let count = self.renew();
-        self.cut = cut;
-        self.clogged = clogged;
-        self.retries_armed = retries_armed;
-        count
-    }
-
-    /// Appends something; it is delivered no earlier than what precedes it.
-    #[inline]
-    pub fn push(&mut self, timing: Timing, content: Content<M>) -> Time {
-        let deliver_at = match self.items.back() {
-            Some(last) => {
-                assert!(last.timing.sent_at <= timing.sent_at, "bytes are in order");
-                last.deliver_at.max(timing.arrives_at)
-            }
-            None => timing.arrives_at,
-        };
+    /// Appends something; it is delivered no earlier than what precedes it. Returns when its
+    /// arrival is to be announced, if it is the head and no event is pending by then.
+    #[inline(always)]
+    pub fn push<M>(
+        &mut self,
+        items: &mut Items<M>,
+        timing: Timing,
+        content: impl FnOnce() -> Content<M>,
+    ) -> Option<Time> {
         self.last_sent_at = timing.sent_at;
         if timing.losses == 1 {
             self.hasten_until = self.hasten_until.max(timing.hastened_until());
         }
-        self.items.push_back(Item {
+        let deliver_at = timing.arrives_at;
+        let new = items.insert(LinkId::END, || Item {
             timing,
             deliver_at,
-            content,
+            content: content(),
         });
-        deliver_at
+        let last = std::mem::replace(&mut self.last, new);
+        if self.is_empty() {
+            self.first = new;
+            if self.clogged || deliver_at >= self.armed_at {
+                return None;
+            }
+            self.armed_at = deliver_at;
+            return Some(deliver_at);
+        }
+        let last = &mut items[last];
+        assert!(
+            last.value.timing.sent_at <= timing.sent_at,
+            "bytes are in order"
+        );
+        last.next = new;
+        items[new].value.deliver_at = deliver_at.max(last.value.deliver_at);
+        None
+    }
+
+    /// Takes out the head, which must be there. It can be read until something is sent.
+    #[inline(always)]
+    pub fn pop<M>(&mut self, items: &mut Items<M>) -> LinkId {
+        let head = self.first;
+        self.first = items.remove(head);
+        if self.is_empty() {
+            self.last = LinkId::END;
+        }
+        head
     }
 
     /// When the head is to be delivered; [`Time::NEVER`] if nothing is, or a clog holds it.
     #[inline]
-    pub fn due(&self) -> Time {
-        match self.items.front() {
+    pub fn due<M>(&self, items: &Items<M>) -> Time {
+        match self.front(items) {
             Some(first) if !self.clogged => first.deliver_at,
             Some(_) | None => Time::NEVER,
         }
+    }
+
+    /// If one message is due `now` as was announced, and nothing else: when what follows it is.
+    #[inline(always)]
+    pub(crate) fn after_single<M>(&self, items: &Items<M>, now: Time) -> Option<Time> {
+        let head = items.get(self.first)?;
+        let is_due = self.armed_at == now && head.value.deliver_at == now && !self.clogged;
+        let next_at = items
+            .get(head.next)
+            .map_or(Time::NEVER, |next| next.value.deliver_at);
+        (is_due && matches!(head.value.content, Content::Message(_)) && next_at > now)
+            .then_some(next_at)
     }
 
     /// Whether a segment sent at `at` may hasten an earlier one.
@@ -207,9 +285,9 @@ impl<M> Pipe<M> {
     /// A segment sent at `at` gets through: what was lost once in the round trip before may be
     /// sent again early, one round trip after it was lost. Whether delivery times changed.
     #[cold]
-    pub(crate) fn hasten(&mut self, at: Time) -> bool {
+    pub(crate) fn hasten<M>(&mut self, items: &mut Items<M>, at: Time) -> bool {
         let mut hastened = false;
-        for item in &mut self.items {
+        items.for_each(self.first, |item| {
             let timing = &mut item.timing;
             let until = timing.hastened_until();
             if timing.losses == 1
@@ -225,9 +303,9 @@ impl<M> Pipe<M> {
                     hastened = true;
                 }
             }
-        }
+        });
         if hastened {
-            self.settle();
+            self.settle(items);
         }
         hastened
     }
@@ -235,12 +313,14 @@ impl<M> Pipe<M> {
     /// What waits for an acknowledgement is transmitted at `at`, which is earlier, or as soon as it is
     /// written: a process may yet be busy until then. Whether anything does.
     #[cold]
-    pub(super) fn release(&mut self, at: Time) -> bool {
-        let waits = |item: &Item<M>| item.timing.waits(at);
-        let Some(first) = self.items.iter().position(waits) else {
+    pub(super) fn release<M>(&mut self, items: &mut Items<M>, at: Time) -> bool {
+        let Some((first, _)) = items
+            .iter(self.first)
+            .find(|(_, item)| item.timing.waits(at))
+        else {
             return false;
         };
-        for Item { timing, .. } in self.items.iter_mut().skip(first) {
+        items.for_each(first, |Item { timing, .. }| {
             let begins = at.max(timing.sent_at);
             let earlier = timing.first_at.since(begins);
             timing.first_at = begins;
@@ -249,39 +329,39 @@ impl<M> Pipe<M> {
                     *time = Time(time.0 - earlier.0);
                 }
             }
-        }
-        self.settle();
+        });
+        self.settle(items);
         true
     }
 
     /// Recomputes delivery times, each no earlier than the one before.
-    fn settle(&mut self) {
+    fn settle<M>(&mut self, items: &mut Items<M>) {
         let mut earliest = Time::ZERO;
-        for item in &mut self.items {
+        items.for_each(self.first, |item| {
             earliest = earliest.max(item.timing.arrives_at);
             item.deliver_at = earliest;
-        }
+        });
     }
 
     /// The direction is cut at `now`: segments transmitted later do not arrive. With `all`, neither
     /// do those in flight.
-    pub(crate) fn stick(&mut self, now: Time, all: bool) {
-        for item in &mut self.items {
+    pub(crate) fn stick<M>(&mut self, items: &mut Items<M>, now: Time, all: bool) {
+        items.for_each(self.first, |item| {
             if all || item.timing.transmitted_at > now {
                 item.timing.arrives_at = Time::NEVER;
             }
-        }
-        self.settle();
+        });
+        self.settle(items);
     }
 
     /// The cut is over at `now`: the oldest segment that was kept is sent again at its next
     /// retransmission, and what was lost behind it comes with it.
-    pub(crate) fn unstick(&mut self, now: Time, timers: &TcpTimers) {
+    pub(crate) fn unstick<M>(&mut self, items: &mut Items<M>, now: Time, timers: &TcpTimers) {
         let mut resumed_at = None;
-        for item in &mut self.items {
+        items.for_each(self.first, |item| {
             let timing = &mut item.timing;
             if !timing.is_stuck() {
-                continue;
+                return;
             }
             if timing.transmitted_at < now {
                 let elapsed = now.since(timing.first_at);
@@ -291,35 +371,35 @@ impl<M> Pipe<M> {
             }
             timing.arrives_at = timing.transmitted_at + timing.latency;
             resumed_at = resumed_at.or(Some(timing.transmitted_at));
-        }
-        self.settle();
+        });
+        self.settle(items);
     }
 
     /// Drops what is not in flight at `at`: what has yet to be transmitted (again). Gives the
     /// number of items.
-    pub(crate) fn lose_unsent(&mut self, at: Time) -> usize {
+    pub(crate) fn lose_unsent<M>(&mut self, items: &mut Items<M>, at: Time) -> usize {
         let unsent = |item: &Item<M>| item.timing.is_stuck() || item.timing.transmitted_at > at;
-        let Some(keep) = self.items.iter().position(unsent) else {
-            return 0;
-        };
-        let count = self.items.len() - keep;
-        self.items.truncate(keep);
-        self.ended = false;
-        self.last_sent_at = self.items.back().map_or(Time::ZERO, |i| i.timing.sent_at);
+        let sent = items.iter(self.first).take_while(|(_, item)| !unsent(item));
+        let kept = sent.last().map(|(id, _)| id);
+        let count = self.drop_after(items, kept);
+        if count > 0 {
+            self.ended = false;
+            self.last_sent_at = self.back(items).map_or(Time::ZERO, |i| i.timing.sent_at);
+        }
         count
     }
 
     /// When the oldest segment was sent that the sender knows no acknowledgement of (except those
     /// still in flight); [`Time::NEVER`] if there is none.
-    pub(crate) fn oldest_unacknowledged(&self) -> Time {
-        let first = self.items.front().map(|item| item.timing.sent_at);
+    pub(crate) fn oldest_unacknowledged<M>(&self, items: &Items<M>) -> Time {
+        let first = self.front(items).map(|item| item.timing.sent_at);
         self.unacknowledged_since.min(first.unwrap_or(Time::NEVER))
     }
 
     /// Whether something that was sent will not be acknowledged within `limit` as things are.
-    pub(crate) fn is_in_trouble(&self, limit: Duration) -> bool {
+    pub(crate) fn is_in_trouble<M>(&self, items: &Items<M>, limit: Duration) -> bool {
         let late = |item: &Item<M>| item.timing.is_late(limit);
-        self.unacknowledged_since != Time::NEVER || self.items.iter().any(late)
+        self.unacknowledged_since != Time::NEVER || self.iter(items).any(late)
     }
 }
 
@@ -388,31 +468,32 @@ pub(super) struct Handshake {
     pub armed: bool,
 }
 
-/// A place for connections.
-pub(super) struct Connection<M> {
+/// A place for connections. What each message needs comes first.
+#[repr(C, align(64))]
+pub(super) struct Connection {
     /// How many it has had before.
     pub generation: u32,
     /// How far the present one is.
     pub phase: Phase,
     /// Its path.
     pub path: u32,
-    /// The next older connection of the path.
-    pub previous: u32,
-    /// The next younger connection of the path.
-    pub next: u32,
     /// The hosts of its two ends.
     pub hosts: [HostId; 2],
     /// Its two ends.
     pub ends: [End; 2],
     /// What each end sends.
-    pub pipes: [Pipe<M>; 2],
-    /// Its beginning.
-    pub handshake: Handshake,
+    pub pipes: [Pipe; 2],
     /// What is acknowledged, if its initiator waits for that.
     pub nagle: Option<Nagle>,
+    /// Its beginning.
+    pub handshake: Handshake,
+    /// The next older connection of the path.
+    pub previous: u32,
+    /// The next younger connection of the path.
+    pub next: u32,
 }
 
-impl<M> Default for Connection<M> {
+impl Default for Connection {
     fn default() -> Self {
         Connection {
             generation: 0,

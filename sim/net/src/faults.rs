@@ -140,7 +140,7 @@ impl<M: Copy> Network<M> {
             let connection = &mut network.connections[index];
             let pipe = &mut connection.pipes[direction.place()];
             pipe.cut = false;
-            pipe.unstick(agenda.now(), &timers);
+            pipe.unstick(&mut network.items, agenda.now(), &timers);
             connection.pipes[direction.other().place()].unacknowledged_since = Time::NEVER;
             network.arm(agenda, index, direction.sender().other());
             if whole {
@@ -265,7 +265,7 @@ impl<M: Copy> Network<M> {
         connection.ends[side.place()].forgotten = true;
         connection.ends[side.place()].timed_out = false;
         let pipe = &mut connection.pipes[side.sends().place()];
-        self.in_flight -= pipe.lose_unsent(agenda.now()) as u64;
+        self.in_flight -= pipe.lose_unsent(&mut self.items, agenda.now()) as u64;
         self.arm(agenda, index, side.other());
         self.stick(agenda, index, side.other(), true);
         self.free_if_gone(index);
@@ -280,9 +280,9 @@ impl<M: Copy> Network<M> {
         all: bool,
     ) {
         let pipe = &mut self.connections[index].pipes[sender.sends().place()];
-        pipe.stick(agenda.now(), all);
-        let oldest = pipe.oldest_unacknowledged();
-        if pipe.is_in_trouble(self.timers.retries_limit) {
+        pipe.stick(&mut self.items, agenda.now(), all);
+        let oldest = pipe.oldest_unacknowledged(&self.items);
+        if pipe.is_in_trouble(&self.items, self.timers.retries_limit) {
             self.arm_retries(agenda, index, sender, oldest);
         }
         self.arm(agenda, index, sender.other());

@@ -26,8 +26,12 @@ impl<M: Copy> Network<M> {
         let path = self.paths.index(from, to);
         let index = self.occupy(path);
         let id = self.id(index as usize);
-        let [syn, answer] = Direction::BOTH
-            .map(|direction| (self.paths).draw((path, id), direction, &mut agenda.chooser));
+        let [syn, answer] = Direction::BOTH.map(|direction| {
+            let route = self.paths.route(path, direction, &mut agenda.chooser);
+            self.connections[index as usize].pipes[direction.place()].route = Some(route);
+            self.paths
+                .draw((path, id), direction, route, &mut agenda.chooser)
+        });
         let faults = *self.paths.faults(path);
         let connection = &mut self.connections[index as usize];
         connection.hosts = [from, to];
@@ -37,7 +41,7 @@ impl<M: Copy> Network<M> {
         connection.ends[Side::Initiator.place()].cookie = cookie;
         for direction in Direction::BOTH {
             let pipe = &mut connection.pipes[direction.place()];
-            assert!(pipe.items.is_empty(), "a free place holds nothing");
+            assert!(pipe.is_empty(), "a free place holds nothing");
             pipe.cut = faults.is_cut(direction);
             pipe.clogged = faults.is_clogged(direction);
         }

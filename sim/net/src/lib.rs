@@ -23,6 +23,7 @@ mod network;
 mod note;
 mod path;
 mod retries;
+mod sending;
 #[cfg(test)]
 mod tests;
 mod timers;

@@ -6,7 +6,7 @@
 //! answer came for, they go at once again (`inet_csk_in_pingpong_mode`). So the second of two
 //! messages that are not answered may be that much later. Measured on Linux 6.18.
 
-use super::connection::{Connection, Pipe, Timing};
+use super::connection::{Connection, Items, Pipe, Timing};
 use super::network::Network;
 use super::types::{ConnId, Side, TcpTimers};
 use rebound_engine::{Duration, Time};
@@ -48,8 +48,8 @@ impl Default for Nagle {
 
 impl Nagle {
     /// For a message that is written at `at`.
-    pub fn begins<M>(&self, pipe: &Pipe<M>, at: Time) -> Begins {
-        match pipe.items.back() {
+    pub fn begins<M>(&self, pipe: &Pipe, items: &Items<M>, at: Time) -> Begins {
+        match pipe.back(items) {
             Some(last) if last.timing.waits(at) => {
                 let mut timing = last.timing;
                 timing.sent_at = at;
@@ -60,15 +60,27 @@ impl Nagle {
     }
 
     /// For the end of the connection, which waits for nothing and takes along what does.
-    pub fn ends<M>(&mut self, pipe: &mut Pipe<M>, at: Time, timers: &TcpTimers) -> Begins {
-        self.release(pipe, at, timers);
+    pub fn ends<M>(
+        &mut self,
+        pipe: &mut Pipe,
+        items: &mut Items<M>,
+        at: Time,
+        timers: &TcpTimers,
+    ) -> Begins {
+        self.release(pipe, items, at, timers);
         Begins::At(at)
     }
 
     /// What waits is transmitted at `at`. Whether anything does.
-    fn release<M>(&mut self, pipe: &mut Pipe<M>, at: Time, timers: &TcpTimers) -> bool {
-        let released = pipe.release(at);
-        if released && let Some(last) = pipe.items.back() {
+    fn release<M>(
+        &mut self,
+        pipe: &mut Pipe,
+        items: &mut Items<M>,
+        at: Time,
+        timers: &TcpTimers,
+    ) -> bool {
+        let released = pipe.release(items, at);
+        if released && let Some(last) = pipe.back(items) {
             self.expect(last.deliver_at, last.timing, timers);
         }
         released
@@ -95,12 +107,13 @@ impl Nagle {
     /// that has come. Whether what waited for that goes out.
     fn answered<M>(
         &mut self,
-        pipe: &mut Pipe<M>,
+        pipe: &mut Pipe,
+        items: &mut Items<M>,
         at: Time,
         back_at: Time,
         timers: &TcpTimers,
     ) -> bool {
-        let last = pipe.items.back();
+        let last = pipe.back(items);
         let waits = last.is_some_and(|last| last.timing.waits(back_at));
         let came_at = match waits {
             true => self.before_arrives_at,
@@ -113,7 +126,7 @@ impl Nagle {
         self.answers = is_answer || (self.answers && self.goes_at > at);
         self.goes_at = Time::NEVER;
         if waits {
-            return self.release(pipe, back_at, timers);
+            return self.release(pipe, items, back_at, timers);
         }
         self.acknowledged_at = self.acknowledged_at.min(back_at);
         false
@@ -130,20 +143,23 @@ impl<M: Copy> Network<M> {
     }
 }
 
-impl<M> Connection<M> {
+impl Connection {
     /// `side` has just put a new segment with these times into its pipe. Whether the initiator's kernel
     /// now transmits something earlier, since the acceptor's acknowledges what came before.
     #[cold]
-    pub(super) fn acknowledges(&mut self, side: Side, timing: Timing, timers: &TcpTimers) -> bool {
+    pub(super) fn acknowledges<M>(
+        &mut self,
+        items: &mut Items<M>,
+        side: Side,
+        timing: Timing,
+        timers: &TcpTimers,
+    ) -> bool {
         let [forward, backward] = &mut self.pipes;
         let pipe = match side {
             Side::Initiator => &*forward,
             Side::Acceptor => &*backward,
         };
-        let arrives_at = pipe
-            .items
-            .back()
-            .map_or(Time::NEVER, |last| last.deliver_at);
+        let arrives_at = pipe.back(items).map_or(Time::NEVER, |last| last.deliver_at);
         let Some(nagle) = &mut self.nagle else {
             return false;
         };
@@ -163,7 +179,7 @@ impl<M> Connection<M> {
                 } else {
                     timing.first_at
                 };
-                nagle.answered(forward, at, arrives_at, timers)
+                nagle.answered(forward, items, at, arrives_at, timers)
             }
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! The world reports what processes do, passes on the network's events, and gets notices back.
 //! Everything about a segment is drawn when it is sent; faults then adjust the computed times (see
-//! `faults`). In steady state nothing is allocated: places of connections, and the memory of their
+//! `faults`). In steady state nothing is allocated: places of connections, and of what is in their
 //! pipes, are used again, and generations make old identities harmless.
 //!
 //! Simplifications, all at the edge of a connection's life:
@@ -14,8 +14,7 @@
 //! - The acceptor has a connection as soon as the SYN arrives whose answer gets through.
 //! - Acknowledgements matter only when a cut loses them: then retries may run out.
 
-use super::connection::{Connection, Content, Item, Phase, Timing};
-use super::nagle::Begins;
+use super::connection::{Connection, Content, Item, Items, Phase};
 use super::path::{NONE, Paths};
 use super::types::{
     Arrival, Closing, ConnId, Direction, HostId, More, NetEvent, Notice, PathProfile, Side,
@@ -29,7 +28,8 @@ use rebound_engine::{Agenda, Chooser, Time, memory};
 /// [`abort`](Self::abort), its process has finished with the connection: nothing more arrives
 /// there, and what it still sends is dropped.
 pub struct Network<M> {
-    pub(super) connections: Vec<Connection<M>>,
+    pub(super) connections: Vec<Connection>,
+    pub(super) items: Items<M>,
     /// Places of `connections` that this run has used.
     pub(super) used: u32,
     /// Places that this run has used and freed.
@@ -60,6 +60,7 @@ impl<M: Copy> Network<M> {
     ) -> Self {
         Network {
             connections: Vec::new(),
+            items: Items::default(),
             used: 0,
             free: Vec::new(),
             paths: Paths::new(names, servers, profiles, chooser),
@@ -73,7 +74,8 @@ impl<M: Copy> Network<M> {
 
     /// Gives the path from `from` to `to` its profiles, by place in those of
     /// [`new`](Self::new): `forward` for what `from` sends on connections that it opens to
-    /// `to`, `backward` for what comes back. Survives [`reset`](Self::reset).
+    /// `to`, `backward` for what comes back. Holds for connections that are opened afterwards, and
+    /// survives [`reset`](Self::reset).
     ///
     /// # Panics
     /// If a host or a profile does not exist, or `to` is no server.
@@ -87,6 +89,7 @@ impl<M: Copy> Network<M> {
     pub fn reset(&mut self) {
         let Network {
             connections,
+            items,
             used,
             free,
             paths,
@@ -100,13 +103,12 @@ impl<M: Copy> Network<M> {
             if connection.phase != Phase::Free {
                 let path = paths.path_mut(connection.path);
                 (path.first, path.last) = (NONE, NONE);
-                connection.pipes.iter_mut().for_each(|pipe| {
-                    pipe.renew();
-                });
+                connection.pipes = Default::default();
                 connection.phase = Phase::Free;
             }
             connection.generation = 0;
         }
+        items.clear();
         *used = 0;
         free.clear();
         paths.heal();
@@ -121,8 +123,8 @@ impl<M: Copy> Network<M> {
     pub fn memory(&self) -> u64 {
         const DRAWS: u64 = 2 * 512;
         let connections = self.used as usize;
-        memory::of_list::<Connection<M>>(connections)
-            + memory::of_list::<Item<M>>(self.in_flight as usize).saturating_mul(2)
+        memory::of_list::<Connection>(connections)
+            + Items::<M>::memory(self.in_flight as usize)
             + connections as u64 * DRAWS
     }
 
@@ -135,7 +137,7 @@ impl<M: Copy> Network<M> {
         let mut in_flight = 0;
         for connection in &self.connections[..self.used as usize] {
             let pipes = connection.pipes.iter();
-            let items: usize = pipes.map(|pipe| pipe.items.len()).sum();
+            let items: usize = pipes.map(|pipe| pipe.iter(&self.items).count()).sum();
             if connection.phase == Phase::Free {
                 assert_eq!(items, 0, "a free place holds nothing");
             } else {
@@ -204,33 +206,6 @@ impl<M: Copy> Network<M> {
         })
     }
 
-    /// Sends a message from `side`, at `at`, which may lie a little ahead (the end of a
-    /// server's turn). What one end sends at the same instant travels in one segment.
-    #[inline]
-    pub fn send<E: Copy + From<NetEvent>>(
-        &mut self,
-        agenda: &mut Agenda<E>,
-        at: Time,
-        conn: ConnId,
-        side: Side,
-        message: M,
-    ) {
-        let Some(index) = self.live(conn) else {
-            return;
-        };
-        let connection = &self.connections[index];
-        let end = &connection.ends[side.place()];
-        if end.done || end.forgotten {
-            return;
-        }
-        assert!(
-            connection.phase == Phase::Established
-                || (connection.phase == Phase::Accepted && side == Side::Acceptor),
-            "an end sends when it has the connection"
-        );
-        self.transmit(agenda, at, index, side, Content::Message(message));
-    }
-
     /// Closes normally from `side`: the peer learns of it after all data that was sent, and nothing
     /// more is delivered to `side`. During the handshake this is an abort.
     pub fn close<E: Copy + From<NetEvent>>(
@@ -283,7 +258,7 @@ impl<M: Copy> Network<M> {
         if !end.forgotten {
             let at = at.max(agenda.now());
             let pipe = &mut connection.pipes[side.sends().place()];
-            self.in_flight -= pipe.lose_unsent(at) as u64;
+            self.in_flight -= pipe.lose_unsent(&mut self.items, at) as u64;
             self.transmit(agenda, at, index, side, Content::Rst);
         }
         self.finish(index, side, true);
@@ -306,7 +281,7 @@ impl<M: Copy> Network<M> {
         }
         for direction in Direction::BOTH {
             let pipe = &mut self.connections[index].pipes[direction.place()];
-            self.in_flight -= pipe.empty() as u64;
+            self.in_flight -= pipe.empty(&mut self.items) as u64;
             self.transmit(agenda, at, index, direction.sender(), Content::Rst);
         }
     }
@@ -328,7 +303,7 @@ impl<M: Copy> Network<M> {
                     return None;
                 }
                 pipe.armed_at = Time::NEVER;
-                if pipe.due() > agenda.now() {
+                if pipe.due(&self.items) > agenda.now() {
                     self.arm(agenda, index, side);
                     return None;
                 }
@@ -348,6 +323,44 @@ impl<M: Copy> Network<M> {
         }
     }
 
+    /// [`handle`](Self::handle) of a [`NetEvent::Arrives`] and [`take`](Self::take) in one faster
+    /// step, if a single message is there and nothing is wrong. Returns when it was sent, and the
+    /// message. Otherwise nothing has changed, and the event is yet to be handled.
+    #[inline(always)]
+    pub fn take_single<E: Copy + From<NetEvent>>(
+        &mut self,
+        agenda: &mut Agenda<E>,
+        conn: ConnId,
+        side: Side,
+    ) -> Option<(Time, &M)> {
+        let now = agenda.now();
+        let index = self.live(conn)?;
+        let connection = &mut self.connections[index];
+        let end = &connection.ends[side.place()];
+        let acknowledges =
+            !end.done && !end.forgotten && !connection.pipes[side.sends().place()].cut;
+        if connection.phase != Phase::Established || !acknowledges {
+            return None;
+        }
+        let pipe = &mut connection.pipes[side.other().sends().place()];
+        let next_at = pipe.after_single(&self.items, now)?;
+        let head = pipe.pop(&mut self.items);
+        pipe.armed_at = next_at;
+        self.in_flight -= 1;
+        if next_at != Time::NEVER {
+            agenda.schedule(next_at, NetEvent::Arrives(conn, side).into());
+        }
+        let Item {
+            timing,
+            content: Content::Message(message),
+            ..
+        } = &self.items[head].value
+        else {
+            unreachable!("it was a message a moment ago");
+        };
+        Some((timing.sent_at, message))
+    }
+
     /// Takes what has arrived at an end, and says whether there may be more. After
     /// [`Notice::Arrivals`] the world calls this until there is not (or it closes the end): only
     /// then is what comes later announced.
@@ -357,7 +370,7 @@ impl<M: Copy> Network<M> {
         agenda: &mut Agenda<E>,
         conn: ConnId,
         side: Side,
-    ) -> Option<(Arrival<M>, More)> {
+    ) -> Option<(Arrival<&M>, More)> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.place()];
@@ -370,24 +383,22 @@ impl<M: Copy> Network<M> {
             return None;
         }
         let pipe = &mut connection.pipes[side.other().sends().place()];
-        if pipe.due() > agenda.now() {
+        if pipe.due(&self.items) > agenda.now() {
             self.arm(agenda, index, side);
             return None;
         }
+        let head = pipe.pop(&mut self.items);
         let Item {
-            timing,
-            deliver_at,
-            content,
-        } = pipe.items.pop_front()?;
+            timing, deliver_at, ..
+        } = self.items[head].value;
+        let sent_at = timing.sent_at;
         assert!(
-            timing.sent_at <= deliver_at && deliver_at <= agenda.now(),
-            "something arrives before it was sent, or before its time"
+            sent_at <= deliver_at,
+            "something arrives before it was sent"
         );
-        let more = if pipe.items.is_empty() {
-            // Begins at the front again, so that a quiet pipe uses the same memory each time.
-            pipe.items.clear();
+        let more = if pipe.is_empty() {
             More::No
-        } else if pipe.due() <= agenda.now() {
+        } else if pipe.due(&self.items) <= agenda.now() {
             More::Perhaps
         } else {
             self.arm(agenda, index, side);
@@ -395,22 +406,18 @@ impl<M: Copy> Network<M> {
         };
         self.in_flight -= 1;
         if self.connections[index].pipes[side.sends().place()].cut {
-            self.lose_acknowledgement(agenda, index, side, timing.sent_at);
+            self.lose_acknowledgement(agenda, index, side, sent_at);
         }
-        match content {
-            Content::Message(message) => {
-                let sent_at = timing.sent_at;
-                Some((Arrival::Message { sent_at, message }, more))
-            }
-            Content::Fin => {
-                self.finish(index, side, false);
-                Some((Arrival::Closed(Closing::Fin), More::No))
-            }
-            Content::Rst => {
-                self.finish(index, side, true);
-                Some((Arrival::Closed(Closing::Reset), More::No))
-            }
+        match self.items[head].value.content {
+            Content::Message(_) => {}
+            Content::Fin => self.finish(index, side, false),
+            Content::Rst => self.finish(index, side, true),
         }
+        Some(match &self.items[head].value.content {
+            Content::Message(message) => (Arrival::Message { sent_at, message }, more),
+            Content::Fin => (Arrival::Closed(Closing::Fin), More::No),
+            Content::Rst => (Arrival::Closed(Closing::Reset), More::No),
+        })
     }
 
     /// The place of a connection that is not gone.
@@ -430,77 +437,9 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// Puts something into the pipe that `side` sends by.
-    #[inline]
-    pub(super) fn transmit<E: Copy + From<NetEvent>>(
-        &mut self,
-        agenda: &mut Agenda<E>,
-        at: Time,
-        index: usize,
-        side: Side,
-        content: Content<M>,
-    ) {
-        let direction = side.sends();
-        let id = self.id(index);
-        let connection = &mut self.connections[index];
-        let peer = connection.ends[side.other().place()];
-        let pipe = &mut connection.pipes[direction.place()];
-        if pipe.ended || (peer.done && !peer.forgotten) {
-            return;
-        }
-        let at = at.max(agenda.now()).max(pipe.last_sent_at);
-        let mut begins = match pipe.items.back() {
-            Some(last) if last.timing.sent_at == at => Begins::With(last.timing),
-            Some(_) | None => Begins::At(at),
-        };
-        if let (Some(nagle), Side::Initiator) = (&mut connection.nagle, side) {
-            begins = match content {
-                Content::Message(_) => nagle.begins(pipe, at),
-                Content::Fin | Content::Rst => nagle.ends(pipe, at, &self.timers),
-            };
-        }
-        let (timing, joined) = match begins {
-            Begins::With(timing) => (timing, true),
-            Begins::At(first_at) => {
-                let path = (connection.path, id);
-                let fate = self.paths.draw(path, direction, &mut agenda.chooser);
-                let mut timing = Timing::new(first_at, fate, &self.timers);
-                timing.sent_at = at;
-                if pipe.cut {
-                    timing.arrives_at = Time::NEVER;
-                }
-                (timing, false)
-            }
-        };
-        match content {
-            Content::Message(_) => {}
-            Content::Fin | Content::Rst => pipe.ended = true,
-        }
-        let deliver_at = pipe.push(timing, content);
-        self.in_flight += 1;
-        if pipe.items.len() == 1 && !pipe.clogged && deliver_at < pipe.armed_at {
-            // `arm`, for what has just become the head.
-            pipe.armed_at = deliver_at;
-            agenda.schedule(deliver_at, NetEvent::Arrives(id, side.other()).into());
-        }
-        let connection = &mut self.connections[index];
-        let new = connection.nagle.is_some() && !joined;
-        if new && connection.acknowledges(side, timing, &self.timers) {
-            self.arm(agenda, index, Side::Acceptor);
-        }
-        if timing.is_late(self.timers.retries_limit) {
-            self.arm_retries(agenda, index, side, at);
-        } else if !joined && timing.at_once() {
-            let pipe = &mut self.connections[index].pipes[direction.place()];
-            if pipe.may_hasten(timing.first_at) && pipe.hasten(timing.first_at) {
-                self.arm(agenda, index, side.other());
-            }
-        }
-    }
-
     /// Ensures that an event is pending for the head of what goes to `side`, and no later
     /// than it is due.
-    #[inline]
+    #[inline(never)]
     pub(super) fn arm<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
@@ -509,7 +448,7 @@ impl<M: Copy> Network<M> {
     ) {
         let id = self.id(index);
         let pipe = &mut self.connections[index].pipes[side.other().sends().place()];
-        let due = pipe.due();
+        let due = pipe.due(&self.items);
         if due == Time::NEVER {
             pipe.armed_at = Time::NEVER;
             return;
@@ -530,7 +469,7 @@ impl<M: Copy> Network<M> {
         end.forgotten |= forgotten;
         if !end.forgotten {
             let pipe = &mut connection.pipes[side.other().sends().place()];
-            self.in_flight -= pipe.empty() as u64;
+            self.in_flight -= pipe.empty(&mut self.items) as u64;
             pipe.ended = true;
         }
         self.free_if_gone(index);
@@ -577,8 +516,9 @@ impl<M: Copy> Network<M> {
         connection.phase = Phase::Free;
         connection.generation += 1;
         for pipe in &mut connection.pipes {
-            self.in_flight -= pipe.renew() as u64;
+            self.in_flight -= pipe.empty(&mut self.items) as u64;
         }
+        connection.pipes = Default::default();
         let (path, previous, next) = (connection.path, connection.previous, connection.next);
         if next == NONE {
             self.paths.path_mut(path).last = previous;

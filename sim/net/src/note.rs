@@ -24,6 +24,7 @@ pub struct Sending<M> {
 
 /// Something that happens to connections and messages.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Note<M> {
     /// A connection attempt begins.
     Dialled {
@@ -60,10 +61,10 @@ pub enum Note<M> {
         from: HostId,
         /// Its receiver.
         to: HostId,
-        /// When it was sent.
-        sent_at: Time,
         /// What it was.
         message: M,
+        /// When it was sent.
+        sent_at: Time,
     },
     /// An end learns that the connection is over.
     Closed {

@@ -68,6 +68,13 @@ impl PathFaults {
     }
 }
 
+/// What never changes about a direction of a path. Each pipe has a copy, at hand for its segments.
+#[derive(Copy, Clone)]
+pub(super) struct Route {
+    latencies: StreamId,
+    profile: u16,
+}
+
 /// The random fate of a segment.
 #[derive(Copy, Clone)]
 pub(super) struct Fate {
@@ -184,6 +191,16 @@ impl Paths {
         }
     }
 
+    /// The route of a path's direction.
+    pub fn route(&mut self, path: u32, direction: Direction, chooser: &mut Chooser) -> Route {
+        let place = direction.place();
+        let latencies = self.path(path).latencies[place];
+        Route {
+            latencies: latencies.unwrap_or_else(|| self.register(path, direction, chooser)),
+            profile: self.path(path).profiles[place],
+        }
+    }
+
     /// Draws the fate of a connection's next segment. Delays and losses are drawn from streams of
     /// their own, and losses only while there are any, so that a fault does not change any delay.
     #[inline(always)]
@@ -191,20 +208,18 @@ impl Paths {
         &mut self,
         (path, conn): (u32, ConnId),
         direction: Direction,
+        route: Route,
         chooser: &mut Chooser,
     ) -> Fate {
-        let place = direction.place();
-        let own = &self.paths[path as usize];
-        let stream = match own.latencies[place] {
-            Some(stream) => stream,
-            None => self.register(path, direction, chooser),
-        };
-        let own = &self.paths[path as usize];
-        let profile = &self.profiles[own.profiles[place] as usize];
-        let faults = &self.faults[own.faults as usize];
-        let delay = Topic::from(DELAYS[place]).part_of(conn.number());
-        let latency = chooser.sample(stream, delay, &profile.latency) + faults.extra;
-        let odds = faults.loss.unwrap_or(profile.loss);
+        let profile = &self.profiles[usize::from(route.profile)];
+        let delay = Topic::from(DELAYS[direction.place()]).part_of(conn.number());
+        let mut latency = chooser.sample(route.latencies, delay, &profile.latency);
+        let mut odds = profile.loss;
+        if self.faults.len() > 1 {
+            let faults = self.faults(path);
+            latency += faults.extra;
+            odds = faults.loss.unwrap_or(odds);
+        }
         let losses = if odds == Odds::NEVER {
             0
         } else {

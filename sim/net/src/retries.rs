@@ -51,10 +51,9 @@ impl<M: Copy> Network<M> {
     ) {
         let pipe = &mut self.connections[index].pipes[side.other().sends().place()];
         let answered = pipe
-            .items
-            .front()
+            .front(&self.items)
             .is_some_and(|item| !matches!(item.content, Content::Rst));
-        self.in_flight -= pipe.empty() as u64;
+        self.in_flight -= pipe.empty(&mut self.items) as u64;
         if answered {
             self.transmit(agenda, agenda.now(), index, side, Content::Rst);
         }
@@ -72,17 +71,17 @@ impl<M: Copy> Network<M> {
         let connection = &mut self.connections[index];
         let pipe = &mut connection.pipes[side.sends().place()];
         pipe.retries_armed = false;
-        let oldest = pipe.oldest_unacknowledged();
+        let oldest = pipe.oldest_unacknowledged(&self.items);
         if oldest == Time::NEVER {
             return None;
         }
         if oldest + limit > agenda.now() {
-            if pipe.is_in_trouble(limit) {
+            if pipe.is_in_trouble(&self.items, limit) {
                 self.arm_retries(agenda, index, side, oldest);
             }
             return None;
         }
-        self.in_flight -= pipe.empty() as u64;
+        self.in_flight -= pipe.empty(&mut self.items) as u64;
         let end = &mut connection.ends[side.place()];
         let told = !end.done && !end.forgotten;
         end.timed_out = told;

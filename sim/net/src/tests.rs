@@ -47,6 +47,8 @@ struct Wire {
     network: Network<u32>,
     script: Vec<Option<Step>>,
     log: Vec<(Time, ConnId, Seen)>,
+    /// Whether it tries [`Network::take_single`] first.
+    takes_singles: bool,
 }
 
 impl World for Wire {
@@ -54,6 +56,12 @@ impl World for Wire {
 
     fn handle(&mut self, event: Event, agenda: &mut Agenda<Event>) {
         let now = agenda.now();
+        if self.takes_singles
+            && let Event::Net(NetEvent::Arrives(conn, side)) = event
+            && let Some((_, message)) = self.network.take_single(agenda, conn, side)
+        {
+            return self.log.push((now, conn, Got(side, *message)));
+        }
         match event {
             Event::Script(place) => {
                 let step = self.script[place].take().expect("each step happens once");
@@ -67,7 +75,7 @@ impl World for Wire {
                 Some(Notice::Arrivals(conn, side)) => {
                     while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
                         let seen = match arrival {
-                            Arrival::Message { message, .. } => Got(side, message),
+                            Arrival::Message { message, .. } => Got(side, *message),
                             Arrival::Closed(closing) => Closed(side, closing),
                         };
                         self.log.push((now, conn, seen));
@@ -108,6 +116,7 @@ impl Bench {
             network,
             script: Vec::new(),
             log: Vec::new(),
+            takes_singles: false,
         };
         Bench { wire, agenda }
     }
@@ -142,7 +151,8 @@ impl Bench {
 
     fn send_at(&mut self, ms: u64, conn: ConnId, side: Side, message: u32) {
         self.at(ms, move |wire, agenda| {
-            wire.network.send(agenda, agenda.now(), conn, side, message);
+            wire.network
+                .send(agenda, agenda.now(), conn, side, &message);
         });
     }
 
@@ -237,7 +247,7 @@ fn nothing_reaches_the_initiator_before_it_is_connected() {
         bench
             .wire
             .network
-            .send(&mut bench.agenda, start, conn, Acceptor, 1);
+            .send(&mut bench.agenda, start, conn, Acceptor, &1);
         bench.run_to(bench.agenda.now().nanos() / 1_000_000 + 1_000);
         let seen: Vec<Seen> = bench.wire.log.drain(..).map(|(_, _, seen)| seen).collect();
         assert_eq!(seen, [Accepted, Connected, Got(Initiator, 1)]);
@@ -414,7 +424,8 @@ fn places_are_used_again_without_stale_deliveries() {
             .connect(agenda, agenda.now(), CLIENT, SERVER, 9);
         assert_eq!(second.index, first.index);
         assert_ne!(second.generation, first.generation);
-        wire.network.send(agenda, agenda.now(), first, Initiator, 2); // Goes nowhere.
+        wire.network
+            .send(agenda, agenda.now(), first, Initiator, &2); // Goes nowhere.
     });
     assert_eq!(bench.run(), [(206, Accepted), (211, Connected)]);
     assert!(!bench.wire.network.is_open(first));
@@ -433,7 +444,7 @@ fn what_is_sent_at_one_instant_is_one_segment() {
     bench.at(2_000, move |wire, agenda| {
         for message in 0..5 {
             wire.network
-                .send(agenda, agenda.now(), conn, Initiator, message);
+                .send(agenda, agenda.now(), conn, Initiator, &message);
         }
         wire.network.close(agenda, agenda.now(), conn, Initiator);
     });

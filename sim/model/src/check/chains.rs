@@ -1,5 +1,7 @@
 //! The redirects in a row that commands have met: what `bounce` judges, and every report counts.
 
+use std::collections::VecDeque;
+
 use crate::client::{ClientId, Note as ClientNote};
 use crate::scenario::Plan;
 use crate::trace::Event;
@@ -41,7 +43,7 @@ impl Chain {
 }
 
 /// Where a command's chain is among a client's, or where it would be.
-fn place(chains: &[Chain], command: u32) -> Result<usize, usize> {
+fn place(chains: &VecDeque<Chain>, command: u32) -> Result<usize, usize> {
     chains.binary_search_by_key(&command, |chain| chain.command)
 }
 
@@ -49,7 +51,7 @@ fn place(chains: &[Chain], command: u32) -> Result<usize, usize> {
 pub(super) struct Chains {
     max_hops: u32,
     /// By client, in the order of commands.
-    open: Vec<Vec<Chain>>,
+    open: Vec<VecDeque<Chain>>,
     /// Redirects in them.
     redirects: usize,
     /// The chain of the command that ended last, if that met a redirect; `None` after the end of
@@ -66,7 +68,7 @@ impl Chains {
         let clients = plan.clients() as usize;
         Chains {
             max_hops: plan.checks.bounce.max_hops,
-            open: (0..clients).map(|_| Vec::new()).collect(),
+            open: (0..clients).map(|_| VecDeque::new()).collect(),
             redirects: 0,
             ended: None,
             spare: Vec::new(),
@@ -89,7 +91,7 @@ impl Chains {
     }
 
     /// Takes note that a client follows a redirect, or that a command has ended.
-    #[inline]
+    #[inline(always)]
     pub(super) fn observe(&mut self, now: Time, event: &Event) {
         match *event {
             Event::Client(
@@ -161,10 +163,12 @@ impl Chains {
     fn close(&mut self, client: ClientId, command: u32) {
         self.forget_ended();
         let chains = &mut self.open[client.0 as usize];
-        let Ok(place) = place(chains, command) else {
+        let Some(chain) = place(chains, command)
+            .ok()
+            .and_then(|place| chains.remove(place))
+        else {
             return;
         };
-        let chain = chains.remove(place);
         self.redirects -= chain.hops.len();
         self.flagged[client.0 as usize] |= chain.is_longer_than(self.max_hops);
         self.ended = Some(chain);

@@ -48,7 +48,7 @@ impl Check for LostWrite {
         self.acknowledged.clear();
     }
 
-    #[inline]
+    #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, _known: &Known, _findings: &mut Findings) {
         if let Event::Client(
             client,
@@ -99,9 +99,9 @@ impl Check for LostWrite {
                 Some(visit) => visit.stored(write),
                 None => Some(write),
             });
-            let lost = writes.clone().filter(is_lost).count();
-            if lost > 0 {
-                let write = writes.clone().find(is_lost).unwrap_or(first);
+            let mut all_lost = writes.filter(is_lost);
+            if let Some(write) = all_lost.next() {
+                let lost = 1 + all_lost.count();
                 let whereabouts = Whereabouts {
                     plan: &self.plan,
                     known,

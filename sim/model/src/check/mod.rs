@@ -39,6 +39,7 @@ pub use freshness::{Freshness, Stale};
 pub use linearizability::RunHistory;
 pub use primaries::Primaries;
 pub use shards::Shard;
+pub(crate) use topic::Topic;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -58,7 +59,7 @@ use self::stale_read::StaleRead;
 use self::stale_redirect::StaleRedirect;
 use self::stuck_client::StuckClient;
 use self::thundering_herd::ThunderingHerd;
-use self::topic::{Topic, Topics};
+use self::topic::Topics;
 use self::two_in_one_epoch::TwoInOneEpoch;
 use self::two_primaries::TwoPrimaries;
 use self::undone_migration::UndoneMigration;
@@ -380,14 +381,9 @@ macro_rules! checks {
                 }
             }
 
-            /// Takes note of a record. Always inlined, since most callers know which kind of record
-            /// it is, and of most kinds nothing is left to do.
+            /// [`observe`](Self::observe), compiled for the topic that the caller names.
             #[inline(always)]
-            pub fn observe(&mut self, now: Time, event: &Event) {
-                let topic = Topic::of(event);
-                if !self.wanted.has(topic) {
-                    return;
-                }
+            pub(crate) fn observe_about(&mut self, topic: Topic, now: Time, event: &Event) {
                 self.known.observe(now, event, topic);
                 $(if $Check::LISTENS.has(topic) && let Some(check) = &mut self.$field {
                     check.observe(now, event, &self.known, &mut self.findings);
@@ -452,6 +448,21 @@ checks! {
 }
 
 impl Checks {
+    /// Takes note of a record.
+    #[inline]
+    pub fn observe(&mut self, now: Time, event: &Event) {
+        let topic = Topic::of(event);
+        if self.wants(topic) {
+            self.observe_about(topic, now, event);
+        }
+    }
+
+    /// Whether anything looks at records of a topic.
+    #[inline(always)]
+    pub(crate) fn wants(&self, topic: Topic) -> bool {
+        self.wanted.has(topic)
+    }
+
     /// Keeps this many findings of one cause, until the next run.
     pub(crate) fn keep(&mut self, findings: u64) {
         self.findings.kept = findings;

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use super::chronicle::Became;
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::client::{Note as ClientNote, Waits};
+use crate::client::{ClientId, Note as ClientNote, Waits};
 use crate::scenario::Plan;
 use crate::trace::Event;
+use crate::valkey::CommandKind;
 use crate::valkey::NodeId;
 use rebound_engine::{Duration, Time};
 
@@ -16,6 +17,34 @@ pub(super) struct StuckClient {
     plan: Arc<Plan>,
     within: Duration,
     healed_at: Time,
+}
+
+impl StuckClient {
+    /// A command has ended, and took longer than is allowed once faults are over.
+    #[cold]
+    fn judge(
+        &self,
+        now: Time,
+        command: (ClientId, u32, CommandKind),
+        took: Duration,
+        findings: &mut Findings,
+    ) {
+        let issued_at = Time(now.0 - took.0);
+        let waited = now.since(issued_at.max(self.healed_at));
+        if waited > self.within {
+            let (within, healed_at) = (self.within, self.healed_at);
+            findings.harmed(Cause::EndedLate, command.0);
+            findings.add(Cause::EndedLate, || {
+                    let why = match issued_at < healed_at {
+                        true => format!(
+                            "It took {took}, and {waited} of that after the phase of faults ended, at {healed_at}; {within} is allowed."
+                        ),
+                        false => format!("It took {took}; {within} is allowed."),
+                    };
+                    Found::of_command(Cause::EndedLate, now, command, why)
+                });
+        }
+    }
 }
 
 impl Check for StuckClient {
@@ -32,28 +61,14 @@ impl Check for StuckClient {
 
     fn reset(&mut self) {}
 
-    #[inline]
+    #[inline(always)]
     fn observe(&mut self, now: Time, event: &Event, _known: &Known, findings: &mut Findings) {
         if let Event::Client(client, ClientNote::Ended { command, kind, took, .. }) = *event
             && took > self.within
             // A blocking pop waits for its list, not for a failover.
             && !kind.is_blocking_pop()
         {
-            let issued_at = Time(now.0 - took.0);
-            let waited = now.since(issued_at.max(self.healed_at));
-            if waited > self.within {
-                let (within, healed_at) = (self.within, self.healed_at);
-                findings.harmed(Cause::EndedLate, client);
-                findings.add(Cause::EndedLate, || {
-                    let why = match issued_at < healed_at {
-                        true => format!(
-                            "It took {took}, and {waited} of that after the phase of faults ended, at {healed_at}; {within} is allowed."
-                        ),
-                        false => format!("It took {took}; {within} is allowed."),
-                    };
-                    Found::of_command(Cause::EndedLate, now, (client, command, kind), why)
-                });
-            }
+            self.judge(now, (client, command, kind), took, findings);
         }
     }
 

@@ -2,14 +2,14 @@
 
 use crate::client::Note as ClientNote;
 use crate::trace::Event;
-use crate::valkey::Note as NodeNote;
+use crate::valkey::{Message, Note as NodeNote};
 use rebound_net::Note as NetNote;
 
 /// Kinds of records, as far as checks tell them apart. Most records are of the first two, and few
 /// checks want those.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub(super) enum Topic {
+pub(crate) enum Topic {
     /// A message arrived.
     Delivered,
     /// A node looked at a request.
@@ -40,35 +40,50 @@ impl Topic {
     #[inline(always)]
     pub(super) fn of(event: &Event) -> Topic {
         match event {
-            Event::Net(NetNote::Delivered { .. }) => Topic::Delivered,
-            Event::Net(NetNote::Dialled { .. }) => Topic::Dialled,
-            Event::Node(_, NodeNote::Gate { .. }) => Topic::Gate,
-            Event::Node(
-                _,
-                NodeNote::Role { .. } | NodeNote::Failover { .. } | NodeNote::Cluster(_),
-            )
-            | Event::Fault { .. } => Topic::Nodes,
-            Event::Node(_, NodeNote::Repeated { .. }) => Topic::Repeated,
-            Event::Node(_, NodeNote::Published { .. })
-            | Event::Client(_, ClientNote::Heard { .. } | ClientNote::SubscriptionLost { .. }) => {
-                Topic::PubSub
+            Event::Net(note) => Topic::of_net(note),
+            Event::Node(_, note) => Topic::of_node(note),
+            Event::Client(_, note) => Topic::of_client(note),
+            Event::Fault { .. } => Topic::Nodes,
+            Event::Sentinel { .. } => Topic::Other,
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn of_net(note: &NetNote<Message>) -> Topic {
+        match note {
+            NetNote::Delivered { .. } => Topic::Delivered,
+            NetNote::Dialled { .. } => Topic::Dialled,
+            NetNote::Connected { .. } | NetNote::ConnectFailed { .. } | NetNote::Closed { .. } => {
+                Topic::Other
             }
-            Event::Client(_, ClientNote::Issued { .. }) => Topic::Issued,
-            Event::Client(_, ClientNote::Element { .. }) => Topic::Element,
-            Event::Client(_, ClientNote::Ended { .. }) => Topic::Ended,
-            Event::Client(_, ClientNote::Hop { .. }) => Topic::Hop,
-            Event::Net(
-                NetNote::Connected { .. } | NetNote::ConnectFailed { .. } | NetNote::Closed { .. },
-            )
-            | Event::Node(
-                _,
-                NodeNote::Released { .. }
-                | NodeNote::Operator { .. }
-                | NodeNote::Process(_)
-                | NodeNote::Resync { .. },
-            )
-            | Event::Client(_, ClientNote::Ignored { .. })
-            | Event::Sentinel { .. } => Topic::Other,
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn of_node(note: &NodeNote) -> Topic {
+        match note {
+            NodeNote::Gate { .. } => Topic::Gate,
+            NodeNote::Role { .. } | NodeNote::Failover { .. } | NodeNote::Cluster(_) => {
+                Topic::Nodes
+            }
+            NodeNote::Repeated { .. } => Topic::Repeated,
+            NodeNote::Published { .. } => Topic::PubSub,
+            NodeNote::Released { .. }
+            | NodeNote::Operator { .. }
+            | NodeNote::Process(_)
+            | NodeNote::Resync { .. } => Topic::Other,
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn of_client(note: &ClientNote) -> Topic {
+        match note {
+            ClientNote::Issued { .. } => Topic::Issued,
+            ClientNote::Element { .. } => Topic::Element,
+            ClientNote::Ended { .. } => Topic::Ended,
+            ClientNote::Hop { .. } => Topic::Hop,
+            ClientNote::Heard { .. } | ClientNote::SubscriptionLost { .. } => Topic::PubSub,
+            ClientNote::Ignored { .. } => Topic::Other,
         }
     }
 }

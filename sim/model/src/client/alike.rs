@@ -1,8 +1,9 @@
 //! What of a client's past is of no consequence any more.
 
-use super::commands::{Answer, Body, Flight, Progress};
-use super::connections::Stage;
+use super::commands::Progress;
+use super::flight::{Answer, Body, Flight};
 use super::note::{Saw, WriteRange};
+use super::pool::Stage;
 use super::spec::ClientSpec;
 use super::state::Client;
 use crate::valkey::{Addr, Command, CommandKind};
@@ -13,6 +14,7 @@ const VACANT: Flight = Flight {
     number: 0,
     kind: CommandKind::Ping,
     body: Body::Single(Command::Ping),
+    key: 0,
     slot: None,
     issued_at: Time::ZERO,
     queued: Duration::ZERO,
@@ -32,6 +34,7 @@ impl Client {
     /// whatever they have been through. Who calls this asks for [`Client::next_due`] instead of
     /// heeding wishes to be woken.
     pub fn forget_the_past(&mut self, spec: &ClientSpec) {
+        self.end_routine(spec);
         let ages_matter =
             spec.policy.redirect_deadline.is_some() || spec.policy.unsent_timeout.is_some();
         for place in &self.free_flights {
@@ -57,6 +60,8 @@ impl Client {
             }
         }
         self.conns.sort_free();
+        // A look at the subscriptions too many does no harm.
+        self.conns.has_lost = true;
         self.wakes.clear();
     }
 }

@@ -71,7 +71,11 @@ impl Backoff {
     }
 
     /// What the wait before attempt `k` has grown to.
+    #[inline]
     fn grown(&self, k: u32) -> Duration {
+        if self.high <= self.low {
+            return self.low;
+        }
         let grown = self.base.times(match self.factor {
             0 => u64::from(k) + 1,
             factor => u64::from(factor).saturating_pow(k),
@@ -80,6 +84,7 @@ impl Backoff {
     }
 
     /// The shortest and the longest wait before attempt `k`.
+    #[inline]
     pub fn bounds(&self, k: u32) -> (Duration, Duration) {
         let grown = self.grown(k);
         match self.jitter {
@@ -90,6 +95,7 @@ impl Backoff {
 
     /// How long to wait before attempt `k` at what `topic` says. It asks for chance only where there
     /// is a choice.
+    #[inline]
     pub fn wait(&self, k: u32, topic: &'static str, ctx: &mut Context<'_>) -> Duration {
         let (shortest, longest) = self.bounds(k);
         if shortest == longest {

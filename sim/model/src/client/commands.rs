@@ -1,79 +1,17 @@
-//! Logical commands in flight, and the units in which they are sent: a single command, a
-//! pipeline, or a transaction.
+//! The units in which logical commands are sent: a single command, a pipeline, or a transaction.
 
 use super::cluster_policy::Trouble;
-use super::connections::Class;
+use super::deadlines::Deadlines;
+use super::flight::{Answer, Body, Flight};
 use super::generate::{Generated, generate, inner_command};
-use super::note::{CommandOutcome, Note, Saw, WriteRange, WrittenKeys};
+use super::note::CommandOutcome;
 use super::policy::{Batch, RedirectAction, TimeoutAction};
+use super::pool::Class;
 use super::spec::ClientSpec;
 use super::state::Client;
 use super::{Context, Effect};
-use crate::valkey::{Addr, Command, CommandKind, ErrorKind, HashSlot, Redirect, Tag, WriteId};
+use crate::valkey::{Addr, Command, Redirect, Tag};
 use rebound_engine::{Duration, Time};
-
-/// What is sent for a logical command.
-#[derive(Copy, Clone, Debug, Hash)]
-pub(super) enum Body {
-    Single(Command),
-    /// MULTI, commands on the keys from `keys` on, EXEC.
-    Transaction {
-        keys: u32,
-        at: u32,
-        first: WriteId,
-    },
-}
-
-/// Where the writes of a command go. Those of a transaction go round a space of `keys` keys.
-fn written_keys(body: &Body, keys: u32) -> WrittenKeys {
-    match *body {
-        Body::Single(command) => WrittenKeys::one(command.key().unwrap_or_default()),
-        Body::Transaction { keys: base, at, .. } => WrittenKeys { base, at, of: keys },
-    }
-}
-
-/// The key that a command reads, if it reads.
-fn read_key(body: &Body) -> u32 {
-    match body {
-        Body::Single(Command::Subscribe(channel)) => *channel,
-        Body::Single(command) => command.key().unwrap_or_default(),
-        Body::Transaction { .. } => 0,
-    }
-}
-
-/// What has come back for a logical command.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Answer {
-    None,
-    Served,
-    Failed(ErrorKind),
-    Redirected(Redirect),
-}
-
-/// A logical command.
-#[derive(Copy, Clone, Debug, Hash)]
-pub(super) struct Flight {
-    pub number: u32,
-    pub kind: CommandKind,
-    pub body: Body,
-    /// The slot of its keys, if it has any and the client's servers are a cluster.
-    pub slot: Option<HashSlot>,
-    pub issued_at: Time,
-    /// How long the application had waited by then, since it may not have more open.
-    pub queued: Duration,
-    pub worker: u16,
-    pub writes: WriteRange,
-    pub answer: Answer,
-    /// Who replied last, and what that said about the data.
-    pub from: Addr,
-    pub saw: Saw,
-    pub hops: u32,
-    pub bounces: u32,
-    /// Nodes that redirected it, one bit each. An address without a node redirects nothing.
-    pub redirected_by: u64,
-    /// Where its last redirect pointed, if no node has that address: a name leads anywhere.
-    pub by_name: Option<Addr>,
-}
 
 /// What a unit does when its sleep is over.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -130,6 +68,7 @@ pub(super) struct Unit {
     pub redirected: bool,
     /// Cluster: `ASKING` goes before it.
     pub asking: bool,
+    /// Only [`Units::set_deadline`] may make it earlier.
     pub deadline: Time,
     pub issued_at: Time,
     pub redirects: u32,
@@ -184,6 +123,7 @@ pub(super) struct Units {
     free: Vec<u16>,
     /// No unit's deadline is earlier.
     pub earliest: Time,
+    deadlines: Deadlines,
 }
 
 impl Default for Units {
@@ -192,6 +132,7 @@ impl Default for Units {
             table: Vec::with_capacity(1),
             free: Vec::with_capacity(8),
             earliest: Time::NEVER,
+            deadlines: Deadlines::default(),
         }
     }
 }
@@ -200,6 +141,7 @@ impl Units {
     pub(super) fn clear(&mut self) {
         self.free.clear();
         self.earliest = Time::NEVER;
+        self.deadlines.clear();
         for (index, unit) in self.table.iter_mut().enumerate().rev() {
             unit.state = Progress::Free;
             unit.deadline = Time::NEVER;
@@ -245,6 +187,7 @@ impl Units {
                 application_retries: 0,
                 cause: CommandOutcome::Disconnected,
             });
+            self.deadlines.reserve(self.table.len());
             self.table.len() as u16 - 1
         });
         let unit = self.at(index);
@@ -263,6 +206,7 @@ impl Units {
     pub(super) fn set_deadline(&mut self, unit: u16, at: Time) {
         self.at(unit).deadline = at;
         self.earliest = self.earliest.min(at);
+        self.deadlines.lower(usize::from(unit), at);
     }
 }
 
@@ -278,26 +222,42 @@ impl Client {
         worker: u16,
         wanted_at: Time,
     ) {
-        let most = spec.workload.commands.unwrap_or(u64::MAX);
-        let left = most.saturating_sub(self.issued - self.renewed);
-        let count = u64::from(spec.workload.pipeline).min(left);
+        let id = self.id;
+        self.issue_as(spec, ctx, worker, wanted_at, |ctx| generate(spec, id, ctx));
+    }
+
+    /// How many commands its application has yet to issue.
+    #[inline]
+    pub(super) fn commands_left(&self, spec: &ClientSpec) -> u64 {
+        let left = |most: u64| most.saturating_sub(self.issued - self.renewed);
+        spec.workload.commands.map_or(u64::MAX, left)
+    }
+
+    /// [`issue`](Self::issue), of the commands that `next` makes.
+    #[inline]
+    pub(super) fn issue_as(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        worker: u16,
+        wanted_at: Time,
+        next: impl Fn(&mut Context<'_>) -> Generated,
+    ) {
+        let count = u64::from(spec.workload.pipeline).min(self.commands_left(spec));
         if count == 0 || self.draining {
             return;
         }
         let unit = self.units.take(Class::Shared, self.primary, ctx.now);
         for index in 0..count {
-            let made = generate(spec, self.id, ctx);
+            let made = next(ctx);
             if index == 0 && worker != NO_WORKER {
                 let own = &mut self.workers[usize::from(worker)];
                 own.remaining = count as u16;
                 own.think = made.think;
             }
-            let kind = made.kind;
             self.add(spec, ctx, unit, made, worker, wanted_at);
-            if count == 1 && kind == CommandKind::BlPop {
-                self.units.at(unit).class = Class::Blocking;
-            } else if count == 1 && kind == CommandKind::Subscribe {
-                self.units.at(unit).class = Class::Subscriber;
+            if count == 1 {
+                self.units.at(unit).class = Class::of(made.kind);
             }
         }
         let work = self.units.at(unit);
@@ -310,6 +270,7 @@ impl Client {
     }
 
     /// Issues a command as a member of a unit.
+    #[inline(always)]
     pub(super) fn add(
         &mut self,
         spec: &ClientSpec,
@@ -320,38 +281,26 @@ impl Client {
         wanted_at: Time,
     ) {
         let flight = Flight {
-            number: self.issued as u32,
-            kind: made.kind,
-            body: made.body,
-            slot: made.slot,
-            issued_at: ctx.now,
             queued: ctx.now.since(wanted_at),
-            worker,
-            writes: made.writes,
-            answer: Answer::None,
-            from: self.primary,
-            saw: Saw::Nothing,
-            hops: 0,
-            bounces: 0,
-            redirected_by: 0,
-            by_name: None,
+            ..Flight::new(self.issued as u32, &made, worker, ctx.now, self.primary)
         };
         self.issued += 1;
         self.open += 1;
-        self.numbers.issue(unit);
-        ctx.effects.push(Effect::Note(Note::Issued {
-            command: flight.number,
-            kind: flight.kind,
-            writes: flight.writes,
-            keys: written_keys(&flight.body, spec.workload.keys),
-            queued_us: u32::try_from(flight.queued.0 / 1_000).unwrap_or(u32::MAX),
-        }));
+        ctx.effects.push(Effect::Note(flight.issued(spec)));
+        self.enter(unit, flight);
+    }
+
+    /// Enters the latest command in the tables, as a member of a unit.
+    #[inline(always)]
+    pub(super) fn enter(&mut self, unit: u16, flight: Flight) {
+        self.numbers.issue(unit, flight.number);
         let place = self.store(flight);
         let work = self.units.at(unit);
         work.members.push(place);
         work.transaction = matches!(flight.body, Body::Transaction { .. });
     }
 
+    #[inline(always)]
     fn store(&mut self, flight: Flight) -> u32 {
         if let Some(place) = self.free_flights.pop() {
             self.flights[place as usize] = flight;
@@ -398,11 +347,6 @@ impl Client {
     ) {
         self.clean(ctx, slot);
         let work = &mut self.units.table[usize::from(unit)];
-        work.state = Progress::Sent;
-        work.slot = slot;
-        work.received = 0;
-        work.inner_redirect = None;
-        work.redirected = false;
         if std::mem::take(&mut work.asking) {
             let first = work.members[work.first];
             let request = crate::valkey::Request {
@@ -443,11 +387,23 @@ impl Client {
                 }
             }
         }
+        self.await_replies(unit, slot, expected, ctx.now + limit);
+    }
+
+    /// A unit has been sent.
+    #[inline(always)]
+    pub(super) fn await_replies(&mut self, unit: u16, slot: u32, expected: u32, deadline: Time) {
+        let work = self.units.at(unit);
+        work.state = Progress::Sent;
+        work.slot = slot;
+        work.received = 0;
         work.expected = expected;
+        work.inner_redirect = None;
+        work.redirected = false;
         let conn = self.conns.at(slot);
         conn.load += 1;
-        conn.held = self.units.table[usize::from(unit)].transaction;
-        self.units.set_deadline(unit, ctx.now + limit);
+        conn.held = work.transaction;
+        self.units.set_deadline(unit, deadline);
     }
 
     /// Lets a unit wait before it goes on.
@@ -467,6 +423,7 @@ impl Client {
         }
     }
 
+    #[inline(always)]
     fn go_on(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, unit: u16, next: Next) {
         match next {
             Next::Follow(to) => self.follow(spec, ctx, unit, to),
@@ -511,19 +468,9 @@ impl Client {
 
     /// Ends a logical command.
     pub(super) fn end(&mut self, ctx: &mut Context<'_>, flight: u32, outcome: CommandOutcome) {
-        let ended = self.flights[flight as usize];
-        ctx.effects.push(Effect::Note(Note::Ended {
-            command: ended.number,
-            kind: ended.kind,
-            outcome,
-            hops: ended.hops,
-            bounces: ended.bounces,
-            took: ctx.now.since(ended.issued_at),
-            writes: ended.writes,
-            from: ended.from,
-            key: read_key(&ended.body),
-            saw: ended.saw,
-        }));
+        let ended = &self.flights[flight as usize];
+        ctx.effects
+            .push(Effect::Note(ended.ended(ctx.now, outcome)));
         self.free_flights.push(flight);
         self.numbers.end(ended.number);
         self.open -= 1;
@@ -547,7 +494,11 @@ impl Client {
 
     #[inline(never)]
     fn wake_units(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
-        for index in 0..self.units.table.len() {
+        let (mut from, count) = (0, self.units.table.len());
+        while let Some(index) = self.units.deadlines.first(from, ctx.now)
+            && index < count
+        {
+            from = index + 1;
             let unit = index as u16;
             let work = self.units.at(unit);
             if work.deadline > ctx.now {
@@ -572,7 +523,7 @@ impl Client {
                 | Progress::Unmapped => {}
             }
         }
-        let deadlines = self.units.table.iter().map(|unit| unit.deadline);
-        self.units.earliest = deadlines.min().unwrap_or(Time::NEVER);
+        let units = &mut self.units;
+        units.earliest = units.deadlines.earliest(|unit| units.table[unit].deadline);
     }
 }

@@ -4,9 +4,9 @@
 use super::Context;
 use super::backoff::Backoff;
 use super::commands::Progress;
-use super::connections::Stage;
 use super::note::CommandOutcome;
 use super::policy::DisconnectAction;
+use super::pool::Stage;
 use super::spec::ClientSpec;
 use super::state::{Client, Own, own_tag};
 use crate::valkey::{Addr, Reply, Role};

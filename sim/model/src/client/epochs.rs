@@ -7,7 +7,7 @@
 //! client stays with that node, waits, and asks again.
 
 use super::backoff::Backoff;
-use super::commands::Answer;
+use super::flight::Answer;
 use super::note::Note;
 use super::policy::Epochs;
 use super::redirect::Source;

@@ -1,7 +1,7 @@
 //! What the application asks for next. Every command takes the same two draws, whatever it turns
 //! out to be, so that changing one thing of a workload moves little else.
 
-use super::commands::Body;
+use super::flight::Body;
 use super::note::WriteRange;
 use super::spec::ClientSpec;
 use super::workload::Mix;
@@ -105,9 +105,12 @@ fn together(spec: &ClientSpec, base: u32, key: u32, count: u32, free: u32) -> u3
 }
 
 /// What a command is to be, and how long its worker pauses after it.
+#[derive(Copy, Clone, Debug, Hash)]
 pub(super) struct Generated {
     pub kind: CommandKind,
     pub body: Body,
+    /// Its first key; zero if it has none.
+    pub key: u32,
     /// The slot of its keys in a cluster.
     pub slot: Option<HashSlot>,
     pub writes: WriteRange,
@@ -127,6 +130,7 @@ fn first_key(spec: &ClientSpec, client: ClientId, class: u32) -> u32 {
         .wrapping_mul(spec.key_space)
 }
 
+#[inline(always)]
 pub(super) fn generate(spec: &ClientSpec, client: ClientId, ctx: &mut Context<'_>) -> Generated {
     let workload = &spec.workload;
     let stream = ctx.workload_stream;
@@ -203,6 +207,7 @@ pub(super) fn generate(spec: &ClientSpec, client: ClientId, ctx: &mut Context<'_
     Generated {
         kind: body.kind(),
         body,
+        key: named.unwrap_or_default(),
         slot,
         writes: WriteRange { first, count },
         think,
@@ -217,6 +222,7 @@ impl From<Command> for Body {
 
 impl Body {
     /// What is issued, as the trace names it.
+    #[inline(always)]
     fn kind(self) -> CommandKind {
         match self {
             Body::Single(command) => command.kind(),

@@ -12,6 +12,7 @@ pub struct ConnSlot(pub u32);
 
 /// What reaches a client.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Input {
     /// The application starts.
     Start,
@@ -31,6 +32,7 @@ pub enum Input {
 
 /// What a client wants done.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Effect {
     /// Open a connection and call it this.
     Dial(ConnSlot, Addr),

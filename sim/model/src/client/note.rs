@@ -9,6 +9,7 @@ use rebound_engine::{Duration, hashed};
 
 /// How a logical command ended.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum CommandOutcome {
     /// Served.
     Served,
@@ -111,6 +112,7 @@ pub enum Saw {
 
 /// Something that a client does.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Note {
     /// An application issues a command.
     Issued {
@@ -190,12 +192,12 @@ pub enum Note {
     },
     /// A command has ended.
     Ended {
-        /// The command's number with its client.
-        command: u32,
         /// What it is.
         kind: CommandKind,
         /// How.
         outcome: CommandOutcome,
+        /// The command's number with its client.
+        command: u32,
         /// Redirects that it met.
         hops: u32,
         /// Redirects that led back.

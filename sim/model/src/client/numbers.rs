@@ -27,9 +27,12 @@ impl Numbers {
         self.units.clear();
     }
 
-    /// The next command is issued, in this unit.
+    /// The next command is issued, in this unit. Numbers may be left out while none is unfinished.
     #[inline]
-    pub(super) fn issue(&mut self, unit: u16) {
+    pub(super) fn issue(&mut self, unit: u16, number: u32) {
+        if self.units.is_empty() {
+            self.oldest = number;
+        }
         self.units.push_back(unit);
     }
 
@@ -76,8 +79,8 @@ mod tests {
     #[test]
     fn a_command_is_found_until_it_ends() {
         let mut numbers = Numbers::default();
-        for unit in [4, 4, 7] {
-            numbers.issue(unit);
+        for (number, unit) in (0..).zip([4, 4, 7]) {
+            numbers.issue(unit, number);
         }
         numbers.move_to(9, 1);
         numbers.end(2);
@@ -86,7 +89,7 @@ mod tests {
         numbers.end(0);
         numbers.end(1);
         assert!(numbers.units.is_empty());
-        numbers.issue(5);
-        assert_eq!([numbers.unit(0), numbers.unit(3)], [None, Some(5)]);
+        numbers.issue(5, 8);
+        assert_eq!([numbers.unit(3), numbers.unit(8)], [None, Some(5)]);
     }
 }

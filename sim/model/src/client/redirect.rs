@@ -1,10 +1,11 @@
 //! What becomes of replies: served, an error to be retried, a redirect to be followed.
 
-use super::commands::{Answer, Body, Next, Progress};
-use super::connections::Class;
+use super::commands::{Next, Progress};
 use super::epochs::node_of;
+use super::flight::{Answer, Body};
 use super::note::{CommandOutcome, Note, Saw};
 use super::policy::{Application, Batch, ErrorAction, Reach, RedirectAction, Scope};
+use super::pool::Class;
 use super::spec::ClientSpec;
 use super::state::Client;
 use super::subscriptions::Subscription;
@@ -34,7 +35,8 @@ pub(super) struct Moving {
     pub leader: u16,
 }
 
-fn answer_of(reply: Reply) -> Answer {
+#[inline(always)]
+pub(super) fn answer_of(reply: Reply) -> Answer {
     match reply {
         Reply::Error(kind) => Answer::Failed(kind),
         Reply::Redirect(redirect) => Answer::Redirected(redirect),
@@ -63,7 +65,8 @@ fn answer_of(reply: Reply) -> Answer {
 }
 
 /// What a reply says about the data.
-fn saw_in(reply: Reply) -> Saw {
+#[inline(always)]
+pub(super) fn saw_in(reply: Reply) -> Saw {
     match reply {
         Reply::Nil => Saw::Value(Value::Absent),
         Reply::Int(number) => Saw::Value(Value::Number(number)),
@@ -181,6 +184,7 @@ impl Client {
 
     /// Deals with one member's answer. It gets a unit of its own if it is not finished and not
     /// `alone` in its unit.
+    #[inline]
     fn settle(
         &mut self,
         spec: &ClientSpec,
@@ -487,6 +491,7 @@ impl Client {
     }
 
     /// Goes where a redirect points.
+    #[inline]
     pub(super) fn follow(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, unit: u16, to: Addr) {
         let policy = &spec.policy;
         let work = self.units.at(unit);

@@ -3,13 +3,13 @@
 
 use super::cluster_policy::{OwnAddress, ReadFrom, SendTo, Trouble};
 use super::commands::Progress;
-use super::connections::Stage;
 use super::policy::Scope;
+use super::pool::Stage;
 use super::redirect::{Source, is_readonly};
 use super::spec::ClientSpec;
 use super::state::Client;
 use super::{ConnSlot, Context, Effect};
-use crate::valkey::{Addr, CommandKind, ErrorKind, Redirect, RedirectKind};
+use crate::valkey::{Addr, CommandKind, ErrorKind, HashSlot, Redirect, RedirectKind};
 use rebound_engine::{Duration, Time};
 
 /// Whether the client asks for no map.
@@ -18,7 +18,30 @@ pub(super) fn has_no_map(spec: &ClientSpec) -> bool {
     cluster.is_some_and(|policy| policy.send_to == SendTo::PresentNode)
 }
 
+/// Whether a command has no address of its own. Who asks Sentinels is redirected by nobody.
+fn sends_all_to_primary(spec: &ClientSpec) -> bool {
+    spec.policy.scope == Scope::Client || spec.policy.sentinel.is_some()
+}
+
+/// What a command is routed by: its number, its kind and the slot of its keys.
+type Routed = (u32, CommandKind, Option<HashSlot>);
+
 impl Client {
+    /// Where [`dispatch`](Self::dispatch) would send a new command, unless that waits for a map.
+    #[inline(always)]
+    pub(super) fn first_destination(
+        &self,
+        spec: &ClientSpec,
+        ctx: &Context<'_>,
+        command: Routed,
+    ) -> Option<Addr> {
+        match self.topology.as_ref().filter(|_| !has_no_map(spec)) {
+            Some(topology) if !topology.slots.is_filled() => None,
+            Some(_) if !sends_all_to_primary(spec) => Some(self.by_map(spec, ctx, command)),
+            Some(_) | None => Some(self.primary),
+        }
+    }
+
     /// Sends a unit as soon as there is a connection for it.
     pub(super) fn dispatch(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, unit: u16) {
         if !self.route(spec, ctx, unit) {
@@ -26,8 +49,7 @@ impl Client {
         }
         let primary = self.primary;
         let work = self.units.at(unit);
-        // Who asks Sentinels is redirected by nobody.
-        if spec.policy.scope == Scope::Client || spec.policy.sentinel.is_some() {
+        if sends_all_to_primary(spec) {
             work.addr = primary;
         }
         if self.must_ask(spec) {
@@ -52,6 +74,7 @@ impl Client {
 
     /// Finds out where a unit goes. It waits if the client knows nothing of the cluster yet; then
     /// the answer is false. A pipeline's parts for other nodes are sent off on their own.
+    #[inline]
     pub(super) fn route(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, unit: u16) -> bool {
         let Some(topology) = &self.topology else {
             return true;
@@ -84,19 +107,23 @@ impl Client {
     /// so does one whose slot nobody serves, as far as the client knows.
     fn destination(&self, spec: &ClientSpec, ctx: &Context<'_>, flight: u32) -> Addr {
         let flight = &self.flights[flight as usize];
+        self.by_map(spec, ctx, (flight.number, flight.kind, flight.slot))
+    }
+
+    fn by_map(&self, spec: &ClientSpec, ctx: &Context<'_>, (number, kind, slot): Routed) -> Addr {
         let Some(topology) = &self.topology else {
             return self.primary;
         };
-        let reads = matches!(flight.kind, CommandKind::Get | CommandKind::MGet);
+        let reads = matches!(kind, CommandKind::Get | CommandKind::MGet);
         let from = spec.policy.cluster.as_ref().map(|policy| policy.read_from);
         let slots = &topology.slots;
-        let known = flight.slot.and_then(|slot| match from {
-            Some(ReadFrom::Replicas) if reads => slots.reader(slot, flight.number, ctx.topologies),
+        let known = slot.and_then(|slot| match from {
+            Some(ReadFrom::Replicas) if reads => slots.reader(slot, number, ctx.topologies),
             Some(ReadFrom::Replicas | ReadFrom::Primary) | None => {
                 slots.owner(slot, ctx.topologies)
             }
         });
-        known.unwrap_or_else(|| slots.nth(flight.number % slots.count()))
+        known.unwrap_or_else(|| slots.nth(number % slots.count()))
     }
 
     /// Sends off those parts of a pipeline that do not go to `addr`.
@@ -213,6 +240,6 @@ impl Client {
             self.units.at(unit).state = Progress::Idle;
             self.dispatch(spec, ctx, unit);
         }
-        self.conns.keep_scratch(homeless);
+        self.conns.scratch = homeless;
     }
 }

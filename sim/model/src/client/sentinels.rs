@@ -1,10 +1,10 @@
 //! Asking Sentinels for the primary, and hearing from them that it has changed.
 
 use super::commands::{Next, Progress};
-use super::connections::Class;
 use super::discover::Aim;
 use super::note::CommandOutcome;
 use super::policy::DisconnectAction;
+use super::pool::Class;
 use super::sentinel_policy::{SentinelOrder, SentinelPolicy, SentinelQuestion};
 use super::spec::ClientSpec;
 use super::state::{Client, Own, own_tag};

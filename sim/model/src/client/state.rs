@@ -2,11 +2,13 @@
 
 use std::collections::VecDeque;
 
-use super::commands::{Flight, NO_WORKER, Next, Progress, Units};
-use super::connections::{Class, Conns, Stage};
+use super::commands::{NO_WORKER, Next, Progress, Units};
 use super::discover::Probe;
+use super::flight::Flight;
 use super::numbers::Numbers;
+use super::pool::{Class, Conns, Stage};
 use super::redirect::Moving;
+use super::routine::Routine;
 use super::sentinels::Informants;
 use super::spec::ClientSpec;
 use super::subscriptions::Subscription;
@@ -48,18 +50,23 @@ pub(super) const fn own_tag(own: Own) -> Tag {
 
 /// A client: one application process with its library.
 #[derive(Clone, Debug, Hash)]
+#[repr(C)] // What its routine needs comes first.
 pub struct Client {
     pub(super) id: ClientId,
+    pub(super) open: u32,
     pub(super) primary: Addr,
+    pub(super) routine: Option<Routine>,
+    /// What it knows of its cluster, if its servers are one.
+    pub(super) topology: Option<Box<Topology>>,
+    /// Logical commands issued so far.
+    pub(super) issued: u64,
+    pub(super) wakes: Wakes,
+    /// Commands that renewed a subscription.
+    pub(super) renewed: u64,
     /// Epoch and address of the last redirect that it followed and that had an epoch.
     pub(super) known: Option<(Epoch, Addr)>,
     pub(super) draining: bool,
-    /// Logical commands issued so far.
-    pub(super) issued: u64,
-    /// Those among them that renewed a subscription.
-    pub(super) renewed: u64,
     pub(super) subscriptions: Vec<Subscription>,
-    pub(super) open: u32,
     pub(super) flights: Vec<Flight>,
     pub(super) free_flights: Vec<u32>,
     pub(super) units: Units,
@@ -68,15 +75,12 @@ pub struct Client {
     pub(super) moving: Option<Moving>,
     pub(super) probe: Probe,
     pub(super) informants: Informants,
-    /// What it knows of its cluster, if its servers are one.
-    pub(super) topology: Option<Box<Topology>>,
     pub(super) workers: Vec<Worker>,
     pub(super) thinking: Thinking,
     /// When the next command of an open loop is due.
     arrival: Time,
     /// Arrivals that wait until fewer commands are open: since when.
     backlog: VecDeque<Time>,
-    pub(super) wakes: Wakes,
 }
 
 /// A command that has not ended.
@@ -171,6 +175,7 @@ impl Client {
         Client {
             id,
             primary: Addr(0),
+            routine: None,
             known: None,
             draining: false,
             issued: 0,
@@ -199,6 +204,7 @@ impl Client {
         let Client {
             id: _,
             primary,
+            routine,
             known,
             draining,
             issued,
@@ -221,6 +227,7 @@ impl Client {
             wakes,
         } = self;
         *primary = start;
+        *routine = None;
         *known = None;
         *draining = false;
         *issued = 0;
@@ -247,6 +254,20 @@ impl Client {
 
     /// Takes an input in; what it wants done is added to the context's effects.
     pub fn handle(&mut self, spec: &ClientSpec, input: Input, ctx: &mut Context<'_>) {
+        if let Some(step) = self.step(spec, input, ctx) {
+            let send = step.send.map(|(slot, request)| Effect::Send(slot, request));
+            ctx.effects.push(Effect::Note(step.note));
+            ctx.effects.extend(send);
+            ctx.effects.extend(step.wake_at.map(Effect::WakeAt));
+        }
+    }
+
+    /// Takes any input, by the general rules.
+    #[inline(never)]
+    pub(super) fn follow_rules(&mut self, spec: &ClientSpec, input: Input, ctx: &mut Context<'_>) {
+        if self.routine.is_some() {
+            self.end_routine(spec);
+        }
         match input {
             Input::Start => self.start(spec, ctx),
             Input::Wake => self.wakes.passed(ctx.now),
@@ -256,12 +277,19 @@ impl Client {
             Input::Closed(slot, _) => self.lost(spec, ctx, slot.0, None),
             Input::Drain => self.drain(),
         }
+        self.finish_input(spec, ctx);
+    }
+
+    /// Does what has become due, and asks to be woken for the rest.
+    #[inline(always)]
+    pub(super) fn finish_input(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
         let wanted = self.run_due(spec, ctx);
         let open = self.flights.len() - self.free_flights.len();
         assert_eq!(open, self.open as usize, "open commands are counted");
         if self.wakes.want(wanted) {
             ctx.effects.push(Effect::WakeAt(wanted));
         }
+        self.begin_routine(spec);
     }
 
     fn start(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
@@ -336,7 +364,7 @@ impl Client {
     }
 
     /// Does all that is due, and says when something is due again.
-    #[inline]
+    #[inline(always)]
     fn run_due(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) -> Time {
         let mut next = self.next_due();
         // What follows from something else than time: a subscription may be over, and there may be
@@ -377,18 +405,18 @@ impl Client {
         {
             self.issue(spec, ctx, NO_WORKER, wanted_at);
         }
-        if spec
-            .workload
-            .commands
-            .is_some_and(|most| self.issued - self.renewed >= most)
-        {
+        if self.commands_left(spec) == 0 {
             self.arrival = Time::NEVER;
             self.backlog.clear();
         }
     }
 
     /// When it has something to do, whatever comes.
+    #[inline]
     pub fn next_due(&self) -> Time {
+        if let Some(routine) = &self.routine {
+            return routine.next_due();
+        }
         let lingering = self.conns.lingering.front().map(|(at, ..)| *at);
         self.thinking
             .next()
@@ -420,7 +448,7 @@ impl Client {
     pub(crate) fn unfinished(&self) -> impl Iterator<Item = Pending> {
         let units = self.units.table.iter();
         let units = units.filter(|unit| unit.state != Progress::Free);
-        units.flat_map(move |unit| {
+        let entered = units.flat_map(move |unit| {
             let answered = if unit.each && !unit.transaction && unit.state == Progress::Sent {
                 unit.received as usize
             } else {
@@ -440,7 +468,8 @@ impl Client {
                     over,
                 }
             })
-        })
+        });
+        entered.chain(self.pending_in_routine())
     }
 
     fn waits_of(&self, unit: &super::commands::Unit) -> Waits {

@@ -1,10 +1,10 @@
 //! Subscriptions: what a client hears, and what becomes of a subscription whose connection is over.
 
 use super::commands::NO_WORKER;
-use super::connections::Class;
 use super::generate::Generated;
 use super::interface::{Context, Effect};
 use super::note::{Note, WriteRange};
+use super::pool::Class;
 use super::spec::ClientSpec;
 use super::state::Client;
 use crate::valkey::{Command, CommandKind};
@@ -23,23 +23,28 @@ impl Client {
     /// Deals with subscriptions whose connections are over.
     #[inline]
     pub(super) fn run_subscriptions(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
-        if !self.subscriptions.is_empty() {
+        while std::mem::take(&mut self.conns.has_lost) {
             self.renew_subscriptions(spec, ctx);
         }
     }
 
     fn renew_subscriptions(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
-        while let Some(place) = self.subscriptions.iter().position(|subscription| {
-            self.conns.table[subscription.slot as usize].generation != subscription.generation
-        }) {
-            let channel = self.subscriptions.remove(place).channel;
+        let mut subscriptions = std::mem::take(&mut self.subscriptions);
+        subscriptions.retain(|subscription| {
+            let Subscription { channel, slot, .. } = *subscription;
+            if self.conns.at(slot).generation == subscription.generation {
+                return true;
+            }
             let again = spec.policy.resubscribe && !self.draining;
             let lost = Note::SubscriptionLost { channel, again };
             ctx.effects.push(Effect::Note(lost));
             if again {
                 self.subscribe_again(spec, ctx, channel);
             }
-        }
+            false
+        });
+        // Only a reply adds one.
+        self.subscriptions = subscriptions;
     }
 
     fn subscribe_again(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, channel: u32) {
@@ -47,6 +52,7 @@ impl Client {
         let subscribe = Generated {
             kind: CommandKind::Subscribe,
             body: Command::Subscribe(channel).into(),
+            key: 0,
             slot: None,
             writes: WriteRange::NONE,
             think: Duration::ZERO,

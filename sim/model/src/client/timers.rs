@@ -51,8 +51,11 @@ impl Thinking {
 
 /// The wake-ups that are still to come.
 #[derive(Clone, Debug, Hash)]
+#[repr(C)]
 pub(super) struct Wakes {
     earliest: Time,
+    /// Most clients have two at most: to issue, and to give up.
+    second: Time,
     /// The others, the next one on top.
     later: Vec<Time>,
 }
@@ -61,7 +64,8 @@ impl Default for Wakes {
     fn default() -> Self {
         Wakes {
             earliest: Time::NEVER,
-            later: Vec::with_capacity(3),
+            second: Time::NEVER,
+            later: Vec::with_capacity(2),
         }
     }
 }
@@ -69,25 +73,28 @@ impl Default for Wakes {
 impl Wakes {
     pub(super) fn clear(&mut self) {
         self.earliest = Time::NEVER;
+        self.second = Time::NEVER;
         self.later.clear();
     }
 
     /// Forgets what has come.
-    #[inline]
+    #[inline(always)]
     pub(super) fn passed(&mut self, now: Time) {
         while self.earliest <= now {
-            self.earliest = self.later.pop().unwrap_or(Time::NEVER);
+            self.earliest = self.second;
+            self.second = self.later.pop().unwrap_or(Time::NEVER);
         }
     }
 
     /// Whether a wake-up at `wanted` has to be asked for; if so it now counts as pending.
-    #[inline]
+    #[inline(always)]
     pub(super) fn want(&mut self, wanted: Time) -> bool {
         let sooner = wanted < self.earliest;
         if sooner {
-            if self.earliest != Time::NEVER {
-                self.later.push(self.earliest);
+            if self.second != Time::NEVER {
+                self.later.push(self.second);
             }
+            self.second = self.earliest;
             self.earliest = wanted;
         }
         sooner

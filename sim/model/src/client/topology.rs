@@ -4,8 +4,8 @@
 use super::Context;
 use super::cluster_policy::{AskWhom, Refresh, Trouble};
 use super::commands::Progress;
-use super::connections::{Class, Stage};
 use super::policy::AskOver;
+use super::pool::{Class, Stage};
 use super::routing::has_no_map;
 use super::slot_cache::SlotCache;
 use super::spec::ClientSpec;

@@ -49,6 +49,7 @@ impl Latencies {
         self.counts_mut().saturating_record(nanos);
     }
 
+    #[inline]
     fn counts_mut(&mut self) -> &mut Histogram<u64> {
         self.counts.get_or_insert_with(|| {
             let counts = Histogram::new_with_bounds(LOWEST, HIGHEST, DIGITS);

@@ -16,8 +16,8 @@ pub struct Record {
     pub event: Event,
 }
 
-/// Events are copied about for everything that happens.
-const _: () = assert!(size_of::<Event>() <= 56);
+/// A sink may keep millions of them.
+const _: () = assert!(size_of::<Event>() <= 64);
 
 /// A fault, or its end.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]

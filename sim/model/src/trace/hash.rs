@@ -4,6 +4,8 @@ use rebound_engine::{Hashed, MOST_BYTES, Time};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::event::Event;
+use crate::client::{self, ClientId};
+use crate::valkey::{self, Message, NodeId};
 
 /// Bytes gathered before they are hashed: longer input hashes faster per byte, and eight blocks of
 /// the hash (256 bytes each) leave nothing over.
@@ -34,16 +36,46 @@ impl TraceHash {
         self.used = 0;
     }
 
-    /// Takes in one record. Always inlined, since most callers know which kind of record it is.
-    #[inline(always)]
+    /// Takes in one record.
     pub(crate) fn absorb(&mut self, at: Time, event: &Event) {
+        self.absorb_parts(at, &(), &(), event);
+    }
+
+    /// The same as of an [`Event::Net`] with this note.
+    #[inline(always)]
+    pub(crate) fn absorb_net(&mut self, at: Time, note: &rebound_net::Note<Message>) {
+        self.absorb_parts(at, &0_u8, &(), note);
+    }
+
+    /// The same as of an [`Event::Node`] with this note.
+    #[inline(always)]
+    pub(crate) fn absorb_node(&mut self, at: Time, id: NodeId, note: &valkey::Note) {
+        self.absorb_parts(at, &1_u8, &id, note);
+    }
+
+    /// The same as of an [`Event::Client`] with this note.
+    #[inline(always)]
+    pub(crate) fn absorb_client(&mut self, at: Time, id: ClientId, note: &client::Note) {
+        self.absorb_parts(at, &2_u8, &id, note);
+    }
+
+    #[inline(always)]
+    fn absorb_parts(
+        &mut self,
+        at: Time,
+        variant: &impl Hashed,
+        who: &impl Hashed,
+        what: &impl Hashed,
+    ) {
+        // Fewer than `GATHERED` are used. The remainder tells the compiler so, and that there is room.
+        if let Some(bytes) = self.gathered[self.used % GATHERED..].first_chunk_mut() {
+            let next = at.put(bytes, 0);
+            let next = variant.put(bytes, next);
+            let next = who.put(bytes, next);
+            self.used += what.put(bytes, next);
+        }
         if self.used >= GATHERED {
             self.flush();
-        }
-        // There is always room for a record.
-        if let Some(bytes) = self.gathered[self.used..].first_chunk_mut() {
-            let after_time = at.put(bytes, 0);
-            self.used += event.put(bytes, after_time);
         }
     }
 
@@ -54,6 +86,7 @@ impl TraceHash {
         self.state.digest128()
     }
 
+    #[cold]
     fn flush(&mut self) {
         self.state.update(&self.gathered[..GATHERED]);
         self.gathered.copy_within(GATHERED..self.used, 0);
@@ -113,6 +146,25 @@ mod tests {
         assert_ne!(base, hash(&[issued(1, 1), issued(2, 3)]));
         assert_ne!(base, hash(&[issued(1, 1)]));
         assert_eq!(base, hash(&[issued(1, 1), issued(2, 2)]));
+    }
+
+    #[test]
+    fn a_note_is_hashed_as_its_record_is() {
+        let mut chooser = Chooser::default();
+        let stream = chooser.stream("records");
+        chooser.reset(1);
+        let [mut whole, mut parts] = [TraceHash::default(), TraceHash::default()];
+        for at in (0..1_000).map(Time) {
+            let event = Event::any(&mut |bound| chooser.below(stream, "value", bound));
+            whole.absorb(at, &event);
+            match &event {
+                Event::Net(note) => parts.absorb_net(at, note),
+                Event::Node(id, note) => parts.absorb_node(at, *id, note),
+                Event::Client(id, note) => parts.absorb_client(at, *id, note),
+                Event::Sentinel { .. } | Event::Fault { .. } => parts.absorb(at, &event),
+            }
+        }
+        assert_eq!(whole.finish(), parts.finish());
     }
 
     fn bytes(record: &Record) -> Vec<u8> {

@@ -56,6 +56,12 @@ impl<'a> Listener<'a> {
         Listener { sink, wants }
     }
 
+    /// Whether it wants to know of anything.
+    #[inline(always)]
+    pub(crate) fn wants_records(&self) -> bool {
+        self.wants != Wants::Nothing
+    }
+
     /// Whether it wants to know of messages when they are sent.
     #[inline(always)]
     pub(crate) fn wants_sendings(&self) -> bool {
@@ -64,7 +70,7 @@ impl<'a> Listener<'a> {
 
     #[inline(always)]
     pub(crate) fn record(&mut self, at: Time, event: &Event) {
-        if self.wants != Wants::Nothing {
+        if self.wants_records() {
             self.pass(at, event);
         }
     }

@@ -42,7 +42,7 @@ impl Parts {
 
 impl Command {
     /// The one place that says which kind, keys and write a command has.
-    #[inline]
+    #[inline(always)]
     const fn parts(self) -> Parts {
         use CommandKind as Kind;
         match self {
@@ -126,7 +126,7 @@ impl Command {
     }
 
     /// The command without its arguments.
-    #[inline]
+    #[inline(always)]
     pub const fn kind(self) -> CommandKind {
         self.parts().kind
     }

@@ -269,15 +269,21 @@ impl Data {
         before
     }
 
+    #[inline(always)]
     fn slot(&mut self, key: u32) -> &mut Value {
-        let index = key as usize;
-        if index >= self.values.len() {
-            if key >= NAMED_KEYS {
-                return self.named.entry(key).or_default();
-            }
-            self.values.resize(index + 1, Value::Absent);
+        if key as usize >= self.values.len() {
+            return self.slot_beyond(key);
         }
-        &mut self.values[index]
+        &mut self.values[key as usize]
+    }
+
+    #[cold]
+    fn slot_beyond(&mut self, key: u32) -> &mut Value {
+        if key >= NAMED_KEYS {
+            return self.named.entry(key).or_default();
+        }
+        self.values.resize(key as usize + 1, Value::Absent);
+        &mut self.values[key as usize]
     }
 
     /// The list at `key`, which is created if it does not exist.

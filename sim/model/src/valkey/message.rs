@@ -224,6 +224,7 @@ impl LinkState {
 
 /// A reply.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Reply {
     /// `+OK`.
     Ok,
@@ -459,6 +460,7 @@ hashed!(struct Elements { first, count });
 
 /// Everything that a connection can carry.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[repr(u32)] // A tag of its own is read faster than one in a niche.
 pub enum Message {
     /// Towards the acceptor (and, on a replication link, from the replica).
     Request(Request),
@@ -520,6 +522,6 @@ mod tests {
     /// Messages are moved for every event.
     #[test]
     fn a_message_is_small() {
-        assert!(size_of::<Message>() <= 24, "{}", size_of::<Message>());
+        assert!(size_of::<Message>() <= 28, "{}", size_of::<Message>());
     }
 }

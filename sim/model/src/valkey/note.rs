@@ -492,6 +492,7 @@ hashed!(enum ProcessEvent {
 
 /// Something that a server does, or that happens to it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Note {
     /// A server answered, postponed or executed a client's command.
     Gate {

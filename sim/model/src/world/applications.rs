@@ -8,14 +8,15 @@
 //! A blocking pop waits for an element, which is no outage; only the time that no node has it
 //! waiting is.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::Time;
 use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Pending};
 use crate::results::{GroupTally, ServiceKind};
 use crate::scenario::Plan;
-use crate::trace::{Event, FaultKind};
-use crate::valkey::{CommandKind, GateVerdict, NodeId, Note as NodeNote};
+use crate::trace::FaultKind;
+use crate::valkey::{CommandKind, GateVerdict, Message, NodeId, Note as NodeNote};
 use rebound_engine::Duration;
 use rebound_net::{HostId, Note as NetNote};
 
@@ -31,19 +32,28 @@ pub(super) struct Applications {
     /// By group: what a command takes at most where nothing is wrong.
     at_once: Vec<Duration>,
     clients: Vec<Application>,
+    /// By client.
+    briefs: Vec<Brief>,
+}
+
+/// All that most commands need to know of an application. Sixteen share a line of the cache.
+#[derive(Copy, Clone, Debug)]
+struct Brief {
+    group: u16,
+    /// None of its open commands was postponed or had to wait, and it has no outage.
+    is_untroubled: bool,
 }
 
 /// One client's application.
 #[derive(Debug, Default)]
 struct Application {
-    group: u16,
     /// By [`ServiceKind`].
     lines: [Line; ServiceKind::ALL.len()],
-    /// Numbers of commands that a server has postponed and that have no end yet.
-    postponed: Vec<u32>,
+    /// Numbers of commands that a server has postponed and that have no end yet, in order.
+    postponed: VecDeque<u32>,
     /// Commands without an end that the application could not issue when it wanted them: how long
-    /// they had waited.
-    queued: Vec<(u32, Duration)>,
+    /// they had waited. In the order of their numbers.
+    queued: VecDeque<(u32, Duration)>,
     /// Blocking pops without an end.
     pops: Vec<Pop>,
 }
@@ -92,9 +102,9 @@ impl Applications {
             ..GroupTally::default()
         };
         let group_of = |(group, plan): (u16, &crate::scenario::ClientGroup)| {
-            (0..plan.count).map(move |_| Application {
+            (0..plan.count).map(move |_| Brief {
                 group,
-                ..Application::default()
+                is_untroubled: true,
             })
         };
         Applications {
@@ -103,7 +113,10 @@ impl Applications {
             at_once: (0..plan.groups.len())
                 .map(|group| plan.longest_round_trip(group).times(ROUND_TRIPS))
                 .collect(),
-            clients: (0..).zip(&plan.groups).flat_map(group_of).collect(),
+            clients: (0..plan.clients())
+                .map(|_| Application::default())
+                .collect(),
+            briefs: (0..).zip(&plan.groups).flat_map(group_of).collect(),
         }
     }
 
@@ -112,7 +125,8 @@ impl Applications {
         for group in &mut self.groups {
             group.forget_runs();
         }
-        for client in &mut self.clients {
+        for (client, brief) in self.clients.iter_mut().zip(&mut self.briefs) {
+            brief.is_untroubled = true;
             client.lines = Default::default();
             client.postponed.clear();
             client.queued.clear();
@@ -131,99 +145,92 @@ impl Applications {
         clients.map(move |client| client.lines[kind as usize].longest_outage.as_nanos())
     }
 
-    /// Takes note of a record.
+    /// Takes note of what a client says.
     #[inline(always)]
-    pub(super) fn observe(&mut self, now: Time, event: &Event) {
-        match *event {
-            Event::Client(
-                client,
-                ClientNote::Issued {
-                    command,
-                    kind,
-                    queued_us,
-                    ..
-                },
-            ) => self.issued(now, client, (command, kind), queued_us),
-            Event::Client(
-                client,
-                ClientNote::Ended {
-                    command,
-                    kind,
-                    outcome,
-                    hops,
-                    took,
-                    ..
-                },
-            ) => self.ended(now, client, (command, kind), outcome, (hops, took)),
-            Event::Client(
-                client,
-                ClientNote::Hop { command, kind, .. } | ClientNote::Ignored { command, kind, .. },
-            ) => {
+    pub(super) fn observe_client(&mut self, now: Time, client: ClientId, note: &ClientNote) {
+        match *note {
+            ClientNote::Issued {
+                command,
+                kind,
+                queued_us,
+                ..
+            } => self.issued(now, client, (command, kind), queued_us),
+            ClientNote::Ended {
+                command,
+                kind,
+                outcome,
+                hops,
+                took,
+                ..
+            } => {
+                if outcome != CommandOutcome::Served
+                    || hops > 0
+                    || !self.served_at_once(client, kind, took)
+                {
+                    self.ended(now, client, (command, kind), outcome, (hops, took));
+                }
+            }
+            ClientNote::Hop { command, kind, .. } | ClientNote::Ignored { command, kind, .. } => {
                 if kind.is_blocking_pop() {
                     self.clients[client.0 as usize].pop_refused(command, now);
                 }
             }
-            Event::Node(
-                node,
-                NodeNote::Gate {
-                    peer,
-                    number: Some(number),
-                    command,
-                    verdict,
-                    ..
-                },
-            ) => match verdict {
+            ClientNote::Element { .. }
+            | ClientNote::Heard { .. }
+            | ClientNote::SubscriptionLost { .. } => {}
+        }
+    }
+
+    /// Takes note of what a node says.
+    #[inline(always)]
+    pub(super) fn observe_node(&mut self, now: Time, node: NodeId, note: &NodeNote) {
+        match *note {
+            NodeNote::Gate {
+                peer,
+                number: Some(number),
+                command,
+                verdict,
+                ..
+            } => match verdict {
                 GateVerdict::Passed if command.is_blocking_pop() => {
                     self.pop_waits(now, peer, number, node);
                 }
                 GateVerdict::Postponed(_) => self.postponed(now, peer, (number, command)),
                 GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
             },
-            Event::Net(NetNote::Closed { from, to, .. }) => {
-                if let Some(client) = self.plan.client_at(to) {
-                    self.clients[client.0 as usize].lost(from, now);
-                }
-            }
-            Event::Fault {
-                kind: FaultKind::Crash | FaultKind::HostDown,
-                from,
-                ..
-            } => {
-                for client in &mut self.clients {
-                    client.lost(from, now);
-                }
-            }
-            Event::Client(
-                _,
-                ClientNote::Element { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. },
-            )
-            | Event::Node(
-                _,
-                NodeNote::Gate { number: None, .. }
-                | NodeNote::Released { .. }
-                | NodeNote::Role { .. }
-                | NodeNote::Failover { .. }
-                | NodeNote::Operator { .. }
-                | NodeNote::Cluster(_)
-                | NodeNote::Process(_)
-                | NodeNote::Repeated { .. }
-                | NodeNote::Published { .. }
-                | NodeNote::Resync { .. },
-            )
-            | Event::Net(
-                NetNote::Dialled { .. }
-                | NetNote::Connected { .. }
-                | NetNote::ConnectFailed { .. }
-                | NetNote::Delivered { .. },
-            )
-            | Event::Fault { .. }
-            | Event::Sentinel { .. } => {}
+            NodeNote::Gate { number: None, .. }
+            | NodeNote::Released { .. }
+            | NodeNote::Role { .. }
+            | NodeNote::Failover { .. }
+            | NodeNote::Operator { .. }
+            | NodeNote::Cluster(_)
+            | NodeNote::Process(_)
+            | NodeNote::Repeated { .. }
+            | NodeNote::Published { .. }
+            | NodeNote::Resync { .. } => {}
         }
     }
 
-    #[inline]
+    /// Takes note of what happened in the network.
+    #[inline(always)]
+    pub(super) fn observe_net(&mut self, now: Time, note: &NetNote<Message>) {
+        if let NetNote::Closed { from, to, .. } = *note
+            && let Some(client) = self.plan.client_at(to)
+        {
+            self.clients[client.0 as usize].lost(from, now);
+        }
+    }
+
+    /// Takes note of a fault of a host.
+    pub(super) fn observe_fault(&mut self, now: Time, kind: FaultKind, host: HostId) {
+        if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
+            for client in &mut self.clients {
+                client.lost(host, now);
+            }
+        }
+    }
+
+    #[inline(always)]
     fn issued(
         &mut self,
         now: Time,
@@ -231,11 +238,13 @@ impl Applications {
         (number, kind): (u32, CommandKind),
         queued_us: u32,
     ) {
+        let brief = &mut self.briefs[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
-        self.groups[usize::from(client.group)].commands.issued += 1;
+        self.groups[usize::from(brief.group)].commands.issued += 1;
         if queued_us > 0 {
             let queued = Duration::micros(queued_us.into());
-            client.queued.push((number, queued));
+            client.queued.push_back((number, queued));
+            brief.is_untroubled = false;
         }
         if kind.is_blocking_pop() {
             client.pops.push(Pop {
@@ -247,7 +256,24 @@ impl Applications {
         }
     }
 
-    #[inline]
+    /// Counts a command that was served without a redirect, if that neither is an outage nor ends one.
+    /// Whether it did.
+    #[inline(always)]
+    fn served_at_once(&mut self, client: ClientId, kind: CommandKind, took: Duration) -> bool {
+        let brief = self.briefs[client.0 as usize];
+        let group = usize::from(brief.group);
+        let at_once = brief.is_untroubled && took <= self.at_once[group] && !kind.is_blocking_pop();
+        if at_once {
+            let group = &mut self.groups[group];
+            group.commands.served += 1;
+            group.service[ServiceKind::of(kind) as usize]
+                .latencies
+                .add(took.as_nanos());
+        }
+        at_once
+    }
+
+    #[inline(never)]
     fn ended(
         &mut self,
         now: Time,
@@ -256,9 +282,10 @@ impl Applications {
         outcome: CommandOutcome,
         (hops, took): (u32, Duration),
     ) {
+        let brief = &mut self.briefs[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         let took = took + client.forget_queued(number);
-        let group = &mut self.groups[usize::from(client.group)];
+        let group = &mut self.groups[usize::from(brief.group)];
         let code = outcome.code();
         match code {
             None => group.commands.served += 1,
@@ -270,6 +297,7 @@ impl Applications {
         let was_postponed = client.forget_postponed(number);
         if kind.is_blocking_pop() {
             client.popped(number, now, code.is_none());
+            brief.is_untroubled = client.is_untroubled();
             return;
         }
         let kind = ServiceKind::of(kind);
@@ -279,10 +307,11 @@ impl Applications {
         if code.is_some() {
             line.failed(issued);
         } else {
-            let longest = self.at_once[usize::from(client.group)];
+            let longest = self.at_once[usize::from(brief.group)];
             let at_once = hops == 0 && !was_postponed && took <= longest;
             line.served(issued, now, at_once);
         }
+        brief.is_untroubled = client.is_untroubled();
     }
 
     /// A node has executed a blocking pop: it has an element, or waits for one.
@@ -291,8 +320,9 @@ impl Applications {
         let Some(client) = self.plan.client_at(peer) else {
             return;
         };
+        let brief = self.briefs[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
-        let longest = self.at_once[usize::from(client.group)];
+        let longest = self.at_once[usize::from(brief.group)];
         let Some(pop) = client.pops.iter_mut().find(|pop| pop.number == number) else {
             return;
         };
@@ -308,11 +338,13 @@ impl Applications {
         let Some(client) = self.plan.client_at(peer) else {
             return;
         };
+        let brief = &mut self.briefs[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         if kind.is_blocking_pop() {
             client.pop_refused(number, now);
-        } else if !client.postponed.contains(&number) {
-            client.postponed.push(number);
+        } else if let Err(place) = client.postponed.binary_search(&number) {
+            client.postponed.insert(place, number);
+            brief.is_untroubled = false;
         }
     }
 
@@ -323,8 +355,9 @@ impl Applications {
         now: Time,
         unfinished: impl Iterator<Item = Pending>,
     ) {
+        let brief = self.briefs[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
-        let group = &mut self.groups[usize::from(client.group)];
+        let group = &mut self.groups[usize::from(brief.group)];
         for pending in unfinished {
             group.commands.unfinished += 1;
             let kind = ServiceKind::of(pending.kind);
@@ -351,23 +384,27 @@ impl Applications {
 }
 
 impl Application {
+    fn is_untroubled(&self) -> bool {
+        self.postponed.is_empty()
+            && self.queued.is_empty()
+            && self.lines.iter().all(|line| line.failing_since.is_none())
+    }
+
     /// How long a command that is over had waited to be issued.
     #[inline]
     fn forget_queued(&mut self, number: u32) -> Duration {
-        let place = (self.queued.iter()).position(|(queued, _)| *queued == number);
-        place.map_or(Duration::ZERO, |place| self.queued.swap_remove(place).1)
+        let place = self
+            .queued
+            .binary_search_by_key(&number, |(queued, _)| *queued);
+        let queued = place.ok().and_then(|place| self.queued.remove(place));
+        queued.map_or(Duration::ZERO, |(_, waited)| waited)
     }
 
     /// Whether a command had been postponed, which is over.
     #[inline]
     fn forget_postponed(&mut self, number: u32) -> bool {
-        if self.postponed.is_empty() {
-            return false;
-        }
-        let place = self.postponed.iter().position(|other| *other == number);
-        place
-            .map(|place| self.postponed.swap_remove(place))
-            .is_some()
+        let place = self.postponed.binary_search(&number);
+        place.map(|place| self.postponed.remove(place)).is_ok()
     }
 
     /// A pop was redirected or postponed.

@@ -1,21 +1,22 @@
 //! The clients in the world: their wake-ups, and where their effects go.
 
-use super::{Event, Pending, Session};
+use super::{Event, Pending, Session, transmit};
 use crate::client::{Client, ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{Addr, Message};
+use crate::valkey::{Addr, Message, Reply, Request, Tag};
 use rebound_engine::Time;
 use rebound_net::{ConnId, HostId, Note as NetNote, Side};
 
 /// A client and what connects it with the world.
+#[repr(C, align(64))] // What each input needs comes first.
 pub(super) struct ClientPort {
-    pub(super) client: Client,
     /// Its place in the run's specifications.
     pub(super) group: usize,
-    pub(super) start: Addr,
     /// The connection in each of its slots.
     pub(super) slots: Vec<Option<ConnId>>,
     pub(super) streams: ClientStreams,
+    pub(super) start: Addr,
+    pub(super) client: Client,
 }
 
 impl ClientPort {
@@ -34,13 +35,32 @@ impl ClientPort {
 }
 
 impl Session<'_> {
+    #[inline(never)]
     pub(super) fn client_wake(&mut self, id: ClientId, agenda: &mut Pending) {
-        self.client_input(id, Input::Wake, agenda);
+        self.client_input_inline(id, Input::Wake, agenda);
+    }
+
+    #[inline(never)]
+    pub(super) fn client_reply(
+        &mut self,
+        id: ClientId,
+        slot: ConnSlot,
+        tag: Tag,
+        reply: &Reply,
+        agenda: &mut Pending,
+    ) {
+        self.client_input_inline(id, Input::Reply(slot, tag, *reply), agenda);
     }
 
     /// Hands a client an input and does what it wants done.
-    #[inline]
+    #[inline(never)]
     pub(super) fn client_input(&mut self, id: ClientId, input: Input, agenda: &mut Pending) {
+        self.client_input_inline(id, input, agenda);
+    }
+
+    /// The same, compiled for the kind of input that the caller makes.
+    #[inline(always)]
+    fn client_input_inline(&mut self, id: ClientId, input: Input, agenda: &mut Pending) {
         let now = agenda.now();
         let state = &mut *self.state;
         let Some(port) = state.clients.get_mut(id.0 as usize) else {
@@ -56,36 +76,62 @@ impl Session<'_> {
             topologies: &state.topologies,
             effects: &mut state.client_effects,
         };
-        port.client
-            .handle(&state.specs[port.group], input, &mut context);
-        // Nothing here hands a client another input, so the effects are this input's.
-        let mut effects = std::mem::take(&mut self.state.client_effects);
-        for effect in &effects {
-            match effect {
+        let Some(step) = port
+            .client
+            .step(&state.specs[port.group], input, &mut context)
+        else {
+            return self.apply_client_effects(id, agenda);
+        };
+        let (recorder, sink) = (&mut state.recorder, &mut self.sink);
+        recorder.note_elements(sink, now, (id, &step.note), &state.elements);
+        recorder.note_of_client(sink, now, id, &step.note);
+        if let Some((slot, request)) = step.send {
+            self.client_sends(id, slot, request, agenda);
+        }
+        if let Some(at) = step.wake_at {
+            agenda.schedule(at, Event::ClientWake(id).into());
+        }
+    }
+
+    #[inline(always)]
+    fn client_sends(
+        &mut self,
+        id: ClientId,
+        slot: ConnSlot,
+        request: Request,
+        agenda: &mut Pending,
+    ) {
+        let state = &mut *self.state;
+        if let Some(conn) = state.clients[id.0 as usize].slots[slot.0 as usize] {
+            let (end, message) = ((conn, Side::Initiator), Message::Request(request));
+            let now = agenda.now();
+            transmit(&mut state.net, &mut self.sink, now, end, &message, agenda);
+        }
+    }
+
+    #[inline(never)]
+    fn apply_client_effects(&mut self, id: ClientId, agenda: &mut Pending) {
+        let now = agenda.now();
+        // Nothing here hands a client another input, so the effects are one input's.
+        for index in 0..self.state.client_effects.len() {
+            let state = &mut *self.state;
+            match &state.client_effects[index] {
                 &Effect::Dial(slot, address) => self.client_dials(id, slot, address, now, agenda),
-                &Effect::Send(slot, request) => {
-                    let conn = self.state.clients[id.0 as usize].slots[slot.0 as usize];
-                    if let Some(conn) = conn {
-                        let message = Message::Request(request);
-                        self.transmit(now, (conn, Side::Initiator), message, agenda);
-                    }
-                }
+                &Effect::Send(slot, request) => self.client_sends(id, slot, request, agenda),
                 &Effect::Close(slot) => {
-                    let conn = self.state.clients[id.0 as usize].slots[slot.0 as usize].take();
-                    if let Some(conn) = conn {
-                        self.state.net.close(agenda, now, conn, Side::Initiator);
+                    if let Some(conn) = state.clients[id.0 as usize].slots[slot.0 as usize].take() {
+                        state.net.close(agenda, now, conn, Side::Initiator);
                     }
                 }
                 &Effect::WakeAt(at) => agenda.schedule(at, Event::ClientWake(id).into()),
                 Effect::Note(note) => {
-                    let recorder = &mut self.state.recorder;
-                    recorder.note_elements(&mut self.sink, now, (id, note), &self.state.elements);
-                    recorder.note(&mut self.sink, now, &TraceEvent::Client(id, *note));
+                    let recorder = &mut state.recorder;
+                    recorder.note_elements(&mut self.sink, now, (id, note), &state.elements);
+                    recorder.note_of_client(&mut self.sink, now, id, note);
                 }
             }
         }
-        effects.clear();
-        self.state.client_effects = effects;
+        self.state.client_effects.clear();
         if !self.state.unresolved.is_empty() {
             self.tell_unresolved(id, agenda);
         }
@@ -102,6 +148,7 @@ impl Session<'_> {
 
     /// Opens a connection for a client. If there is no such host (its name does not resolve), a
     /// library reports that at once.
+    #[inline(never)]
     fn client_dials(
         &mut self,
         id: ClientId,

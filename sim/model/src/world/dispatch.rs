@@ -3,16 +3,17 @@
 
 use super::bus::BusNews;
 use super::{Party, Pending, Session};
+use crate::scenario::Trigger;
 use crate::trace::Event as TraceEvent;
 use crate::valkey::{ConnSlot, ErrorKind, Input, LinkNo, Message, Reply, Tag};
 use crate::{client, sentinel};
 use rebound_net::{
-    Arrival, Closing, ConnId, ConnectFailure, More, NetEvent, Note as NetNote, Notice, Side,
+    Arrival, Closing, ConnId, ConnectFailure, HostId, More, NetEvent, Note as NetNote, Notice, Side,
 };
 
 impl Session<'_> {
     /// Something happened in the network.
-    #[inline]
+    #[inline(never)]
     pub(super) fn net_event(&mut self, event: NetEvent, agenda: &mut Pending) {
         match self.state.net.handle(agenda, event) {
             None => {}
@@ -114,55 +115,23 @@ impl Session<'_> {
     }
 
     /// Something is there at one end of a connection.
-    #[inline(never)]
     fn arrivals(&mut self, conn: ConnId, side: Side, agenda: &mut Pending) {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
-        let party = self.party(to);
-        let now = agenda.now();
         while let Some((arrival, more)) = self.state.net.take(agenda, conn, side) {
             match arrival {
                 Arrival::Message { sent_at, message } => {
-                    let delivered = TraceEvent::Net(NetNote::Delivered {
+                    let delivered = NetNote::Delivered {
                         conn,
                         from,
                         to,
                         sent_at,
-                        message,
-                    });
-                    self.state.recorder.note(&mut self.sink, now, &delivered);
-                    match party {
-                        Party::Node(id) => self.node_receives(id, side, cookie, message, agenda),
-                        Party::Bus(id) => {
-                            if let Message::Bus(message) = message {
-                                self.bus_hears(id, conn, side, BusNews::Message(message));
-                            }
-                        }
-                        Party::Client(id) => {
-                            let Message::Reply { tag, reply } = message else {
-                                continue;
-                            };
-                            let slot = client::ConnSlot(cookie);
-                            self.client_input(id, client::Input::Reply(slot, tag, reply), agenda);
-                        }
-                        Party::Sentinel(id) => {
-                            let input = match message {
-                                Message::Reply { tag, reply } => {
-                                    sentinel::Input::Reply(sentinel::ConnSlot(cookie), tag, reply)
-                                }
-                                Message::Request(request) => {
-                                    sentinel::Input::Request(sentinel::PeerSlot(cookie), request)
-                                }
-                                Message::Stream(_) | Message::Snapshot(_) | Message::Bus(_) => {
-                                    continue;
-                                }
-                            };
-                            self.sentinel_input(id, input, agenda);
-                        }
-                    }
+                        message: *message,
+                    };
+                    self.deliver(&delivered, side, cookie, agenda);
                 }
                 Arrival::Closed(how) => {
                     self.emit(
-                        now,
+                        agenda.now(),
                         &TraceEvent::Net(NetNote::Closed {
                             conn,
                             from,
@@ -170,19 +139,89 @@ impl Session<'_> {
                             how,
                         }),
                     );
-                    if let Party::Bus(id) = party {
-                        self.bus_hears(id, conn, side, BusNews::Closed);
-                    } else {
-                        self.closed(party, side, cookie, how, agenda);
-                    }
-                    break;
+                    self.closed(self.party(to), (conn, side), cookie, how, agenda);
                 }
             }
-            if more == More::No || !self.state.net.is_open(conn) {
+            if more == More::No {
                 break;
             }
         }
-        match party {
+        self.all_arrived(to, agenda);
+    }
+
+    /// [`NetEvent::Arrives`], which most events are. It is compiled for each side, and mostly brings a
+    /// single message.
+    #[inline(never)]
+    pub(super) fn arrives<const AT_ACCEPTOR: bool>(&mut self, conn: ConnId, agenda: &mut Pending) {
+        let side = if AT_ACCEPTOR {
+            Side::Acceptor
+        } else {
+            Side::Initiator
+        };
+        let (from, to, cookie) = self.state.net.receiver(conn, side);
+        let Some((sent_at, message)) = self.state.net.take_single(agenda, conn, side) else {
+            return self.net_event(NetEvent::Arrives(conn, side), agenda);
+        };
+        let delivered = NetNote::Delivered {
+            conn,
+            from,
+            to,
+            sent_at,
+            message: *message,
+        };
+        self.deliver(&delivered, side, cookie, agenda);
+        self.all_arrived(to, agenda);
+    }
+
+    /// Notes a delivery, and hands its message to the receiver.
+    #[inline(always)]
+    fn deliver(
+        &mut self,
+        delivered: &NetNote<Message>,
+        side: Side,
+        cookie: u32,
+        agenda: &mut Pending,
+    ) {
+        let &NetNote::Delivered {
+            conn,
+            to,
+            ref message,
+            ..
+        } = delivered
+        else {
+            unreachable!("only a delivery has a message");
+        };
+        self.state
+            .recorder
+            .note_of_net(&mut self.sink, agenda.now(), delivered);
+        match (self.party(to), message) {
+            (Party::Node(id), _) => {
+                if let Some(awaited) = self.node(id).receive(side, cookie, message) {
+                    self.trigger(Trigger::Receives(id, awaited), agenda);
+                }
+            }
+            (Party::Client(id), Message::Reply { tag, reply }) => {
+                self.client_reply(id, client::ConnSlot(cookie), *tag, reply, agenda);
+            }
+            (Party::Bus(id), &Message::Bus(message)) => {
+                self.bus_hears(id, conn, side, BusNews::Message(message));
+            }
+            (Party::Sentinel(id), &Message::Reply { tag, reply }) => {
+                let slot = sentinel::ConnSlot(cookie);
+                self.sentinel_input(id, sentinel::Input::Reply(slot, tag, reply), agenda);
+            }
+            (Party::Sentinel(id), &Message::Request(request)) => {
+                let slot = sentinel::PeerSlot(cookie);
+                self.sentinel_input(id, sentinel::Input::Request(slot, request), agenda);
+            }
+            (Party::Client(_) | Party::Bus(_) | Party::Sentinel(_), _) => {}
+        }
+    }
+
+    /// A server reads in one turn what has arrived together.
+    #[inline(always)]
+    fn all_arrived(&mut self, to: HostId, agenda: &mut Pending) {
+        match self.party(to) {
             Party::Node(id) | Party::Bus(id) => self.node_ready(id, agenda),
             Party::Client(_) | Party::Sentinel(_) => {}
         }
@@ -191,7 +230,7 @@ impl Session<'_> {
     fn closed(
         &mut self,
         party: Party,
-        side: Side,
+        (conn, side): (ConnId, Side),
         cookie: u32,
         how: Closing,
         agenda: &mut Pending,
@@ -213,7 +252,7 @@ impl Session<'_> {
                 node.forget_link(LinkNo(cookie));
                 node.server.deliver(Input::LinkClosed(LinkNo(cookie)));
             }
-            (Party::Bus(_), _) => unreachable!("told by bus_hears"),
+            (Party::Bus(id), _) => self.bus_hears(id, conn, side, BusNews::Closed),
             (Party::Client(id), _) => {
                 let slot = client::ConnSlot(cookie);
                 self.forget_client_slot(id, slot);

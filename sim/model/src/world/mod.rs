@@ -43,7 +43,7 @@ use crate::valkey::{
     WriteId,
 };
 use rebound_engine::{Agenda, Phase, StreamId, Time};
-use rebound_net::{ConnId, HostId, Network, Side};
+use rebound_net::{ConnId, HostId, NetEvent, Network, Side};
 
 /// The agenda of a run.
 pub(crate) type Pending = Agenda<Packed>;
@@ -94,6 +94,29 @@ pub(crate) struct Session<'a> {
     guests: Option<GuestPort<'a>>,
 }
 
+/// [`Session::transmit`], of a message that lies elsewhere in the state.
+#[inline(always)]
+fn transmit(
+    net: &mut Network<Message>,
+    sink: &mut Listener<'_>,
+    at: Time,
+    (conn, side): (ConnId, Side),
+    message: &Message,
+    agenda: &mut Pending,
+) {
+    if sink.wants_sendings() && net.can_send(conn, side) {
+        let (from, to, _) = net.receiver(conn, side.other());
+        sink.sent(&Sending {
+            at: at.max(agenda.now()),
+            conn,
+            from,
+            to,
+            message: *message,
+        });
+    }
+    net.send(agenda, at, conn, side, message);
+}
+
 impl Session<'_> {
     /// Notes that something happened.
     fn emit(&mut self, now: Time, event: &TraceEvent) {
@@ -101,26 +124,10 @@ impl Session<'_> {
     }
 
     /// Sends a message from an end of a connection. Everyone who waits for it is notified.
-    #[inline(always)]
-    fn transmit(
-        &mut self,
-        at: Time,
-        (conn, side): (ConnId, Side),
-        message: Message,
-        agenda: &mut Pending,
-    ) {
-        let net = &mut self.state.net;
-        if self.sink.wants_sendings() && net.can_send(conn, side) {
-            let (from, to, _) = net.receiver(conn, side.other());
-            self.sink.sent(&Sending {
-                at: at.max(agenda.now()),
-                conn,
-                from,
-                to,
-                message,
-            });
-        }
-        net.send(agenda, at, conn, side, message);
+    #[inline(never)]
+    fn transmit(&mut self, at: Time, end: (ConnId, Side), message: Message, agenda: &mut Pending) {
+        let (net, sink) = (&mut self.state.net, &mut self.sink);
+        transmit(net, sink, at, end, &message, agenda);
     }
 
     /// How many hosts are servers.
@@ -129,6 +136,7 @@ impl Session<'_> {
     }
 
     /// What is at a host.
+    #[inline(always)]
     fn party(&self, host: HostId) -> Party {
         let nodes = self.state.nodes.len() as u32;
         if host.0 < nodes {
@@ -147,6 +155,7 @@ impl Session<'_> {
 
 /// What is at a host.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[repr(u64)] // A smaller one is packed into a register, only to be unpacked again.
 enum Party {
     Node(NodeId),
     /// A node's end of the cluster bus.
@@ -161,6 +170,12 @@ impl rebound_engine::World for Session<'_> {
     #[inline]
     fn handle(&mut self, event: Packed, agenda: &mut Pending) {
         match event.unpack() {
+            Event::Net(NetEvent::Arrives(conn, Side::Acceptor)) => {
+                self.arrives::<true>(conn, agenda)
+            }
+            Event::Net(NetEvent::Arrives(conn, Side::Initiator)) => {
+                self.arrives::<false>(conn, agenda)
+            }
             Event::Net(event) => self.net_event(event, agenda),
             Event::NodeWake(node) => self.node_wake(node, agenda),
             Event::ClientWake(client) => self.client_wake(client, agenda),

@@ -2,7 +2,7 @@
 
 use super::bus::{Bus, NodeChance};
 use super::guests::GuestPort;
-use super::{Event, Pending, Session};
+use super::{Event, Pending, Session, transmit};
 use crate::scenario::{Trigger, TriggerMessage};
 use crate::trace::{Event as TraceEvent, FaultKind};
 use crate::valkey::{
@@ -78,6 +78,41 @@ impl Node {
         conn
     }
 
+    /// Puts a message in the server's way. Says which it is, if it is one that can be waited for.
+    #[inline(always)]
+    pub(super) fn receive(
+        &mut self,
+        side: Side,
+        cookie: u32,
+        message: &Message,
+    ) -> Option<TriggerMessage> {
+        assert!(self.alive, "nothing reaches a dead process");
+        match side {
+            Side::Acceptor => {
+                let Message::Request(request) = message else {
+                    return None;
+                };
+                let slot = ConnSlot(cookie);
+                self.server.deliver(Input::Request(slot, *request));
+                let Command::Psync { failover: true, .. } = request.command else {
+                    return None;
+                };
+                self.handover = Some(slot);
+                Some(TriggerMessage::PsyncFailover)
+            }
+            Side::Initiator => {
+                self.server
+                    .deliver(Input::LinkMessage(LinkNo(cookie), *message));
+                let Message::Reply { reply, .. } = message else {
+                    return None;
+                };
+                let accepts = matches!(reply, Reply::Continue { .. } | Reply::FullResync { .. });
+                let in_progress = self.server.failover_state() == FailoverState::InProgress;
+                (accepts && in_progress).then_some(TriggerMessage::PsyncFailoverReply)
+            }
+        }
+    }
+
     /// Prepares for a new run, in which the node has this configuration and the replication history
     /// of `root` at the start.
     pub(super) fn reset(&mut self, given: &Config, root: NodeId) {
@@ -134,6 +169,7 @@ fn operators_tag(order: usize) -> Tag {
 }
 
 impl Session<'_> {
+    #[inline]
     pub(super) fn node(&mut self, node: NodeId) -> &mut Node {
         &mut self.state.nodes[usize::from(node.0)]
     }
@@ -215,7 +251,7 @@ impl Session<'_> {
     }
 
     /// Something has been put in the server's way: its turn begins now if it sleeps.
-    #[inline]
+    #[inline(always)]
     pub(super) fn node_ready(&mut self, id: NodeId, agenda: &mut Pending) {
         let now = agenda.now();
         let node = self.node(id);
@@ -251,14 +287,14 @@ impl Session<'_> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn arm(&mut self, id: NodeId, agenda: &mut Pending) {
         let node = self.node(id);
         let at = node.server.next_wake().max(node.busy_until);
         self.arm_at(id, at, agenda);
     }
 
-    #[inline]
+    #[inline(always)]
     fn arm_at(&mut self, id: NodeId, at: Time, agenda: &mut Pending) {
         let node = self.node(id);
         if at < node.armed {
@@ -269,7 +305,7 @@ impl Session<'_> {
 
     /// One turn of a server's event loop. It is decided at once and takes its time; its output
     /// leaves at its end, as `beforeSleep` has it.
-    #[inline]
+    #[inline(never)]
     fn run_turn(&mut self, id: NodeId, agenda: &mut Pending) {
         let now = agenda.now();
         let state = &mut *self.state;
@@ -314,53 +350,70 @@ impl Session<'_> {
 
     /// Does what a server wants done: the effects after the first `before`. (Those are another
     /// server's, of which one has set off what led to this turn.)
+    #[inline(always)]
     fn apply_effects(&mut self, id: NodeId, before: usize, at: Time, agenda: &mut Pending) {
         for index in before..self.state.node_effects.len() {
-            if !self.node(id).alive {
+            let state = &mut *self.state;
+            let node = &state.nodes[usize::from(id.0)];
+            if !node.alive {
                 // A fault that waited for one of the effects has ended the process.
                 break;
             }
-            match &self.state.node_effects[index] {
-                &Effect::Send(ConnSlot::OPERATOR, message) => {
-                    self.operator_reply(id, message, agenda)
-                }
-                &Effect::Send(slot, message) => self.node_sends(id, slot, message, at, agenda),
-                &Effect::Close(slot) => {
-                    let slots = &mut self.node(id).slots;
-                    if let Some(conn) = slots.get_mut(slot.0 as usize).and_then(Option::take) {
-                        self.state.net.close(agenda, at, conn, Side::Acceptor);
-                    }
-                }
-                &Effect::Dial(link, address) => self.node_dials(id, link, address, at, agenda),
-                &Effect::LinkSend(link, message) => {
-                    self.hand_over_sends(id, message, agenda);
-                    if let Some(conn) = self.node(id).link(link) {
-                        self.transmit(at, (conn, Side::Initiator), message, agenda);
-                    }
-                }
-                &Effect::LinkClose(link) => {
-                    if let Some(conn) = self.node(id).forget_link(link) {
-                        self.state.net.close(agenda, at, conn, Side::Initiator);
-                    }
-                }
-                &Effect::BusDial(peer) => self.bus_dials(id, peer, at, agenda),
-                &Effect::BusSend(peer, way, message) => {
-                    self.bus_sends(id, (peer, way), message, at, agenda);
-                }
-                &Effect::BusClose(peer, way) => self.bus_closes(id, (peer, way), at, agenda),
-                Effect::Panic => self.panicked(id, agenda),
-                Effect::Exit => self.exits(id, at, agenda),
-                Effect::Note(note) => {
-                    let event = TraceEvent::Node(id, *note);
-                    let note = *note;
-                    self.state
-                        .recorder
-                        .note(&mut self.sink, agenda.now(), &event);
-                    self.state_triggers(id, note, agenda);
-                }
+            // Most effects are one of these two. No trigger waits for them, so they need no copy.
+            let effect = &state.node_effects[index];
+            if let Effect::Send(slot, message) = effect
+                && *slot != ConnSlot::OPERATOR
+                && node.handover.is_none()
+                && let Some(&Some(conn)) = node.slots.get(slot.0 as usize)
+            {
+                let end = (conn, Side::Acceptor);
+                transmit(&mut state.net, &mut self.sink, at, end, message, agenda);
+            } else if let Effect::Note(note @ NodeNote::Gate { .. }) = effect {
+                state
+                    .recorder
+                    .note_of_node(&mut self.sink, agenda.now(), id, note);
+            } else {
+                self.apply_effect(id, index, at, agenda);
             }
         }
         self.state.node_effects.truncate(before);
+    }
+
+    #[inline(never)]
+    fn apply_effect(&mut self, id: NodeId, index: usize, at: Time, agenda: &mut Pending) {
+        match self.state.node_effects[index] {
+            Effect::Send(ConnSlot::OPERATOR, message) => self.operator_reply(id, message, agenda),
+            Effect::Send(slot, message) => self.node_sends(id, slot, message, at, agenda),
+            Effect::Close(slot) => {
+                let slots = &mut self.node(id).slots;
+                if let Some(conn) = slots.get_mut(slot.0 as usize).and_then(Option::take) {
+                    self.state.net.close(agenda, at, conn, Side::Acceptor);
+                }
+            }
+            Effect::Dial(link, address) => self.node_dials(id, link, address, at, agenda),
+            Effect::LinkSend(link, message) => {
+                self.hand_over_sends(id, message, agenda);
+                if let Some(conn) = self.node(id).link(link) {
+                    self.transmit(at, (conn, Side::Initiator), message, agenda);
+                }
+            }
+            Effect::LinkClose(link) => {
+                if let Some(conn) = self.node(id).forget_link(link) {
+                    self.state.net.close(agenda, at, conn, Side::Initiator);
+                }
+            }
+            Effect::BusDial(peer) => self.bus_dials(id, peer, at, agenda),
+            Effect::BusSend(peer, way, message) => {
+                self.bus_sends(id, (peer, way), message, at, agenda);
+            }
+            Effect::BusClose(peer, way) => self.bus_closes(id, (peer, way), at, agenda),
+            Effect::Panic => self.panicked(id, agenda),
+            Effect::Exit => self.exits(id, at, agenda),
+            Effect::Note(note) => {
+                self.emit(agenda.now(), &TraceEvent::Node(id, note));
+                self.state_triggers(id, note, agenda);
+            }
+        }
     }
 
     #[inline]
@@ -458,44 +511,6 @@ impl Session<'_> {
         let tag = operators_tag(node.operator.len() - 1);
         node.server.operator(tag, command);
         self.node_ready(id, agenda);
-    }
-
-    #[inline]
-    pub(super) fn node_receives(
-        &mut self,
-        id: NodeId,
-        side: Side,
-        cookie: u32,
-        message: Message,
-        agenda: &mut Pending,
-    ) {
-        let node = self.node(id);
-        assert!(node.alive, "nothing reaches a dead process");
-        match side {
-            Side::Acceptor => {
-                let Message::Request(request) = message else {
-                    return;
-                };
-                let slot = ConnSlot(cookie);
-                node.server.deliver(Input::Request(slot, request));
-                if let Command::Psync { failover: true, .. } = request.command {
-                    node.handover = Some(slot);
-                    self.trigger(Trigger::Receives(id, TriggerMessage::PsyncFailover), agenda);
-                }
-            }
-            Side::Initiator => {
-                node.server
-                    .deliver(Input::LinkMessage(LinkNo(cookie), message));
-                let in_progress = node.server.failover_state() == FailoverState::InProgress;
-                if let Message::Reply { reply, .. } = message
-                    && matches!(reply, Reply::Continue { .. } | Reply::FullResync { .. })
-                    && in_progress
-                {
-                    let trigger = Trigger::Receives(id, TriggerMessage::PsyncFailoverReply);
-                    self.trigger(trigger, agenda);
-                }
-            }
-        }
     }
 
     /// Checks whether a trigger waits for what a server has just become. A replica notes its role

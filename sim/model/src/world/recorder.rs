@@ -1,15 +1,19 @@
 //! What is noted down of a run: the trace's hash, the counts and the checks, which all see the
 //! same records.
+//!
+//! A note is hashed and counted where its emitter has put it. It is copied into an [`Event`] only if a
+//! sink or a check wants it. Where the caller knows a note's kind, inlining leaves out all that is for
+//! other kinds.
 
 use std::sync::Arc;
 
 use super::applications::Applications;
 use super::tally::Tally;
-use crate::check::Checks;
+use crate::check::{Checks, Topic};
 use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Saw};
 use crate::scenario::Plan;
 use crate::trace::{Event, Listener, TraceHash};
-use crate::valkey::{ElementLog, Note as NodeNote};
+use crate::valkey::{ElementLog, Message, NodeId, Note as NodeNote};
 use rebound_engine::Time;
 use rebound_net::Note as NetNote;
 
@@ -60,51 +64,92 @@ impl Recorder {
         } = note
         {
             for (index, value) in log.values(elements).iter().enumerate() {
-                let event = Event::Client(
-                    client,
-                    ClientNote::Element {
-                        command,
-                        from,
-                        key: key.wrapping_add(index as u32),
-                        value: *value,
-                        took,
-                    },
-                );
-                sink.record(now, &event);
-                self.checks.observe(now, &event);
+                let element = ClientNote::Element {
+                    command,
+                    from,
+                    key: key.wrapping_add(index as u32),
+                    value: *value,
+                    took,
+                };
+                self.tell(sink, now, &Event::Client(client, element));
             }
         }
     }
 
-    /// Notes that something happened. Takes the event where it lies: it is large.
-    ///
-    /// Nearly all records are of four kinds. For each of them the compiler makes a copy of
-    /// [`take`](Self::take) that knows the kind, and so does not ask for it again and again.
+    /// Notes that something happened.
     #[inline(never)]
-    #[expect(
-        clippy::if_same_then_else,
-        reason = "what is the same here is not when compiled"
-    )]
     pub(super) fn note(&mut self, sink: &mut Listener<'_>, now: Time, event: &Event) {
-        if matches!(event, Event::Net(NetNote::Delivered { .. })) {
-            self.take(sink, now, event);
-        } else if matches!(event, Event::Client(_, ClientNote::Issued { .. })) {
-            self.take(sink, now, event);
-        } else if matches!(event, Event::Client(_, ClientNote::Ended { .. })) {
-            self.take(sink, now, event);
-        } else if matches!(event, Event::Node(_, NodeNote::Gate { .. })) {
-            self.take(sink, now, event);
-        } else {
-            self.take(sink, now, event);
+        match event {
+            Event::Net(note) => self.note_of_net(sink, now, note),
+            Event::Node(id, note) => self.note_of_node(sink, now, *id, note),
+            Event::Client(id, note) => self.note_of_client(sink, now, *id, note),
+            Event::Sentinel { .. } | Event::Fault { .. } => {
+                self.hash.absorb(now, event);
+                if let Event::Fault { kind, from, .. } = *event {
+                    self.applications.observe_fault(now, kind, from);
+                }
+                self.tell(sink, now, event);
+            }
         }
     }
 
+    /// Notes what happened in the network.
     #[inline(always)]
-    fn take(&mut self, sink: &mut Listener<'_>, now: Time, event: &Event) {
-        self.hash.absorb(now, event);
+    pub(super) fn note_of_net(
+        &mut self,
+        sink: &mut Listener<'_>,
+        now: Time,
+        note: &NetNote<Message>,
+    ) {
+        self.hash.absorb_net(now, note);
+        self.tally.observe_net(note);
+        self.applications.observe_net(now, note);
+        if sink.wants_records() || self.checks.wants(Topic::of_net(note)) {
+            self.tell(sink, now, &Event::Net(*note));
+        }
+    }
+
+    /// Notes what a node says.
+    #[inline(always)]
+    pub(super) fn note_of_node(
+        &mut self,
+        sink: &mut Listener<'_>,
+        now: Time,
+        id: NodeId,
+        note: &NodeNote,
+    ) {
+        self.hash.absorb_node(now, id, note);
+        self.tally.observe_node(note);
+        self.applications.observe_node(now, id, note);
+        if sink.wants_records() || self.checks.wants(Topic::of_node(note)) {
+            self.tell(sink, now, &Event::Node(id, *note));
+        }
+    }
+
+    /// Notes what a client says.
+    #[inline(always)]
+    pub(super) fn note_of_client(
+        &mut self,
+        sink: &mut Listener<'_>,
+        now: Time,
+        id: ClientId,
+        note: &ClientNote,
+    ) {
+        let topic = Topic::of_client(note);
+        self.hash.absorb_client(now, id, note);
+        self.tally.observe_client(note);
+        self.applications.observe_client(now, id, note);
+        if sink.wants_records() || self.checks.wants(topic) {
+            let event = Event::Client(id, *note);
+            sink.record(now, &event);
+            self.checks.observe_about(topic, now, &event);
+        }
+    }
+
+    /// Passes a record to the sink and the checks.
+    #[inline(never)]
+    fn tell(&mut self, sink: &mut Listener<'_>, now: Time, event: &Event) {
         sink.record(now, event);
-        self.tally.observe(event);
-        self.applications.observe(now, event);
         self.checks.observe(now, event);
     }
 }

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::client::{CommandOutcome, Note as ClientNote};
 use crate::results::{Bounces, Commands, Hops, Resyncs};
-use crate::trace::Event;
-use crate::valkey::Note as NodeNote;
+use crate::valkey::{Message, Note as NodeNote};
 use rebound_net::{HostId, Note as NetNote};
 
 /// Places of the histogram of redirects per command; the last counts that many and more.
@@ -41,19 +40,16 @@ impl Default for Tally {
 }
 
 impl Tally {
-    /// Takes note of a record.
+    /// Takes note of what a client says.
     #[inline(always)]
-    pub(super) fn observe(&mut self, event: &Event) {
-        match *event {
-            Event::Client(
-                _,
-                ClientNote::Ended {
-                    outcome,
-                    hops,
-                    bounces,
-                    ..
-                },
-            ) => {
+    pub(super) fn observe_client(&mut self, note: &ClientNote) {
+        match *note {
+            ClientNote::Ended {
+                outcome,
+                hops,
+                bounces,
+                ..
+            } => {
                 match outcome {
                     CommandOutcome::Served => self.commands.served += 1,
                     CommandOutcome::Error(_)
@@ -64,42 +60,44 @@ impl Tally {
                 }
                 self.count_chain(hops, bounces);
             }
-            Event::Client(_, ClientNote::Hop { bounce, .. }) => {
+            ClientNote::Hop { bounce, .. } => {
                 self.hops.total += 1;
                 self.bounces.total += u64::from(bounce);
             }
-            Event::Node(_, NodeNote::Repeated { .. }) => self.repeated += 1,
-            Event::Node(_, NodeNote::Resync { peer, how }) => {
-                self.resyncs.entry(peer).or_default().count(how);
-            }
-            Event::Net(NetNote::Dialled { .. }) => self.connections += 1,
-            Event::Client(_, ClientNote::Issued { .. }) => self.commands.issued += 1,
-            Event::Client(
-                _,
-                ClientNote::Ignored { .. }
-                | ClientNote::Element { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. },
-            )
-            | Event::Net(
-                NetNote::Connected { .. }
-                | NetNote::ConnectFailed { .. }
-                | NetNote::Delivered { .. }
-                | NetNote::Closed { .. },
-            )
-            | Event::Node(
-                _,
-                NodeNote::Gate { .. }
-                | NodeNote::Released { .. }
-                | NodeNote::Role { .. }
-                | NodeNote::Failover { .. }
-                | NodeNote::Operator { .. }
-                | NodeNote::Cluster(_)
-                | NodeNote::Process(_)
-                | NodeNote::Published { .. },
-            )
-            | Event::Sentinel { .. }
-            | Event::Fault { .. } => {}
+            ClientNote::Issued { .. } => self.commands.issued += 1,
+            ClientNote::Ignored { .. }
+            | ClientNote::Element { .. }
+            | ClientNote::Heard { .. }
+            | ClientNote::SubscriptionLost { .. } => {}
+        }
+    }
+
+    /// Takes note of what a node says.
+    #[inline(always)]
+    pub(super) fn observe_node(&mut self, note: &NodeNote) {
+        match *note {
+            NodeNote::Repeated { .. } => self.repeated += 1,
+            NodeNote::Resync { peer, how } => self.resyncs.entry(peer).or_default().count(how),
+            NodeNote::Gate { .. }
+            | NodeNote::Released { .. }
+            | NodeNote::Role { .. }
+            | NodeNote::Failover { .. }
+            | NodeNote::Operator { .. }
+            | NodeNote::Cluster(_)
+            | NodeNote::Process(_)
+            | NodeNote::Published { .. } => {}
+        }
+    }
+
+    /// Takes note of what happened in the network.
+    #[inline(always)]
+    pub(super) fn observe_net(&mut self, note: &NetNote<Message>) {
+        match note {
+            NetNote::Dialled { .. } => self.connections += 1,
+            NetNote::Connected { .. }
+            | NetNote::ConnectFailed { .. }
+            | NetNote::Delivered { .. }
+            | NetNote::Closed { .. } => {}
         }
     }
 

@@ -103,7 +103,7 @@ fn a_dying_process_resets_its_connections_and_its_unsent_words_are_lost() {
     bench.at(200, move |wire, agenda| {
         // The end of a turn that the process does not live to see.
         let later = agenda.now() + Duration::millis(1);
-        wire.network.send(agenda, later, conn, Acceptor, 2);
+        wire.network.send(agenda, later, conn, Acceptor, &2);
         let mut gone = Vec::new();
         wire.network.listen(SERVER, false);
         wire.network

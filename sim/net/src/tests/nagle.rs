@@ -66,7 +66,7 @@ fn what_is_not_yet_written_is_not_taken_along() {
     bench.send_at(100, conn, Initiator, 1);
     bench.at(101, move |wire, agenda| {
         let later = Time(Duration::millis(120).0);
-        wire.network.send(agenda, later, conn, Initiator, 2);
+        wire.network.send(agenda, later, conn, Initiator, &2);
     });
     bench.send_at(107, conn, Acceptor, 3);
     bench.run_to(300);

@@ -27,7 +27,7 @@ fn seen_under(seed: u64, gaps: &[u64], loss: u32, bench: &mut Bench) -> Vec<(Tim
         let index = bench.wire.script.len();
         bench.wire.script.push(Some(Box::new(move |wire, agenda| {
             wire.network
-                .send(agenda, agenda.now(), conn, Initiator, number as u32);
+                .send(agenda, agenda.now(), conn, Initiator, &(number as u32));
         })));
         bench.agenda.schedule(at, Event::Script(index));
     }
@@ -159,7 +159,7 @@ fn perform(act: Act, number: u32, opened: &[ConnId], wire: &mut Wire, agenda: &m
             if let Some(conn) = pick(conn).filter(|conn| has(wire, *conn, side)) {
                 let at = now + Duration::micros(u64::from(number % 3));
                 let message = agenda.events() as u32;
-                wire.network.send(agenda, at, conn, side, message);
+                wire.network.send(agenda, at, conn, side, &message);
             }
         }
         Act::Close(conn, side) | Act::Abort(conn, side) => {
@@ -252,8 +252,34 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
 
 type Opened = std::rc::Rc<std::cell::RefCell<Vec<ConnId>>>;
 
+/// A network long after these acts, each so many milliseconds after the one before.
+fn performed(seed: u64, acts: &[(u64, Act)], takes_singles: bool) -> (Bench, Opened) {
+    let mut bench = jittery();
+    bench.agenda.reset(seed);
+    bench.wire.takes_singles = takes_singles;
+    let opened = Opened::default();
+    let mut ms = 0;
+    for (number, (gap, act)) in acts.iter().cloned().enumerate() {
+        ms += gap;
+        schedule(&mut bench, ms, act, number as u32, &opened);
+    }
+    bench.run_to(10_000_000);
+    (bench, opened)
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
+
+    #[test]
+    fn taking_single_messages_in_one_step_changes_nothing(
+        seed in any::<u64>(),
+        acts in prop::collection::vec((prop_oneof![0u64..2, 0u64..300], acts()), 1..120),
+    ) {
+        let [with, without] = [true, false].map(|singles| performed(seed, &acts, singles).0);
+        with.wire.network.assert_invariants();
+        prop_assert_eq!(with.wire.log, without.wire.log);
+        prop_assert_eq!(with.agenda.events(), without.agenda.events());
+    }
 
     /// Whatever happens: what an end gets is in order and once, it is told of the end at most
     /// once and of nothing after it, and when everything has healed and all processes have died
@@ -263,15 +289,7 @@ proptest! {
         seed in any::<u64>(),
         acts in prop::collection::vec((0u64..300, acts()), 1..120),
     ) {
-        let mut bench = jittery();
-        bench.agenda.reset(seed);
-        let opened = Opened::default();
-        let mut ms = 0;
-        for (number, (gap, act)) in acts.into_iter().enumerate() {
-            ms += gap;
-            schedule(&mut bench, ms, act, number as u32, &opened);
-        }
-        bench.run_to(10_000_000);
+        let (mut bench, opened) = performed(seed, &acts, false);
         for conn in opened.borrow().iter() {
             let of_it = |side| {
                 bench.wire.log.iter().filter(move |(_, id, seen)| id == conn && match seen {

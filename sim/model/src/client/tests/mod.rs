@@ -137,6 +137,8 @@ pub(super) struct Rig {
     conns: BTreeMap<u32, (Addr, u64)>,
     /// Addresses that refuse connections.
     pub down: Vec<Addr>,
+    /// Whether the general rules take every input, and the routine none.
+    pub without_routine: bool,
 }
 
 impl Rig {
@@ -174,6 +176,7 @@ impl Rig {
             serial: 0,
             conns: BTreeMap::new(),
             down: Vec::new(),
+            without_routine: false,
         }
     }
 
@@ -199,6 +202,9 @@ impl Rig {
                 effects: &mut effects,
             },
         );
+        if self.without_routine {
+            self.client.end_routine(&self.spec);
+        }
         self.log
             .extend(effects.iter().map(|effect| (self.now, *effect)));
         effects

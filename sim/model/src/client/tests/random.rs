@@ -125,6 +125,32 @@ proptest! {
     }
 
     #[test]
+    fn the_routine_does_what_the_general_rules_do(
+        dice in prop::collection::vec(prop_oneof![any::<u8>(), Just(255)], 0..100),
+        think in prop::sample::select(vec![2, 300_000, 30_000_000]),
+        subscribes in prop::bool::weighted(0.2),
+    ) {
+        for preset in PRESETS.iter() {
+            let [with, without] = [false, true].map(|without_routine| {
+                let mut policy = preset.policy();
+                policy.command_timeout = Some(Duration::millis(40));
+                let mut workload = workload(0, &policy);
+                workload.pace = Pace::Closed { workers: 1, think: Duration(think) };
+                workload.commands = Some(60);
+                workload.mix.subscribe *= u32::from(subscribes);
+                let mut serve = whim(&dice, policy.cluster.is_some());
+                let mut rig = Rig { without_routine, ..Rig::new(policy, workload) };
+                let looks: Vec<_> = (0..60).map(|look| {
+                    rig.run(ms(look * look), &mut serve);
+                    (rig.client.oldest_open(), rig.client.next_due())
+                }).collect();
+                (rig.log, looks)
+            });
+            prop_assert_eq!(with, without, "{}", preset.name);
+        }
+    }
+
+    #[test]
     fn the_same_inputs_give_the_same_effects(
         preset in 0usize..64, pick in 0u8..3, dice in prop::collection::vec(any::<u8>(), 0..200)
     ) {
@@ -151,5 +177,17 @@ fn a_reset_client_is_as_good_as_new() {
             .filter(|(at, _)| *at <= ms(2_000))
             .collect();
         assert_eq!(again.log.iter().collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn every_preset_gets_into_its_routine() {
+    for preset in PRESETS.iter() {
+        let mut rig = Rig::new(preset.policy(), Workload::default());
+        let waits_in_routine = (1..200).any(|until| {
+            rig.run(ms(until), |_, command, _| served(command));
+            rig.client.pending_in_routine().is_some()
+        });
+        assert!(waits_in_routine, "{}", preset.name);
     }
 }

@@ -18,6 +18,7 @@ use rebound_engine::Duration;
 
 impl Server {
     /// Executes a command and replies.
+    #[inline(always)]
     pub(super) fn execute(
         &mut self,
         slot: ConnSlot,
@@ -361,7 +362,7 @@ impl Server {
 
     /// `replicationFeedReplicas` (8.0.1, replication.c:525): a node that has a primary hands
     /// nothing on but what comes from it. So a write that a writable replica accepts stays there.
-    #[inline]
+    #[inline(always)]
     pub(super) fn propagate(&mut self, op: ReplOp) {
         if self.primary.is_none() {
             self.offset += stream_bytes(op);

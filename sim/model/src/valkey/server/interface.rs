@@ -28,6 +28,7 @@ pub struct LinkNo(pub u32);
 
 /// What reaches a server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Input {
     /// A request on an accepted connection.
     Request(ConnSlot, Request),
@@ -47,6 +48,7 @@ pub enum Input {
 
 /// What a server wants done, all of it at the end of its turn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Effect {
     /// Send on an accepted connection.
     Send(ConnSlot, Message),

@@ -27,7 +27,7 @@ impl Server {
     ///
     /// # Panics
     /// If something that always holds does not.
-    #[inline]
+    #[inline(always)]
     pub(super) fn assert_invariants(&self, before: History, now: Time) {
         // A snapshot can be older than what it replaces, under the same id: that of a replica that is
         // behind, whose replica the node is now.

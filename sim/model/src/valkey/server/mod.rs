@@ -135,7 +135,7 @@ pub struct Server {
     clock: Clock,
     /// Whose turn it is in `clientsCron`.
     clients_cron_place: usize,
-    inbox: VecDeque<Input>,
+    inbox: Vec<Input>,
     /// Slots closed in this turn, free at its end.
     closing: Vec<ConnSlot>,
     /// Commands that this turn has handled.
@@ -193,7 +193,7 @@ impl Server {
             next_cron: Time::ZERO,
             clock: Clock::default(),
             clients_cron_place: 0,
-            inbox: VecDeque::new(),
+            inbox: Vec::new(),
             closing: Vec::new(),
             handled: 0,
             stalled: Duration::ZERO,
@@ -216,9 +216,9 @@ impl Server {
     }
 
     /// Puts something in the server's way, to be handled in its next turn.
-    #[inline]
+    #[inline(always)]
     pub fn deliver(&mut self, input: Input) {
-        self.inbox.push_back(input);
+        self.inbox.push(input);
     }
 
     /// Makes room for a connection that the kernel has completed. `None` if `maxclients` is
@@ -264,6 +264,7 @@ impl Server {
     }
 
     /// When the server must wake even if nothing comes: its next timer.
+    #[inline(always)]
     pub fn next_wake(&self) -> Time {
         if let Some(loading) = self.loading {
             return loading.until;
@@ -286,12 +287,18 @@ impl Server {
     }
 
     /// One turn of the event loop. Returns how long it takes.
+    #[inline]
     pub fn turn(&mut self, turn: &mut Turn<'_>) -> Duration {
         let before = self.history();
         self.handled = 0;
-        while let Some(input) = self.inbox.pop_front() {
-            self.handle(input, turn);
+        for index in 0..self.inbox.len() {
+            if let Input::Request(slot, request) = self.inbox[index] {
+                self.read_request(slot, request, turn);
+            } else {
+                self.handle(self.inbox[index], turn);
+            }
         }
+        self.inbox.clear();
         self.finish_turn(before, turn)
     }
 
@@ -304,7 +311,7 @@ impl Server {
         self.finish_turn(before, turn)
     }
 
-    #[inline]
+    #[inline(always)]
     fn finish_turn(&mut self, before: invariants::History, turn: &mut Turn<'_>) -> Duration {
         self.time_events(turn);
         self.before_sleep(turn);
@@ -313,7 +320,7 @@ impl Server {
         turn.config.turn_time + handled + std::mem::take(&mut self.stalled)
     }
 
-    #[inline]
+    #[inline(never)]
     fn handle(&mut self, input: Input, turn: &mut Turn<'_>) {
         match input {
             Input::Request(slot, request) => self.read_request(slot, request, turn),
@@ -346,6 +353,7 @@ impl Server {
 
     /// Timers that are due (`serverCron`, and the ends of saving and loading, which a child
     /// process or the loading loop would report).
+    #[inline(always)]
     fn time_events(&mut self, turn: &mut Turn<'_>) {
         match self.loading {
             Some(loading) if loading.until > turn.now => return,
@@ -363,6 +371,7 @@ impl Server {
     /// `beforeSleep` (8.0.1, server.c:1595), as far as the model has its steps:
     /// `clusterBeforeSleep`, `blockedBeforeSleep`, GETACK, `updateFailoverStatus`, output,
     /// closing.
+    #[inline(always)]
     fn before_sleep(&mut self, turn: &mut Turn<'_>) {
         if self.loading.is_none() {
             self.work_before_sleep(turn);
@@ -373,7 +382,7 @@ impl Server {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn work_before_sleep(&mut self, turn: &mut Turn<'_>) {
         if self.cluster.is_some() {
             self.cluster_before_sleep(turn);
@@ -442,7 +451,7 @@ impl Server {
         self.free.push(slot.0);
     }
 
-    #[inline]
+    #[inline(always)]
     fn reply(&mut self, slot: ConnSlot, tag: Tag, reply: Reply, turn: &mut Turn<'_>) {
         self.clients[slot.0 as usize].last_interaction = Some(turn.now);
         turn.effects

@@ -7,7 +7,7 @@ use super::super::command_table::{CommandKind, Flags};
 use super::super::defect::Defect;
 use super::super::error::ErrorKind;
 use super::super::gate::Gate;
-use super::super::message::{FailoverState, LinkState, Reply, Request};
+use super::super::message::{FailoverState, LinkState, Reply, Request, Tag};
 use super::super::note::{GateVerdict, Note};
 use super::client::Blocked;
 use super::hold::Hold;
@@ -27,7 +27,7 @@ enum Answer {
 
 impl Server {
     /// A request has been read from a connection. Behind a command that blocks it waits unread.
-    #[inline]
+    #[inline(always)]
     pub(super) fn read_request(&mut self, slot: ConnSlot, request: Request, turn: &mut Turn<'_>) {
         let client = &mut self.clients[slot.0 as usize];
         if client.closing || !client.is_open() {
@@ -71,29 +71,12 @@ impl Server {
         }
         let kind = request.command.kind();
         let flags = self.effective_flags(slot, kind, turn);
-        let mut verdict = GateVerdict::Passed;
-        for gate in turn.behaviour.gates {
-            verdict = match self.ask(*gate, slot, (kind, flags), turn) {
-                Answer::Pass => continue,
-                Answer::AskCluster => {
-                    if self.sent_elsewhere(slot, request, flags, turn) {
-                        return;
-                    }
-                    continue;
-                }
-                Answer::Redirect => match self.primary {
-                    Some(_) if turn.has(Defect::RedirectsToItself) => {
-                        GateVerdict::Redirected(*gate, AddressBook::of(self.node))
-                    }
-                    Some(primary) => GateVerdict::Redirected(*gate, primary),
-                    None => continue,
-                },
-                Answer::Postpone => GateVerdict::Postponed(*gate),
-                Answer::Reject(error) => GateVerdict::Rejected(*gate, error),
-            };
-            break;
-        }
-        self.trace_gate(slot, request, verdict, turn);
+        let verdict = match self.concerned_gates(slot, (kind, flags), turn) {
+            0 => Some(GateVerdict::Passed),
+            concerned => self.verdict(concerned, slot, &request, (kind, flags), turn),
+        };
+        let Some(verdict) = verdict else { return };
+        self.trace_gate(slot, (request.tag, kind), verdict, turn);
         if self.cluster.is_some() {
             self.forget_asking(slot, kind, verdict);
         }
@@ -135,6 +118,65 @@ impl Server {
         }
     }
 
+    /// The gates that do not simply let a command pass, a bit for each. Mostly there are none, and
+    /// their order does not matter. Asking each by its name is much faster than going through a list.
+    #[inline(always)]
+    fn concerned_gates(
+        &self,
+        slot: ConnSlot,
+        command: (CommandKind, Flags),
+        turn: &Turn<'_>,
+    ) -> u16 {
+        let mut concerned = 0;
+        macro_rules! ask {
+            ($($gate:ident)*) => {
+                // No gate is left out.
+                const _: fn(Gate) = |($(Gate::$gate)|*)| {};
+                $(if self.ask(Gate::$gate, slot, command, turn) != Answer::Pass {
+                    concerned |= bit(Gate::$gate);
+                })*
+            };
+        }
+        ask!(UnknownCommand Authentication NoMulti ClusterRedirect StandaloneRedirect MinReplicas
+             ReadOnlyReplica PubSubContext StaleData Loading ClientPause);
+        concerned
+    }
+
+    /// The verdict of the first among the `concerned` gates, in the behaviour's order, that stops a
+    /// command. None if that is the cluster's, which has answered the command then.
+    #[inline(never)]
+    fn verdict(
+        &mut self,
+        mut concerned: u16,
+        slot: ConnSlot,
+        request: &Request,
+        (kind, flags): (CommandKind, Flags),
+        turn: &mut Turn<'_>,
+    ) -> Option<GateVerdict> {
+        let mut gates = turn.behaviour.gates.iter().copied();
+        while concerned != 0
+            && let Some(gate) = gates.find(|gate| concerned & bit(*gate) != 0)
+        {
+            concerned &= !bit(gate);
+            return Some(match self.ask(gate, slot, (kind, flags), turn) {
+                Answer::AskCluster if self.sent_elsewhere(slot, *request, flags, turn) => {
+                    return None;
+                }
+                Answer::Pass | Answer::AskCluster => continue,
+                Answer::Redirect => match self.primary {
+                    Some(_) if turn.has(Defect::RedirectsToItself) => {
+                        GateVerdict::Redirected(gate, AddressBook::of(self.node))
+                    }
+                    Some(primary) => GateVerdict::Redirected(gate, primary),
+                    None => continue,
+                },
+                Answer::Postpone => GateVerdict::Postponed(gate),
+                Answer::Reject(error) => GateVerdict::Rejected(gate, error),
+            });
+        }
+        Some(GateVerdict::Passed)
+    }
+
     /// The command's flags; EXEC takes the union of what is queued.
     #[inline]
     fn effective_flags(&self, slot: ConnSlot, kind: CommandKind, turn: &Turn<'_>) -> Flags {
@@ -156,7 +198,7 @@ impl Server {
     }
 
     /// One gate's answer.
-    #[inline]
+    #[inline(always)]
     fn ask(
         &self,
         gate: Gate,
@@ -329,10 +371,11 @@ impl Server {
         error
     }
 
+    #[inline(always)]
     pub(super) fn trace_gate(
         &self,
         slot: ConnSlot,
-        request: Request,
+        (tag, command): (Tag, CommandKind),
         verdict: GateVerdict,
         turn: &mut Turn<'_>,
     ) {
@@ -345,12 +388,18 @@ impl Server {
         };
         turn.effects.push(Effect::Note(Note::Gate {
             peer,
-            number: request.tag.part_of(),
-            command: request.command.kind(),
+            number: tag.part_of(),
+            command,
             verdict,
             belief: self.belief(),
         }));
     }
+}
+
+/// A gate's bit in a set of them.
+const fn bit(gate: Gate) -> u16 {
+    const { assert!(Gate::ALL.len() <= u16::BITS as usize) };
+    1 << gate as u16
 }
 
 /// The error of a server that has no scripts but `EVAL`'s.

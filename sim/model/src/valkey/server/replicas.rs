@@ -65,6 +65,8 @@ pub(super) struct Backlog {
     entries: VecDeque<StreamEntry>,
     /// The offset before the first entry.
     start: u64,
+    /// The offset after the last one.
+    end: u64,
     /// There is none (`repl_backlog == NULL`), so nobody can go on from here: a replica that was
     /// started again has one only when it is connected.
     is_missing: bool,
@@ -75,6 +77,7 @@ impl Backlog {
     pub(super) fn start_at(&mut self, offset: u64) {
         self.entries.clear();
         self.start = offset;
+        self.end = offset;
         self.is_missing = false;
     }
 
@@ -86,6 +89,7 @@ impl Backlog {
     /// There is none until it is started.
     pub(super) fn forget(&mut self) {
         self.entries.clear();
+        self.end = self.start;
         self.is_missing = true;
     }
 
@@ -95,6 +99,7 @@ impl Backlog {
 
     #[inline]
     pub(super) fn push(&mut self, end: u64, op: ReplOp) {
+        self.end = end;
         self.entries.push_back(StreamEntry {
             end: end.into(),
             op,
@@ -106,15 +111,12 @@ impl Backlog {
     }
 
     /// Drops what exceeds `size` bytes and every replica has been sent.
+    #[inline(always)]
     fn trim(&mut self, size: u64, sent: u64) {
-        while let Some(first) = self.entries.front() {
-            let end = self
-                .entries
-                .back()
-                .map_or(self.start, |last| last.end.bytes());
-            if end - self.start <= size || first.end.bytes() > sent {
-                return;
-            }
+        while self.end - self.start > size
+            && let Some(first) = self.entries.front()
+            && first.end.bytes() <= sent
+        {
             self.start = first.end.bytes();
             self.entries.pop_front();
         }
@@ -122,22 +124,17 @@ impl Backlog {
 
     /// Whether the stream can go on from the byte after `offset`.
     pub(super) fn covers(&self, offset: u64) -> bool {
-        let end = self
-            .entries
-            .back()
-            .map_or(self.start, |last| last.end.bytes());
-        !self.is_missing && offset >= self.start && offset <= end
+        !self.is_missing && offset >= self.start && offset <= self.end
     }
 
     /// The entries after `offset`, which is usually near the end.
+    #[inline(always)]
     fn after(&self, offset: u64) -> impl Iterator<Item = &StreamEntry> {
-        let unsent = self
-            .entries
-            .iter()
-            .rev()
-            .take_while(|entry| entry.end.bytes() > offset)
-            .count();
-        self.entries.range(self.entries.len() - unsent..)
+        let mut first = self.entries.len();
+        while first > 0 && self.entries[first - 1].end.bytes() > offset {
+            first -= 1;
+        }
+        (first..self.entries.len()).map(|place| &self.entries[place])
     }
 }
 
@@ -213,6 +210,7 @@ impl Server {
 
     /// Writes to each replica what it has not been sent. Bytes that were queued when the node
     /// was demoted still drain; nothing is added then.
+    #[inline(always)]
     pub(super) fn flush_replicas(&mut self, turn: &mut Turn<'_>) {
         let mut least = u64::MAX;
         for replica in &mut self.replicas {

@@ -160,6 +160,7 @@ impl Server {
     }
 
     /// Sends snapshots that have been written.
+    #[inline(always)]
     pub(super) fn advance_snapshots(&mut self, turn: &mut Turn<'_>) {
         for replica in &mut self.replicas {
             if let ReplicaState::Saving { until, snapshot } = replica.state

@@ -40,7 +40,6 @@ struct Keys {
 impl Server {
     /// [`Gate::ClusterRedirect`]: whether a command is answered by where to go instead. A
     /// transaction is spoilt by that in every version.
-    #[cold]
     #[inline(never)]
     pub(in super::super) fn sent_elsewhere(
         &mut self,
@@ -62,7 +61,7 @@ impl Server {
             Serves::Nobody(error) => GateVerdict::Rejected(gate, error),
         };
         let kind = request.command.kind();
-        self.trace_gate(slot, request, verdict, turn);
+        self.trace_gate(slot, (request.tag, kind), verdict, turn);
         self.forget_asking(slot, kind, verdict);
         self.spoil(slot, kind);
         if let Some(reply) = self.redirection(serves, turn) {

@@ -1,0 +1,99 @@
+//! A server without a world, for benchmarks and for tests that count its work.
+
+use rebound_engine::{Calm, Duration, Time};
+use rebound_net::HostId;
+use rebound_sim::valkey::{
+    AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, ElementLog, Input,
+    NodeId, Packets, ParticularsLog, Request, Server, Snapshots, Start, Tag, Topologies, Turn,
+};
+
+pub const OLD: NodeId = NodeId(0);
+
+pub fn behaviour() -> &'static Behaviour {
+    Behaviour::named("8.0.1").expect("a known behaviour")
+}
+
+/// Chance that always gives the first answer.
+struct First;
+
+impl Chance for First {
+    fn below(&mut self, _: &'static str, _: u64, _: Calm) -> u64 {
+        0
+    }
+}
+
+/// What a server needs around it.
+#[derive(Default)]
+pub struct Machine {
+    config: Config,
+    addresses: AddressBook,
+    snapshots: Snapshots,
+    elements: ElementLog,
+    packets: Packets,
+    topologies: Topologies,
+    particulars: ParticularsLog,
+    effects: Vec<Effect>,
+}
+
+impl Machine {
+    /// A machine with a primary that has accepted so many connections.
+    pub fn with_primary(clients: u32) -> (Machine, Server, Vec<ConnSlot>) {
+        let mut machine = Machine {
+            addresses: AddressBook::new([("old".to_owned(), 6379)]),
+            ..Machine::default()
+        };
+        machine.config.maxclients = clients;
+        let mut server = Server::new(OLD);
+        server.reset(OLD);
+        let start = Start::Earlier {
+            phase: Duration::millis(100),
+            clock: Clock::default(),
+            in_turn: false,
+        };
+        machine.with_turn(|turn| server.boot(None, start, turn));
+        let accept = |host| server.accept(HostId(host), &machine.config);
+        let clients: Vec<ConnSlot> = (1..=clients).filter_map(accept).collect();
+        (machine, server, clients)
+    }
+
+    /// One turn with a command from each connection, by its place. Returns how many are answered.
+    pub fn answers(
+        &mut self,
+        server: &mut Server,
+        clients: &[ConnSlot],
+        command: impl Fn(u32) -> Command,
+    ) -> usize {
+        self.effects.clear();
+        for (place, client) in (0..).zip(clients) {
+            let request = Request {
+                tag: Tag::command(0),
+                command: command(place),
+            };
+            server.deliver(Input::Request(*client, request));
+        }
+        self.with_turn(|turn| {
+            server.turn(turn);
+        });
+        let sent = |effect: &&Effect| matches!(effect, Effect::Send(..));
+        self.effects.iter().filter(sent).count()
+    }
+
+    /// Lets a server do something with all of it, always at the same instant.
+    fn with_turn(&mut self, act: impl FnOnce(&mut Turn<'_>)) {
+        act(&mut Turn {
+            now: Time::ZERO,
+            pops_until: Time::NEVER,
+            config: &mut self.config,
+            behaviour: behaviour(),
+            addresses: &self.addresses,
+            snapshots: &mut self.snapshots,
+            elements: &mut self.elements,
+            packets: &mut self.packets,
+            topologies: &mut self.topologies,
+            particulars: &mut self.particulars,
+            chance: &mut First,
+            module: None,
+            effects: &mut self.effects,
+        });
+    }
+}
