@@ -7,7 +7,7 @@ use rebound_batch::verify::Case;
 use rebound_engine::Duration;
 use rebound_sim::check::RunHistory;
 use rebound_sim::results::{Finding, RunReport, Verdict};
-use rebound_sim::scenario::shell_word;
+use rebound_sim::scenario::{ExpectedVerdict, shell_word};
 use rebound_sim::trace::{NoTrace, Sink};
 
 use crate::arguments::{OneRun, session};
@@ -68,6 +68,8 @@ fn made(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
         let why = format!("--record and --history both name {path}: expected two files");
         return Err(Failure::usage(why));
     }
+    // A second run that nobody needs would slow the first, where cores share a processor.
+    let ahead = (arguments.verify || may_be_flagged(case)).then(|| case.reproduce_ahead());
     let report = match &arguments.history {
         Some(path) => {
             let mut history = RunHistory::new(&case.plan);
@@ -78,9 +80,20 @@ fn made(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
         None => recorded(arguments, case, &mut NoTrace)?,
     };
     if arguments.verify || report.verdict == Verdict::Flagged {
-        case.reproduce(&report)?;
+        match ahead {
+            Some(compare) => compare(&report)?,
+            None => case.reproduce(&report)?,
+        }
     }
     Ok(report)
+}
+
+/// Whether the scenario expects findings under the run's behaviour.
+fn may_be_flagged(case: &Case) -> bool {
+    case.plan.expect.iter().any(|expectation| {
+        expectation.behaviours.contains(&case.behaviour)
+            && !matches!(expectation.verdict, ExpectedVerdict::Clean)
+    })
 }
 
 /// The run, with its random choices in a file if that is asked for.

@@ -127,7 +127,7 @@ pub fn sweep(
     let progress = course.progress();
     let keeper = course.keeper;
     worked?;
-    reproduce(&work, &keeper)?;
+    reproduce(&work, &keeper, threads)?;
     Ok(Swept {
         report: report(options, &keeper.state),
         progress,
@@ -190,15 +190,18 @@ impl<O: Observer<SweepProgress>> Collector<Part> for Course<'_, O> {
 
 /// Runs the seeds that the report names once more, in worlds of their own: nothing is published
 /// that does not reproduce.
-fn reproduce(work: &Work, keeper: &Keeper) -> Result<(), Error> {
+fn reproduce(work: &Work, keeper: &Keeper, threads: usize) -> Result<(), Error> {
     let tally = &keeper.state.tally;
     let worst = tally.worst().iter().map(|ranked| &ranked.mark);
     let mut marks: Vec<_> = tally.flagged().iter().chain(worst).collect();
     marks.sort_unstable();
     marks.dedup();
-    marks
-        .into_iter()
-        .try_for_each(|mark| work.reproduce(mark.seed, &mark.trace_hash))
+    Pool::new(threads, Order::OfJobs).results(
+        marks,
+        || (),
+        |(), mark| work.reproduce(mark.seed, &mark.trace_hash),
+    )?;
+    Ok(())
 }
 
 fn report(options: &SweepOptions, state: &SavedSweep) -> SweepReport {

@@ -1,11 +1,12 @@
 //! A single run that can be repeated, and whether it gives the same again.
 
 use std::sync::Arc;
+use std::thread;
 
 use rebound_engine::{Decided, Schedule};
-use rebound_sim::results::{RecordedChoices, RunReport};
+use rebound_sim::results::{CheckId, RecordedChoices, RunReport};
 use rebound_sim::scenario::{Names, Plan, replay_command};
-use rebound_sim::trace::{Record, Sink};
+use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 use rebound_view::{Filter, Run, Story};
@@ -13,7 +14,11 @@ use rebound_view::{Filter, Run, Story};
 use crate::error::Error;
 use crate::guard::guard_seed;
 
+/// Bytes that a run may take beside the one that it repeats. Both stay below a gigabyte then.
+const MEMORY_AHEAD: u64 = 50_000_000;
+
 /// A run that can be made as often as one likes.
+#[derive(Clone)]
 pub struct Case {
     /// The scenario.
     pub plan: Arc<Plan>,
@@ -89,8 +94,44 @@ impl Case {
     /// If it differs: names the seed, the hashes and, if it differs once more, the first event
     /// that is another one.
     pub fn reproduce(&self, first: &RunReport) -> Result<(), Error> {
-        let again = self.run(&mut rebound_sim::trace::NoTrace)?;
-        if again == *first {
+        self.compare(first, &self.run(&mut NoTrace)?)
+    }
+
+    /// [`reproduce`](Self::reproduce), begun on another core before it is known to be needed. What it
+    /// returns waits for that second run, and compares. If it is never called, the second run goes on
+    /// unheeded until it ends, or the program does.
+    pub fn reproduce_ahead(&self) -> impl FnOnce(&RunReport) -> Result<(), Error> {
+        self.reproduce_within(MEMORY_AHEAD)
+    }
+
+    /// A run that needs more than this memory is repeated after the first, and not beside it.
+    fn reproduce_within(&self, memory: u64) -> impl FnOnce(&RunReport) -> Result<(), Error> {
+        // What the real clients of a session have said is in no budget.
+        let is_small = self.plan.memory_at_work() <= memory && self.plan.visit.is_none();
+        let ahead = (is_small && crate::available_threads() > 1).then(|| {
+            let mut case = self.clone();
+            let limits = &mut Arc::make_mut(&mut case.plan).limits;
+            limits.max_memory = limits.max_memory.min(memory);
+            thread::Builder::new().spawn(move || case.run(&mut NoTrace))
+        });
+        move |first| {
+            let again = ahead
+                .and_then(|thread| thread.ok()?.join().ok())
+                .transpose()?;
+            let is_whole = |again: &RunReport| {
+                !again
+                    .findings_total
+                    .contains_key(CheckId::BudgetExceeded.name())
+            };
+            match again {
+                Some(again) if is_whole(&again) || again == *first => self.compare(first, &again),
+                Some(_) | None => self.reproduce(first),
+            }
+        }
+    }
+
+    fn compare(&self, first: &RunReport, again: &RunReport) -> Result<(), Error> {
+        if again == first {
             return Ok(());
         }
         let mut traces: [Vec<Record>; 2] = Default::default();
@@ -156,4 +197,29 @@ pub fn mismatch(seed: u64, first: &str, again: &str) -> String {
         return format!("seed {seed} gave two different reports for one trace ({first}).");
     }
     format!("seed {seed} is not deterministic: trace {first} at first, {again} when run again.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_is_compared_whether_or_not_there_is_room_to_repeat_it_ahead() {
+        let text = r#"{"name": "calm", "nodes": [{"name": "old"}],
+                       "clients": [{"name": "app", "count": 10, "start": "old", "policy": "warm"}]}"#;
+        let plan = Arc::new(rebound_sim::scenario::parse(text, "calm.json").expect("a scenario"));
+        let case = |seed| Case {
+            plan: Arc::clone(&plan),
+            behaviour: plan.behaviour,
+            seed,
+            schedule: None,
+        };
+        let [own, other] = [1, 2].map(|seed| case(seed).run(&mut NoTrace).expect("a run"));
+        // It is not begun, it outgrows its room, it fits.
+        for memory in [0, plan.memory_at_work(), MEMORY_AHEAD] {
+            assert!(case(1).reproduce_within(memory)(&own).is_ok(), "{memory}");
+            let differs = case(1).reproduce_within(memory)(&other);
+            assert!(matches!(differs, Err(Error::Nondeterminism(_))), "{memory}");
+        }
+    }
 }
