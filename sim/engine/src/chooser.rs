@@ -308,7 +308,7 @@ impl Chooser {
         u64::from_le_bytes(self.batches[place].0[(before % DRAWS) as usize])
     }
 
-    /// Makes the batch that follows so many draws. ChaCha can begin anywhere, so no stream keeps a
+    /// Makes the batch that follows `before` draws. ChaCha can begin anywhere, so no stream keeps a
     /// generator.
     #[cold]
     fn refill(&mut self, place: usize, before: u64) {

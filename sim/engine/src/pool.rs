@@ -102,7 +102,7 @@ impl<T> Pool<T> {
         self.free = LinkId::END;
     }
 
-    /// Bytes that so many links take.
+    /// Bytes that `links` links take.
     pub fn memory(links: usize) -> u64 {
         memory::of_list::<Link<T>>(links)
     }

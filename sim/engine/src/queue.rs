@@ -19,7 +19,7 @@ const TICK_BITS: u32 = 9;
 /// The lowest digit counts up to half a millisecond, which is more than most network delays.
 const DIGIT_BITS: u32 = 10;
 
-/// So many digits count up to six days. All that is later has the last tick.
+/// Four digits count up to six days. All that is later has the last tick.
 const DIGITS: u32 = 4;
 const LAST_TICK: u64 = (1 << (DIGITS * DIGIT_BITS)) - 1;
 

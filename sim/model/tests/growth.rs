@@ -123,7 +123,7 @@ fn run(name: &str, group: &str, timeline: &str) -> RunReport {
     Runner::new(Arc::new(plan), behaviour()).run(0, &mut NoTrace)
 }
 
-/// Runs a crowd of so many open commands, and returns how many were issued.
+/// Runs a crowd with `open` commands at once, and returns how many were issued.
 fn crowd((name, policy, command): (&str, &str, &str), open: u64) -> u64 {
     let (every, commands) = (200_000 / open, 2 * open);
     let group = format!(

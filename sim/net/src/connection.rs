@@ -248,6 +248,11 @@ impl Pipe {
     #[inline(always)]
     pub fn pop<M>(&mut self, items: &mut Items<M>) -> LinkId {
         let head = self.first;
+        let item = &items[head].value;
+        assert!(
+            item.timing.sent_at <= item.deliver_at,
+            "something arrives before it was sent"
+        );
         self.first = items.remove(head);
         if self.is_empty() {
             self.last = LinkId::END;

@@ -388,14 +388,7 @@ impl<M: Copy> Network<M> {
             return None;
         }
         let head = pipe.pop(&mut self.items);
-        let Item {
-            timing, deliver_at, ..
-        } = self.items[head].value;
-        let sent_at = timing.sent_at;
-        assert!(
-            sent_at <= deliver_at,
-            "something arrives before it was sent"
-        );
+        let sent_at = self.items[head].value.timing.sent_at;
         let more = if pipe.is_empty() {
             More::No
         } else if pipe.due(&self.items) <= agenda.now() {

@@ -60,7 +60,7 @@ impl Client {
             }
         }
         self.conns.sort_free();
-        // A look at the subscriptions too many does no harm.
+        // An extra look at the subscriptions does no harm.
         self.conns.has_lost = true;
         self.wakes.clear();
     }

@@ -33,7 +33,7 @@ impl Deadlines {
         self.0.len() / 2
     }
 
-    /// Makes room for so many units.
+    /// Makes room for `units` units.
     pub(super) fn reserve(&mut self, units: usize) {
         if units > self.leaves() {
             let wider = Deadlines(vec![Time::NEVER; 2 * units.next_power_of_two()]);

@@ -89,6 +89,9 @@ mod tests {
         numbers.end(0);
         numbers.end(1);
         assert!(numbers.units.is_empty());
+        numbers.issue(5, 3);
+        assert_eq!([numbers.unit(0), numbers.unit(3)], [None, Some(5)]);
+        numbers.end(3);
         numbers.issue(5, 8);
         assert_eq!([numbers.unit(3), numbers.unit(8)], [None, Some(5)]);
     }

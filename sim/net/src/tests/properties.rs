@@ -252,7 +252,7 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
 
 type Opened = std::rc::Rc<std::cell::RefCell<Vec<ConnId>>>;
 
-/// A network long after these acts, each so many milliseconds after the one before.
+/// A network long after these acts, each with its delay in milliseconds.
 fn performed(seed: u64, acts: &[(u64, Act)], takes_singles: bool) -> (Bench, Opened) {
     let mut bench = jittery();
     bench.agenda.reset(seed);

@@ -217,7 +217,7 @@ impl Server {
             false => Gate::UnknownCommand,
         };
         let (kind, verdict) = (request.command.kind(), GateVerdict::Rejected(gate, error));
-        self.trace_gate(slot, (request.tag, request.command.kind()), verdict, turn);
+        self.trace_gate(slot, (request.tag, kind), verdict, turn);
         self.forget_asking(slot, kind, verdict);
         self.spoil(slot, kind);
         self.reply(slot, request.tag, Reply::Error(error), turn);
