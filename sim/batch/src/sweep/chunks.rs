@@ -7,19 +7,21 @@ use std::ops::Range;
 /// holes; more than one, so that threads do not wait for each other.
 const MOST: u64 = 16;
 
-/// Deals out ranges of seeds in order.
+/// Deals out ranges of seeds in order, fewer toward the end: then all threads end together.
 pub(crate) struct Chunks {
     ranges: VecDeque<Range<u64>>,
-    size: u64,
+    /// Seeds in them.
+    left: u64,
+    threads: u64,
 }
 
 impl Chunks {
     /// Of these ranges, for as many threads.
     pub fn new(ranges: Vec<Range<u64>>, threads: usize) -> Chunks {
-        let seeds: u64 = ranges.iter().map(|range| range.end - range.start).sum();
         Chunks {
+            left: ranges.iter().map(|range| range.end - range.start).sum(),
             ranges: ranges.into(),
-            size: (seeds / (threads.max(1) as u64 * 8)).clamp(1, MOST),
+            threads: threads.max(1) as u64,
         }
     }
 }
@@ -29,7 +31,9 @@ impl Iterator for Chunks {
 
     fn next(&mut self) -> Option<Range<u64>> {
         let first = self.ranges.front_mut()?;
-        let end = first.end.min(first.start.saturating_add(self.size));
+        let size = (self.left / (self.threads * 8)).clamp(1, MOST);
+        let end = first.end.min(first.start.saturating_add(size));
+        self.left -= end - first.start;
         let taken = first.start..end;
         first.start = end;
         if first.is_empty() {
@@ -49,6 +53,13 @@ mod tests {
         let dealt: Vec<u64> = chunks.flatten().collect();
         let all: Vec<u64> = (0..40).chain(50..51).chain(60..1_000).collect();
         assert_eq!(dealt, all);
+    }
+
+    #[test]
+    fn the_last_seeds_are_dealt_out_one_by_one() {
+        let chunks = Chunks::new(vec![0..400, 500..1_000], 2);
+        let last = chunks.filter(|chunk| chunk.start >= 980);
+        assert_eq!(last.count(), 20);
     }
 
     #[test]

@@ -99,6 +99,10 @@ impl Latencies {
                     *found = step.value_iterated_to().min(self.longest);
                 }
             }
+            // The way on to a day is longer than many a run.
+            if below == count {
+                break;
+            }
         }
         let [p50_ns, p99_ns, p999_ns] = found;
         LatencyReport {
