@@ -1,5 +1,6 @@
 //! Figures for people: grouped digits, rates, histograms, tables.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use rebound_engine::Duration;
@@ -30,11 +31,11 @@ pub fn wrapped(text: &str, indent: &str) -> String {
 
 /// `text` broken into lines that fit the terminal when each is indented by `behind` columns. Without a
 /// terminal it stays one line, because programs read it by lines.
-pub fn hanging(text: &str, behind: usize) -> String {
+pub fn hanging(text: &str, behind: usize) -> Cow<'_, str> {
     let room = width::table().saturating_sub(behind);
-    match room < SOME_WORDS || text.chars().count() <= room {
-        true => text.to_owned(),
-        false => broken(text, "", room),
+    match room < SOME_WORDS || text.len() <= room || text.chars().count() <= room {
+        true => Cow::Borrowed(text),
+        false => Cow::Owned(broken(text, "", room)),
     }
 }
 

@@ -16,8 +16,6 @@ use crate::visible;
 /// code it would have had.
 pub struct Output {
     to: BufWriter<Stdout>,
-    /// The latest JSON. Its memory serves the next: a trace has millions of lines.
-    json: Vec<u8>,
     global: Global,
     color: bool,
     closed: bool,
@@ -78,7 +76,6 @@ impl Output {
         };
         Output {
             to: BufWriter::new(std::io::stdout()),
-            json: Vec::new(),
             global: global.clone(),
             color,
             closed: false,
@@ -151,7 +148,7 @@ impl Output {
     /// # Errors
     /// As [`Output::text`].
     pub fn json(&mut self, value: &impl Serialize) -> Result<(), Failure> {
-        self.json_text(|text| serde_json::to_writer_pretty(text, value))
+        self.json_text(serde_json::to_string_pretty(value))
     }
 
     /// Prints one JSON object on a line of its own.
@@ -159,22 +156,15 @@ impl Output {
     /// # Errors
     /// As [`Output::text`].
     pub fn json_line(&mut self, value: &impl Serialize) -> Result<(), Failure> {
-        self.json_text(|text| serde_json::to_writer(text, value))
+        self.json_text(serde_json::to_string(value))
     }
 
-    fn json_text(
-        &mut self,
-        write: impl FnOnce(&mut Vec<u8>) -> serde_json::Result<()>,
-    ) -> Result<(), Failure> {
+    fn json_text(&mut self, json: serde_json::Result<String>) -> Result<(), Failure> {
         if self.closed {
             return Ok(());
         }
-        self.json.clear();
-        write(&mut self.json)
-            .map_err(|error| Failure::usage(format!("cannot write JSON: {error}")))?;
-        self.json.push(b'\n');
-        let text = str::from_utf8(&self.json).expect("JSON is written in UTF-8");
-        let written = self.to.write_all(visible::json(text).as_bytes());
+        let json = json.map_err(|error| Failure::usage(format!("cannot write JSON: {error}")))?;
+        let written = writeln!(self.to, "{}", visible::json(&json));
         self.judge(written)
     }
 

@@ -1,6 +1,9 @@
 //! `rebound replay`: a run, event by event, or its state at an instant.
 
+mod lines;
 mod state;
+
+pub use lines::story_line;
 
 use std::iter::Peekable;
 
@@ -14,8 +17,8 @@ use crate::arguments::{Format, SeededRun, WindowArguments};
 use crate::cause;
 use crate::diagram::{self, Drawing, FirstTroubled};
 use crate::exit::{Exit, Failure};
-use crate::figures::{count, hanging, instant, wrapped};
-use crate::output::{Output, Style};
+use crate::figures::{count, wrapped};
+use crate::output::Output;
 use crate::progress;
 
 /// Arguments of `rebound replay`.
@@ -105,17 +108,22 @@ impl From<Kind> for StoryKind {
 
 /// Prints the run's story.
 ///
-/// It runs twice: once to learn which client is worth following, and once to print the story as it
-/// goes, so that the longest run needs no memory for its trace.
+/// The run is made twice, and printed as it goes, so that the longest needs no memory for its trace.
+/// The other run comes first if it has to say what is worth showing, and otherwise runs beside it.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     let mut filter = filter(arguments, &case)?;
-    let mut troubled = FirstTroubled::default();
-    let report = progress::alone(&case.title(), out, || case.run(&mut troubled))?;
     let drawn = match out.format() {
         Format::Text | Format::Json => arguments.diagram,
         Format::Mermaid | Format::Svg => true,
     };
+    let is_chosen = arguments.all || !arguments.client.is_empty();
+    if is_chosen && !drawn && !arguments.state {
+        let compare = case.reproduce_ahead();
+        return tell(arguments, &case, &filter, out, |told| Ok(compare(told)?));
+    }
+    let mut troubled = FirstTroubled::default();
+    let report = progress::alone(&case.title(), out, || case.run(&mut troubled))?;
     if arguments.state {
         if drawn {
             return Err(Failure::usage(
@@ -125,17 +133,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         state::show(&case, &report, &filter, out)?;
         return Ok(report.verdict.into());
     }
-    let shown = filter
-        .clients
-        .take_if(|clients| clients.is_empty() && arguments.client.is_empty());
-    if shown.is_some() {
+    if !is_chosen {
         let mut chosen = rebound_view::first_flagged(case.names(), &report);
         if drawn {
             chosen = chosen.or_else(|| troubled.client(&case));
         }
         filter.clients = Some(chosen.into_iter().collect());
     }
-    let exit = report.verdict.into();
     if drawn {
         let drawing = Drawing {
             width: arguments.width,
@@ -143,43 +147,63 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             limit: arguments.limit,
         };
         diagram::draw(&case, filter, &report, drawing, out)?;
-        return Ok(exit);
+        return Ok(report.verdict.into());
     }
+    tell(arguments, &case, &filter, out, |told| {
+        if *told == report {
+            return Ok(());
+        }
+        let (first, again) = (&report.trace_hash, &told.trace_hash);
+        Err(Failure::nondeterminism(mismatch(case.seed, first, again)))
+    })
+}
+
+/// Makes the run and prints its story. It has a verdict if `verify` finds the other run the same.
+fn tell(
+    arguments: &Arguments,
+    case: &Case,
+    filter: &Filter,
+    out: &mut Output,
+    verify: impl FnOnce(&RunReport) -> Result<(), Failure>,
+) -> Result<Exit, Failure> {
     let marks = match arguments.cause {
-        true => cause::of(&case, out)?.marks(),
+        true => cause::of(case, out)?.marks(),
         false => Vec::new(),
     };
     let mut telling = Telling {
         run: Run::new(&case.plan, case.behaviour),
         story: Story::default(),
-        marks: marks.into_iter().peekable(),
-        filter: &filter,
-        width: case.names().width(),
-        left: arguments.limit.unwrap_or(u64::MAX),
-        cut: 0,
-        told: 0,
-        failure: None,
-        out,
+        filter,
+        printer: Printer {
+            marks: marks.into_iter().peekable(),
+            width: case.names().width(),
+            left: arguments.limit.unwrap_or(u64::MAX),
+            cut: 0,
+            told: 0,
+            gathered: String::new(),
+            failure: None,
+            out,
+        },
     };
-    let again = case.run(&mut telling)?;
-    if telling.failure.is_none() {
-        let rest = telling.story.finish(&telling.run);
-        telling.print_all(rest);
-        telling.print_marks(u64::MAX);
+    let report = case.run(&mut telling);
+    let mut printer = telling.printer;
+    if report.is_ok() {
+        for line in telling.story.finish(&telling.run) {
+            printer.print(&line);
+        }
+        printer.print_marks(u64::MAX);
     }
-    let (told, cut, failure) = (telling.told, telling.cut, telling.failure);
-    if let Some(failure) = failure {
+    printer.hand_over();
+    let (report, told, cut) = (report?, printer.told, printer.cut);
+    if let Some(failure) = printer.failure {
         return Err(failure);
     }
-    if again != report {
-        let (first, again) = (&report.trace_hash, &again.trace_hash);
-        return Err(Failure::nondeterminism(mismatch(case.seed, first, again)));
-    }
+    verify(&report)?;
     if !out.json_wanted() && !out.quiet() {
         let text = closing_words(out, &report, told, cut);
         out.text(&text)?;
     }
-    Ok(exit)
+    Ok(report.verdict.into())
 }
 
 fn filter(arguments: &Arguments, case: &Case) -> Result<Filter, Failure> {
@@ -227,27 +251,47 @@ fn closing_words(out: &Output, report: &RunReport, told: u64, cut: u64) -> Strin
 
 type Marks = std::vec::IntoIter<StoryLine>;
 
+/// Bytes of lines that are checked and written at a time.
+const GATHERED: usize = 1 << 15;
+
 /// Prints a run's story while the run goes on.
 struct Telling<'a> {
     run: Run,
     story: Story,
+    filter: &'a Filter,
+    printer: Printer<'a>,
+}
+
+impl Sink for Telling<'_> {
+    fn record(&mut self, record: &Record) {
+        if !self.printer.out.closed() {
+            self.run.observe(record);
+            let print = |line: &StoryLine| self.printer.print(line);
+            self.story.tell_each(&self.run, record, self.filter, print);
+        }
+    }
+}
+
+/// Prints lines up to a limit, with the marks between them.
+struct Printer<'a> {
     /// What is still to be told of the run's cause.
     marks: Peekable<Marks>,
-    filter: &'a Filter,
     width: usize,
     left: u64,
     cut: u64,
     told: u64,
+    /// Lines that the output does not have yet.
+    gathered: String,
     failure: Option<Failure>,
     out: &'a mut Output,
 }
 
-impl Telling<'_> {
-    fn print_all(&mut self, lines: Vec<StoryLine>) {
-        for line in lines {
+impl Printer<'_> {
+    fn print(&mut self, line: &StoryLine) {
+        if self.marks.peek().is_some() {
             self.print_marks(line.at_ns);
-            self.print_one(&line);
         }
+        self.print_one(line);
     }
 
     /// Prints what belongs before something at `until`.
@@ -260,42 +304,23 @@ impl Telling<'_> {
     fn print_one(&mut self, line: &StoryLine) {
         if self.left == 0 {
             self.cut += 1;
-        } else if self.failure.is_none() {
-            self.left -= 1;
-            self.told += 1;
-            self.failure = self.print(line).err();
-        }
-    }
-
-    fn print(&mut self, line: &StoryLine) -> Result<(), Failure> {
-        if self.out.json_wanted() {
-            return self.out.json_line(line);
-        }
-        self.out.text(&story_line(self.out, line, self.width))
-    }
-}
-
-/// A line of a story, where names have this width.
-pub fn story_line(out: &Output, line: &StoryLine, width: usize) -> String {
-    let start = format!("{:>12}  {:<width$}  ", instant(line.at_ns), line.who);
-    let indent = start.chars().count();
-    let lines = hanging(&line.words, indent);
-    let lines = lines.lines().map(|words| match line.bounce {
-        true => out.paint(Style::Bad, words),
-        false => words.to_owned(),
-    });
-    let words: Vec<String> = lines.collect();
-    let below = format!("\n{:indent$}", "");
-    format!("{start}{}\n", words.join(&below))
-}
-
-impl Sink for Telling<'_> {
-    fn record(&mut self, record: &Record) {
-        if self.failure.is_some() || self.out.closed() {
             return;
         }
-        self.run.observe(record);
-        let lines = self.story.tell(&self.run, record, self.filter);
-        self.print_all(lines);
+        self.left -= 1;
+        self.told += 1;
+        match self.out.json_wanted() {
+            true => lines::append_json(line, &mut self.gathered),
+            false => lines::append_text(self.out, line, self.width, &mut self.gathered),
+        }
+        if self.gathered.len() >= GATHERED {
+            self.hand_over();
+        }
+    }
+
+    fn hand_over(&mut self) {
+        if let Err(failure) = self.out.text(&self.gathered) {
+            self.failure = Some(failure);
+        }
+        self.gathered.clear();
     }
 }

@@ -14,6 +14,7 @@ use super::choice::{ChoiceName, Decided, Schedule, Topic};
 use super::distribution::Distribution;
 use super::named::{Calm, Following, Question, Recording, Subject, Subjects, Unnamed};
 use super::odds::Odds;
+use super::prefetch;
 use super::time::{Duration, Time};
 
 /// A stream that has been registered with [`Chooser::stream`].
@@ -83,7 +84,7 @@ enum Mode {
 }
 
 /// Draws that are made at a time: the four blocks that ChaCha works out side by side.
-const DRAWS: u64 = 32;
+const DRAWS: u8 = 32;
 
 /// The draws that a stream has ready.
 #[repr(align(64))]
@@ -94,11 +95,12 @@ struct Batch([[u8; 8]; DRAWS as usize]);
 pub struct Chooser {
     key: [u8; 32],
     mode: Mode,
-    /// By stream: how many draws it has taken under the present key.
-    drawn: Vec<u64>,
+    /// By stream: the place of its next draw in its batch, or [`DRAWS`] if that is used up. One byte
+    /// each, so that those of a large world stay in the cache.
+    next: Vec<u8>,
     batches: Vec<Batch>,
-    /// By stream: its number among ChaCha's.
-    numbers: Vec<u64>,
+    /// By stream: its number among ChaCha's, and how many batches it has had under the present key.
+    sources: Vec<(u64, u64)>,
     names: Vec<StreamName>,
     /// The present, for who wants to know when something was decided.
     pub(crate) now: Time,
@@ -114,9 +116,9 @@ impl Chooser {
     pub fn stream(&mut self, name: impl Into<StreamName>) -> StreamId {
         let id = u32::try_from(self.names.len()).expect("fewer than 2^32 streams");
         let name = name.into();
-        self.drawn.push(0);
+        self.next.push(DRAWS);
         self.batches.push(Batch(Default::default()));
-        self.numbers.push(xxh3_64(name.name.as_bytes()));
+        self.sources.push((xxh3_64(name.name.as_bytes()), 0));
         self.names.push(name);
         StreamId(id)
     }
@@ -140,7 +142,10 @@ impl Chooser {
         self.key = [0; 32];
         self.key[..8].copy_from_slice(&seed.to_le_bytes());
         self.key[8..24].copy_from_slice(&purpose);
-        self.drawn.fill(0);
+        self.next.fill(DRAWS);
+        for (_, batches) in &mut self.sources {
+            *batches = 0;
+        }
     }
 
     /// From here to the next [`reset`](Self::reset), keeps every answer that is not the calmest,
@@ -300,22 +305,38 @@ impl Chooser {
     #[inline(always)]
     fn draw(&mut self, stream: StreamId) -> u64 {
         let place = stream.0 as usize;
-        let before = self.drawn[place];
-        self.drawn[place] += 1;
-        if before.is_multiple_of(DRAWS) {
-            self.refill(place, before);
+        let next = self.next[place];
+        self.next[place] = next + 1;
+        match self.batches[place].0.get(usize::from(next)) {
+            Some(ready) => u64::from_le_bytes(*ready),
+            None => self.draw_from_new_batch(place),
         }
-        u64::from_le_bytes(self.batches[place].0[(before % DRAWS) as usize])
     }
 
-    /// Makes the batch that follows `before` draws. ChaCha can begin anywhere, so no stream keeps a
-    /// generator.
+    /// [Prefetches](prefetch) the next draw of a stream.
+    #[inline(always)]
+    pub fn prefetch(&self, stream: StreamId) {
+        let place = stream.0 as usize;
+        let batch = &self.batches[place];
+        if let Some(ready) = batch.0.get(usize::from(self.next[place])) {
+            prefetch::beginning(ready, 1);
+        } else {
+            prefetch::whole(batch);
+            prefetch::whole(&self.sources[place]);
+        }
+    }
+
+    /// ChaCha can begin anywhere, so no stream keeps a generator.
     #[cold]
-    fn refill(&mut self, place: usize, before: u64) {
+    fn draw_from_new_batch(&mut self, place: usize) -> u64 {
+        let (number, batches) = &mut self.sources[place];
         let mut generator = ChaCha8Rng::from_seed(self.key);
-        generator.set_stream(self.numbers[place]);
-        generator.set_word_pos(u128::from(before) * 2);
+        generator.set_stream(*number);
+        generator.set_word_pos(u128::from(*batches) * u128::from(DRAWS) * 2);
         generator.fill_bytes(self.batches[place].0.as_flattened_mut());
+        *batches += 1;
+        self.next[place] = 1;
+        u64::from_le_bytes(self.batches[place].0[0])
     }
 
     #[cold]

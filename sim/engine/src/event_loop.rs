@@ -1,6 +1,7 @@
 //! The loop that runs a world through virtual time, in two phases and within a budget.
 
 use super::chooser::{Chooser, StreamId};
+use super::prefetch::Stage;
 use super::queue::Queue;
 use super::time::Time;
 
@@ -34,6 +35,16 @@ pub trait World {
     fn memory(&self) -> u64 {
         0
     }
+
+    /// Whether the world is too large for the processor's cache, so that [`World::prefetch`] pays. By
+    /// default it is not.
+    fn is_large(&self) -> bool {
+        false
+    }
+
+    /// [Prefetches](crate::prefetch) for an event that is likely to come soon. Asked only of a large
+    /// world, and perhaps for an event that is long over.
+    fn prefetch(&self, _event: Self::Event, _stage: Stage, _chooser: &Chooser) {}
 
     /// Whether anything can still come from outside, such as the bytes of a real socket. By default
     /// a world is closed.
@@ -241,11 +252,15 @@ impl<E: Copy> Agenda<E> {
         limits: &Limits,
         draining: bool,
     ) -> Option<Stop> {
+        let (is_large, mut upcoming) = (world.is_large(), None);
         while let Some((at, event)) = self.queue.pop_before(end) {
             assert!(at >= self.chooser.now, "time runs forward");
             self.chooser.now = at;
             self.events += 1;
             world.handle(event, self);
+            if is_large && let Some(soon) = self.queue.upcoming() {
+                self.prefetch(world, soon, upcoming.get_or_insert([soon; 3]));
+            }
             if draining && world.settled() {
                 return Some(Stop::Settled);
             }
@@ -267,6 +282,17 @@ impl<E: Copy> Agenda<E> {
             }
         }
         None
+    }
+
+    /// Takes each of the `upcoming` events to its next stage, and a new one to the first.
+    #[inline(never)]
+    fn prefetch<W: World<Event = E>>(&self, world: &W, new: E, upcoming: &mut [E; 3]) {
+        let [second, third, fourth] = *upcoming;
+        *upcoming = [new, second, third];
+        world.prefetch(new, Stage::First, &self.chooser);
+        world.prefetch(second, Stage::Second, &self.chooser);
+        world.prefetch(third, Stage::Third, &self.chooser);
+        world.prefetch(fourth, Stage::Fourth, &self.chooser);
     }
 }
 

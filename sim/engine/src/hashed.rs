@@ -45,7 +45,7 @@ macro_rules! numbers {
             #[inline(always)]
             fn put(&self, bytes: &mut Bytes, at: usize) -> usize {
                 const WIDTH: usize = size_of::<$number>();
-                bytes[at..at + WIDTH].copy_from_slice(&self.to_le_bytes());
+                *bytes[at..].first_chunk_mut().expect("room for a record") = self.to_le_bytes();
                 at + WIDTH
             }
 

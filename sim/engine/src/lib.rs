@@ -23,6 +23,7 @@ mod named;
 mod normal_quantiles;
 mod odds;
 mod pool;
+pub mod prefetch;
 mod queue;
 mod time;
 

@@ -5,7 +5,7 @@
 
 use std::ops::{Index, IndexMut};
 
-use super::memory;
+use super::{memory, prefetch};
 
 /// Where a link is in its [`Pool`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,6 +76,18 @@ impl<T> Pool<T> {
     #[inline(always)]
     pub fn get(&self, id: LinkId) -> Option<&Link<T>> {
         self.links.get(id.0 as usize)
+    }
+
+    /// [Prefetches](prefetch) a link.
+    #[inline(always)]
+    pub fn prefetch(&self, id: LinkId) {
+        prefetch::element(&self.links, id.0 as usize);
+    }
+
+    /// Prefetches the link that is used next.
+    #[inline(always)]
+    pub fn prefetch_free(&self) {
+        self.prefetch(self.free);
     }
 
     /// The values of the list that begins at `first`, with their links' ids.

@@ -27,6 +27,9 @@ const LAST_TICK: u64 = (1 << (DIGITS * DIGIT_BITS)) - 1;
 const BUCKETS: usize = (DIGITS as usize) << DIGIT_BITS;
 const _: () = assert!(BUCKETS == 64 * 64);
 
+/// A tick with this many events is one of a burst, which the next tick is likely to go on with.
+const BURST: usize = 6;
+
 /// A pending event.
 struct Entry<E> {
     at: Time,
@@ -53,8 +56,11 @@ pub struct Queue<E> {
     occupied: [u64; 64],
     /// A bit for each of those words that is not zero.
     occupied_words: u64,
-    /// The present tick.
+    /// The present tick. It may lag behind the latest event in its lowest digit, which moves no entry.
     present: u64,
+    /// Each walks through a bucket while the events of the one before it happen: through that of a
+    /// single tick, and through a wider one.
+    scouts: [LinkId; 2],
     pushed: u32,
     popped: u32,
 }
@@ -68,6 +74,7 @@ impl<E: Copy> Default for Queue<E> {
             occupied: [0; 64],
             occupied_words: 0,
             present: 0,
+            scouts: [LinkId::END; 2],
             pushed: 0,
             popped: 0,
         }
@@ -132,7 +139,6 @@ impl<E: Copy> Queue<E> {
         }
         self.entries.remove(id);
         self.popped += 1;
-        self.present = self.present.max(tick(at));
         Some((at, event))
     }
 
@@ -156,7 +162,11 @@ impl<E: Copy> Queue<E> {
     fn unlink_earliest(&mut self) -> Option<LinkId> {
         while self.due.is_empty() {
             let (bucket, first) = self.empty_first_bucket()?;
-            if self.entries[first].next == LinkId::END {
+            let (link, is_one_tick) = (&self.entries[first], bucket >> DIGIT_BITS == 0);
+            if link.next == LinkId::END {
+                if !is_one_tick {
+                    self.present = tick(link.value.at);
+                }
                 return Some(first);
             }
             self.spread(bucket, first);
@@ -187,6 +197,26 @@ impl<E: Copy> Queue<E> {
             self.place(id, tick(link.value.at));
             id = next;
         }
+        let following = self.buckets[(bucket + 1) % BUCKETS];
+        if lower_bits > 0 {
+            self.scouts = [LinkId::END, following];
+        } else if self.due.len() >= BURST {
+            self.scouts[0] = following;
+        }
+    }
+
+    /// Another event that is likely to come soon. It is a guess: some are left out, and one may have
+    /// happened already.
+    #[inline(always)]
+    pub(crate) fn upcoming(&mut self) -> Option<E> {
+        let scout = self
+            .scouts
+            .iter_mut()
+            .find(|scout| **scout != LinkId::END)?;
+        let link = &self.entries[*scout];
+        *scout = link.next;
+        self.entries.prefetch(link.next);
+        Some(link.value.event)
     }
 
     /// Bytes that `pending` events take, if all are due at once.
@@ -210,6 +240,7 @@ impl<E: Copy> Queue<E> {
         self.due.clear();
         while self.empty_first_bucket().is_some() {}
         self.present = 0;
+        self.scouts = [LinkId::END; 2];
         self.pushed = 0;
         self.popped = 0;
     }
@@ -277,6 +308,26 @@ mod tests {
                     now = earliest.min(ahead);
                 }
             }
+        }
+    }
+
+    /// Events that are spread thinly, and a burst.
+    #[test]
+    fn most_events_are_foreseen_shortly_before_they_come() {
+        for apart in [20_000, 20] {
+            let mut queue = Queue::default();
+            for event in 0..10_000_u64 {
+                queue.push(Time(event * apart), 0, event);
+            }
+            let mut foreseen = std::collections::BTreeSet::new();
+            while let Some((_, now)) = queue.pop() {
+                foreseen.extend(
+                    queue
+                        .upcoming()
+                        .filter(|soon| (now + 1..now + 60).contains(soon)),
+                );
+            }
+            assert!(foreseen.len() > 9_000, "{}", foreseen.len());
         }
     }
 

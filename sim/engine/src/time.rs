@@ -174,40 +174,55 @@ impl Duration {
     }
 }
 
-impl fmt::Display for Duration {
-    /// Prints in the largest unit that is not more than the span, with up to three decimals
-    /// (truncated): `1.25ms`.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Duration {
+    /// Appends it in the largest unit that is not more than the span, with up to three decimals
+    /// (truncated): `1.25ms`. A trace has one in most lines, and this is faster than `Display`.
+    pub fn append_to(self, text: &mut String) {
         let (unit, scale) = UNITS[1..]
             .iter()
             .find(|(_, scale)| self.0 >= *scale)
             .unwrap_or(&("s", 1_000_000_000));
-        let (whole, rest) = (self.0 / scale, self.0 % scale);
-        // A trace has one in most lines, so it takes no memory unless it is to be padded.
-        let mut pad = |text: fmt::Arguments<'_>| match f.width() {
-            Some(_) => f.pad(&text.to_string()),
-            None => f.write_fmt(text),
-        };
-        match rest * 1_000 / scale {
-            0 => pad(format_args!("{whole}{unit}")),
-            part if part % 100 == 0 => pad(format_args!("{whole}.{}{unit}", part / 100)),
-            part if part % 10 == 0 => pad(format_args!("{whole}.{:02}{unit}", part / 10)),
-            part => pad(format_args!("{whole}.{part:03}{unit}")),
+        text.push_str(itoa::Buffer::new().format(self.0 / scale));
+        let mut thousandths = self.0 % scale * 1_000 / scale;
+        if thousandths > 0 {
+            text.push('.');
         }
+        while thousandths > 0 {
+            text.push(char::from(b'0' + (thousandths / 100) as u8));
+            thousandths = thousandths % 100 * 10;
+        }
+        text.push_str(unit);
+    }
+}
+
+impl fmt::Display for Duration {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut text = String::with_capacity(16);
+        self.append_to(&mut text);
+        f.pad(&text)
+    }
+}
+
+impl Time {
+    /// Appends it as seconds with microseconds, aligned for columns: `1.204113s`.
+    pub fn append_to(self, text: &mut String) {
+        if self == Time::NEVER {
+            return text.push_str("never");
+        }
+        let (mut digits, micros) = (itoa::Buffer::new(), self.0 / 1_000);
+        text.push_str(digits.format(micros / 1_000_000));
+        text.push('.');
+        // The one in front keeps the zeros behind it.
+        text.push_str(&digits.format(1_000_000 + micros % 1_000_000)[1..]);
+        text.push('s');
     }
 }
 
 impl fmt::Display for Time {
-    /// Prints seconds with microseconds, aligned for columns: `1.204113s`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if *self == Time::NEVER {
-            return f.pad("never");
-        }
-        f.pad(&format!(
-            "{}.{:06}s",
-            self.0 / 1_000_000_000,
-            self.0 % 1_000_000_000 / 1_000
-        ))
+        let mut text = String::with_capacity(16);
+        self.append_to(&mut text);
+        f.pad(&text)
     }
 }
 

@@ -12,7 +12,7 @@ use rebound_engine::{Chooser, StreamId, Time};
 use rebound_sim::Runner;
 use rebound_sim::client::{self, Client, ClientId, ClientSpec, Context, Workload};
 use rebound_sim::scenario::{self, Plan};
-use rebound_sim::trace::NoTrace;
+use rebound_sim::trace::{NoTrace, TraceHash};
 use rebound_sim::valkey::{AddressBook, Command, Reply, Topologies, WriteId};
 use serde_json::json;
 
@@ -36,7 +36,34 @@ fn run(criterion: &mut Criterion, name: &str, samples: usize, plan: Plan) {
 fn two_hundred_clients(criterion: &mut Criterion) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/two-hundred-clients.json");
     let plan = scenario::load(&file).unwrap_or_else(|error| panic!("{error}"));
-    run(criterion, "two hundred clients", 20, plan);
+    run(criterion, "two hundred clients", 20, plan.clone());
+    records(criterion, plan);
+}
+
+/// A run whose records are kept, and their hash alone; the throughput is records.
+fn records(criterion: &mut Criterion, plan: Plan) {
+    let (mut runner, mut records) = (Runner::new(Arc::new(plan), behaviour()), Vec::new());
+    runner.run(0, &mut records);
+    let mut group = criterion.benchmark_group("records");
+    group
+        .throughput(Throughput::Elements(records.len() as u64))
+        .sample_size(20);
+    group.bench_function("kept", |bench| {
+        bench.iter(|| {
+            records.clear();
+            runner.run(0, &mut records)
+        });
+    });
+    group.bench_function("hashed", |bench| {
+        bench.iter(|| {
+            let mut hash = TraceHash::default();
+            for record in &records {
+                hash.absorb(record.at, &record.event);
+            }
+            hash.finish()
+        });
+    });
+    group.finish();
 }
 
 /// The same with 10,000 clients, which think for a second: fewer commands, but far more memory

@@ -97,23 +97,66 @@ const SHAPES: [Shape; 9] = [
     },
 ];
 
-/// What one client has many of at the same time: its name, the client's policy, and its commands. The
-/// server is paused while they arrive.
-const CROWDS: [(&str, &str, &str); 3] = [
-    (
-        "deadlines",
-        r#"{"preset": "warm", "command_timeout": "200ms", "on_timeout": "keep"}"#,
-        "get",
-    ),
-    ("backlog", r#""warm""#, "get"),
-    ("subscriptions", r#""warm""#, "subscribe"),
+/// Something that one client has many of at the same time.
+struct Crowd {
+    name: &'static str,
+    policy: &'static str,
+    workload: &'static str,
+    timeline: &'static str,
+}
+
+const WARM: &str = r#""warm""#;
+const PAUSE: &str =
+    r#"{"at": "5ms", "do": {"command": {"node": "old", "run": ["CLIENT PAUSE 700 ALL"]}}}"#;
+const RESET: &str = r#"{"at": "500ms", "do": {"reset": {"from": "clients", "to": "old"}}}"#;
+const CUT: &str =
+    r#"{"at": "0ms", "do": {"cut": {"from": "clients", "to": "old", "lasts": "400ms"}}}"#;
+const POPS: &str = r#""mix": {"blpop": 1}, "blpop_timeout": "0""#;
+
+const CROWDS: [Crowd; 6] = [
+    Crowd {
+        name: "deadlines",
+        policy: r#"{"preset": "warm", "command_timeout": "200ms", "on_timeout": "keep"}"#,
+        workload: r#""mix": {"get": 1}"#,
+        timeline: PAUSE,
+    },
+    Crowd {
+        name: "backlog",
+        policy: WARM,
+        workload: r#""mix": {"get": 1}"#,
+        timeline: PAUSE,
+    },
+    Crowd {
+        name: "subscriptions",
+        policy: WARM,
+        workload: r#""mix": {"subscribe": 1}"#,
+        timeline: PAUSE,
+    },
+    Crowd {
+        name: "pops",
+        policy: WARM,
+        workload: POPS,
+        timeline: RESET,
+    },
+    Crowd {
+        name: "unanswered",
+        policy: r#"{"preset": "warm", "dial_timeout": "300ms"}"#,
+        workload: POPS,
+        timeline: CUT,
+    },
+    Crowd {
+        name: "unsent",
+        policy: r#"{"preset": "warm", "unsent_timeout": "200ms"}"#,
+        workload: r#""mix": {"get": 1}"#,
+        timeline: CUT,
+    },
 ];
 
-/// A run of two nodes and one group of clients.
-fn run(name: &str, group: &str, timeline: &str) -> RunReport {
+/// A run of two nodes and one group of clients. `more` are further fields of its scenario.
+fn run(name: &str, group: &str, timeline: &str, more: &str) -> RunReport {
     let most = r#""config": {"maxclients": 100000}"#;
     let text = format!(
-        r#"{{"name": "{name}",
+        r#"{{"name": "{name}", {more}
             "nodes": [{{"name": "old", {most}}}, {{"name": "new", "replica_of": "old", {most}}}],
             "clients": [{{"name": "app", "start": "old", {group}}}],
             "timeline": [{timeline}],
@@ -124,16 +167,26 @@ fn run(name: &str, group: &str, timeline: &str) -> RunReport {
 }
 
 /// Runs a crowd with `open` commands at once, and returns how many were issued.
-fn crowd((name, policy, command): (&str, &str, &str), open: u64) -> u64 {
+fn crowd(crowd: &Crowd, open: u64) -> u64 {
+    let Crowd {
+        policy, workload, ..
+    } = crowd;
     let (every, commands) = (200_000 / open, 2 * open);
     let group = format!(
         r#""count": 1, "policy": {policy}, "arrive": "0ms",
            "workload": {{"pace": {{"open": {{"every": "{every}us", "max_open": {open}}}}},
-                        "mix": {{"{command}": 1}}, "commands": {commands}}}"#
+                        {workload}, "commands": {commands}}}"#
     );
-    let pause =
-        r#"{"at": "5ms", "do": {"command": {"node": "old", "run": ["CLIENT PAUSE 700 ALL"]}}}"#;
-    run(name, &group, pause).commands.issued
+    run(crowd.name, &group, crowd.timeline, "").commands.issued
+}
+
+/// All ask a Sentinel and listen to it, and then are cut off from it. Returns the number of events.
+fn listeners(clients: u64) -> u64 {
+    let group = format!(
+        r#""count": {clients}, "policy": "go-redis-sentinel", "workload": {{"commands": 1}}"#
+    );
+    let reset = RESET.replace("old", "sentinel/0");
+    run("listeners", &group, &reset, r#""sentinel": {},"#).events
 }
 
 /// All watch one key, and then all write it. No client of a scenario says `WATCH`. Returns the number of
@@ -161,14 +214,18 @@ impl Shape {
         let group = format!(
             r#""count": {clients}, "policy": "warm", "arrive": {arrive}, "workload": {{{pace}{workload}}}"#
         );
-        run(name, &group, timeline).events
+        run(name, &group, timeline, "").events
     }
 }
 
 /// The instructions that a run takes in a process of its own, and its events.
 fn counted(name: &str, clients: u64) -> (u64, u64) {
     let output = Command::new("valgrind")
-        .args(["--tool=callgrind", "--callgrind-out-file=/dev/null"])
+        .args([
+            "--tool=cachegrind",
+            "--cache-sim=no",
+            "--cachegrind-out-file=/dev/null",
+        ])
         .arg(std::env::current_exe().expect("this program has a path"))
         .args(["--exact", "a_counted_run", "--ignored", "--nocapture"])
         .env(ASKED, format!("{name} {clients}"))
@@ -179,10 +236,10 @@ fn counted(name: &str, clients: u64) -> (u64, u64) {
     let number = |text: &str, name: &str| -> u64 {
         let after = text.split(name).nth(1);
         let digits = after.and_then(|after| after.split_whitespace().next());
-        let number = digits.and_then(|digits| digits.parse().ok());
+        let number = digits.and_then(|digits| digits.replace(',', "").parse().ok());
         number.unwrap_or_else(|| panic!("no number after {name:?} in\n{}{}", said[0], said[1]))
     };
-    (number(&said[1], "Collected :"), number(&said[0], "events:"))
+    (number(&said[1], "refs:"), number(&said[0], "events:"))
 }
 
 /// Not a test: what the tests below run under valgrind.
@@ -200,8 +257,10 @@ fn a_counted_run() {
         let many = clients.parse().ok()?;
         if let Some(shape) = SHAPES.iter().find(|shape| shape.name == name) {
             Some(shape.run(many))
-        } else if let Some(of_one) = CROWDS.into_iter().find(|crowd| crowd.0 == name) {
+        } else if let Some(of_one) = CROWDS.iter().find(|crowd| crowd.name == name) {
             Some(crowd(of_one, many))
+        } else if name == "listeners" {
+            Some(listeners(many))
         } else {
             (name == "watchers").then(|| watchers(many))
         }
@@ -251,4 +310,8 @@ shapes! {
     deadlines_of_one_client_cost_the_same_with_many: "deadlines",
     commands_that_had_to_wait_cost_the_same_with_many: "backlog",
     subscriptions_of_one_client_cost_the_same_with_many: "subscriptions",
+    pops_of_one_client_cost_the_same_with_many: "pops",
+    unanswered_dials_of_one_client_cost_the_same_with_many: "unanswered",
+    commands_that_give_up_on_a_connection_cost_the_same_with_many: "unsent",
+    clients_of_sentinels_cost_the_same_with_many: "listeners",
 }

@@ -22,6 +22,7 @@ mod nagle;
 mod network;
 mod note;
 mod path;
+mod prefetch;
 mod retries;
 mod sending;
 #[cfg(test)]

@@ -71,7 +71,7 @@ impl PathFaults {
 /// What never changes about a direction of a path. Each pipe has a copy, at hand for its segments.
 #[derive(Copy, Clone)]
 pub(super) struct Route {
-    latencies: StreamId,
+    pub latencies: StreamId,
     profile: u16,
 }
 

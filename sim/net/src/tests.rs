@@ -47,8 +47,8 @@ struct Wire {
     network: Network<u32>,
     script: Vec<Option<Step>>,
     log: Vec<(Time, ConnId, Seen)>,
-    /// Whether it tries [`Network::take_single`] first.
-    takes_singles: bool,
+    /// Whether random acts go by the short paths, of [`Network::send`] and [`Network::take_single`].
+    short_paths: bool,
 }
 
 impl World for Wire {
@@ -56,7 +56,7 @@ impl World for Wire {
 
     fn handle(&mut self, event: Event, agenda: &mut Agenda<Event>) {
         let now = agenda.now();
-        if self.takes_singles
+        if self.short_paths
             && let Event::Net(NetEvent::Arrives(conn, side)) = event
             && let Some((_, message)) = self.network.take_single(agenda, conn, side)
         {
@@ -116,7 +116,7 @@ impl Bench {
             network,
             script: Vec::new(),
             log: Vec::new(),
-            takes_singles: false,
+            short_paths: false,
         };
         Bench { wire, agenda }
     }

@@ -15,6 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::run::Run;
+use crate::words::Text;
 use condense::{Condenser, Treatment};
 use phrases::Phrases;
 pub(super) use phrases::is_handshake;
@@ -24,7 +25,7 @@ use rebound_sim::client::{ClientId, Note as ClientNote};
 use rebound_sim::scenario::{HostRole, Names};
 use rebound_sim::sentinel::Party;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Message, NodeId, Note as NodeNote};
+use rebound_sim::valkey::{NodeId, Note as NodeNote};
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
 /// What a line of a story is about.
@@ -178,10 +179,37 @@ struct Scene {
     other: Option<HostId>,
 }
 
+/// A line whose memory serves the next.
+#[derive(Clone)]
+struct Slate {
+    line: StoryLine,
+    /// That of `other`, while the line has none.
+    spare: String,
+}
+
+impl Default for Slate {
+    fn default() -> Slate {
+        let line = StoryLine {
+            at_ns: 0,
+            kind: StoryKind::Node,
+            who: String::new(),
+            other: None,
+            command: None,
+            bounce: false,
+            words: String::with_capacity(64),
+        };
+        Slate {
+            line,
+            spare: String::new(),
+        }
+    }
+}
+
 /// Tells a run: what was held back or counted so far. A copy goes on from where the original was.
 #[derive(Clone, Default)]
 pub struct Story {
     condenser: Condenser,
+    slate: Slate,
 }
 
 impl Story {
@@ -199,6 +227,24 @@ impl Story {
             self.condenser.forget(client, command);
         }
         lines
+    }
+
+    /// [`tell`](Self::tell), for who is done with a line before the next: it is faster to lend them.
+    pub fn tell_each(
+        &mut self,
+        run: &Run,
+        record: &Record,
+        filter: &Filter,
+        mut take: impl FnMut(&StoryLine),
+    ) {
+        if filter.condensed {
+            return self.tell(run, record, filter).iter().for_each(take);
+        }
+        let scene = scene(run.names(), &record.event);
+        if filter.admits(record.at, &scene, run.names()) {
+            write(run, record, &scene, false, &mut self.slate);
+            take(&self.slate.line);
+        }
     }
 
     /// The lines that remain to be printed when the run has ended.
@@ -358,16 +404,6 @@ pub fn line(run: &Run, record: &Record) -> StoryLine {
     tell(run, record, &scene, true)
 }
 
-/// A message in words.
-pub(super) fn message(run: &Run, message: Message) -> String {
-    let phrases = Phrases {
-        names: run.names(),
-        run,
-        condensed: true,
-    };
-    phrases.message(message)
-}
-
 /// Whom an event happens to, and the other host concerned.
 pub(super) fn hosts(run: &Run, event: &Event) -> (HostId, Option<HostId>) {
     let scene = scene(run.names(), event);
@@ -376,7 +412,25 @@ pub(super) fn hosts(run: &Run, event: &Event) -> (HostId, Option<HostId>) {
 
 /// The line of a record.
 fn tell(run: &Run, record: &Record, scene: &Scene, condensed: bool) -> StoryLine {
-    let (command, bounce) = match record.event {
+    let mut slate = Slate::default();
+    write(run, record, scene, condensed, &mut slate);
+    slate.line
+}
+
+/// Writes the line of a record over the one before.
+fn write(run: &Run, record: &Record, scene: &Scene, condensed: bool, slate: &mut Slate) {
+    let Slate { line, spare } = slate;
+    (line.at_ns, line.kind) = (record.at.nanos(), scene.kind);
+    line.who.clear();
+    line.who.push_str(run.host_name(scene.who));
+    if let Some(host) = scene.other {
+        let other = line.other.get_or_insert_with(|| std::mem::take(spare));
+        other.clear();
+        other.push_str(run.host_name(host));
+    } else if let Some(other) = line.other.take() {
+        *spare = other;
+    }
+    (line.command, line.bounce) = match record.event {
         Event::Client(
             _,
             ClientNote::Issued { command, .. }
@@ -414,13 +468,7 @@ fn tell(run: &Run, record: &Record, scene: &Scene, condensed: bool) -> StoryLine
         run,
         condensed,
     };
-    StoryLine {
-        at_ns: record.at.nanos(),
-        kind: scene.kind,
-        who: names.host(scene.who),
-        other: scene.other.map(|host| names.host(host)),
-        command,
-        bounce,
-        words: phrases.words(record),
-    }
+    let so_far = &mut line.words;
+    so_far.clear();
+    phrases.say(record, &mut Text { names, so_far });
 }

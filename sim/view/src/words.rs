@@ -1,17 +1,21 @@
 //! How commands, replies, states and faults read in a story.
 
+mod command;
 mod fault;
+mod text;
 
 pub(super) use fault::{ends, fault};
+pub(super) use text::{Phrase, Text, say};
+
+use std::fmt::Write;
 
 use rebound_net::{Closing, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
-use rebound_sim::scenario::{MONITORED, Names};
-use rebound_sim::sentinel::{self, EVENTS, HELLO};
+use rebound_sim::scenario::Names;
+use rebound_sim::sentinel;
 use rebound_sim::valkey::{
-    Addr, AddressBook, Belief, ClusterFailover, Command, Elements, Epoch, FailoverEnd,
-    FailoverState, NodeId, Redirect, ReplId, Reply, Role, SetSlot, Shutdown, SlotRange, SyncSlots,
-    UnblockReason, Value, WriteId,
+    Addr, Belief, Elements, Epoch, FailoverEnd, FailoverState, Offset, Redirect, RedirectKind,
+    ReplId, Reply, Role, Value, WriteId,
 };
 
 /// `1 redirect`, `2 redirects`.
@@ -70,274 +74,86 @@ fn epoch(epoch: Option<Epoch>) -> String {
     epoch.map_or(String::new(), |epoch| format!(" (epoch {epoch})"))
 }
 
-fn host_and_port(names: Names<'_>, addr: Addr) -> String {
-    names.address(addr).replacen(':', " ", 1)
-}
-
-/// A command with its arguments, as an operator would type it.
-pub(super) fn command(names: Names<'_>, command: Command) -> String {
-    let name = command.kind().name();
-    match command {
-        Command::MGet(key, more) => format!("MGET key:{key} and {more} more"),
-        Command::BlPop {
-            key, timeout_ms, ..
-        } => format!("BLPOP key:{key} {}", seconds(timeout_ms)),
-        Command::Subscribe(HELLO) => "SUBSCRIBE __sentinel__:hello".to_owned(),
-        Command::Subscribe(EVENTS) => "PSUBSCRIBE *".to_owned(),
-        Command::Hello(_) => "PUBLISH __sentinel__:hello".to_owned(),
-        Command::Sentinel(query) => sentinels_query(names, query),
-        Command::Subscribe(channel) => format!("SUBSCRIBE channel:{channel}"),
-        Command::Publish(channel) => format!("PUBLISH channel:{channel}"),
-        Command::Wait {
-            replicas,
-            timeout_ms,
-        } => format!("WAIT {replicas} {timeout_ms}"),
-        Command::ClientPause(kind, ms) => format!("{name} {ms} {}", kind.name()),
-        Command::ClientKill(kind) => format!("{name} TYPE {}", kind.name()),
-        Command::Failover {
-            to,
-            force,
-            timeout_ms,
-        } => failover_command(names, to, force, timeout_ms),
-        Command::FailoverAbort | Command::ShutdownAbort => format!("{name} ABORT"),
-        Command::FailoverMalformed(_) => "FAILOVER with unreadable arguments".to_owned(),
-        Command::ReplicaOf(Some(addr)) => format!("REPLICAOF {}", host_and_port(names, addr)),
-        Command::ReplicaOf(None) => "REPLICAOF NO ONE".to_owned(),
-        Command::ReplConfAddress(addr) => {
-            let port = names.address(addr);
-            let port = port.rsplit(':').next().unwrap_or_default();
-            format!("REPLCONF listening-port {port}")
-        }
-        Command::ReplConfCapa => "REPLCONF capa eof capa psync2".to_owned(),
-        Command::ReplConfVersion => "REPLCONF version".to_owned(),
-        Command::ReplConfCapaDualChannel => {
-            "REPLCONF capa eof capa psync2 capa dual-channel".to_owned()
-        }
-        Command::ClusterFailover(how) => match how {
-            ClusterFailover::Agreed => "CLUSTER FAILOVER".to_owned(),
-            ClusterFailover::Force => "CLUSTER FAILOVER FORCE".to_owned(),
-            ClusterFailover::Takeover => "CLUSTER FAILOVER TAKEOVER".to_owned(),
-        },
-        Command::ClusterSetSlot(slot, what) => {
-            format!("CLUSTER SETSLOT {} {}", slot.0, set_slot(names, what))
-        }
-        Command::ClusterMigrateSlots(slots, to) => migrate_slots(names, slots, to),
-        Command::ClusterSyncSlots(said) => sync_slots(said),
-        Command::ReplConfAck(offset) => format!("REPLCONF ACK {offset}"),
-        Command::Psync {
-            replid: None,
-            failover,
-            ..
-        } => format!("PSYNC ? -1{}", if failover { " FAILOVER" } else { "" }),
-        Command::Psync {
-            replid: Some(id),
-            offset,
-            failover,
-            epoch: said,
-        } => {
-            let failover = if failover {
-                " FAILOVER (\"take over\")"
-            } else {
-                ""
-            };
-            format!("PSYNC {} {offset}{failover}{}", replid(id), epoch(said))
-        }
-        Command::Get(key)
-        | Command::Set(key, _)
-        | Command::Incr(key, _)
-        | Command::Del(key, _)
-        | Command::LPush(key, _)
-        | Command::Script(_, key)
-        | Command::RPush(key, _)
-        | Command::XAdd(key, _)
-        | Command::XRead(key)
-        | Command::PfCount(key)
-        | Command::ObjectEncoding(key)
-        | Command::Watch(key) => format!("{name} key:{key}"),
-        Command::XReadBlock { key, timeout_ms } => format!("XREAD BLOCK {timeout_ms} key:{key}"),
-        Command::PExpire(key, ms) => format!("PEXPIRE key:{key} {ms}"),
-        Command::ClientUnblock(id, reason) => match reason {
-            UnblockReason::Timeout => format!("CLIENT UNBLOCK {id}"),
-            UnblockReason::Error => format!("CLIENT UNBLOCK {id} ERROR"),
-        },
-        Command::ConfigSet(setting) => {
-            format!("{name} {} {}", setting.parameter.name(), setting.text())
-        }
-        Command::ClusterPeer(_, node) => format!("{name} {}", names.node(node)),
-        Command::ClientCapaUnknown => "CLIENT CAPA of an unknown name".to_owned(),
-        Command::ClientCapaBare => "CLIENT CAPA without a name".to_owned(),
-        Command::DbSize
-        | Command::Scan
-        | Command::Keys
-        | Command::FlushAll(_)
-        | Command::Unwatch
-        | Command::Reset
-        | Command::Auth
-        | Command::Multi
-        | Command::Exec
-        | Command::Discard
-        | Command::Ping
-        | Command::Info
-        | Command::Role
-        | Command::ClientCapa
-        | Command::ClientUnpause
-        | Command::ConfigRewrite
-        | Command::ReadOnly
-        | Command::ReadWrite
-        | Command::Asking
-        | Command::ClusterSlots
-        | Command::ClusterNodes
-        | Command::ClusterShards
-        | Command::ClusterCancelSlotMigrations
-        | Command::ClusterBumpEpoch => name.to_owned(),
-        Command::Shutdown(how) => shutdown(how),
-        Command::Module(_, call) => {
-            let said = names.visit().and_then(|visit| visit.request(call));
-            said.unwrap_or(name).to_owned()
-        }
-    }
-}
-
-fn failover_command(
-    names: Names<'_>,
-    to: Option<Addr>,
-    force: bool,
-    timeout_ms: Option<u32>,
-) -> String {
-    let mut text = "FAILOVER".to_owned();
-    if let Some(to) = to {
-        text.push_str(&format!(" TO {}", host_and_port(names, to)));
-    }
-    if force {
-        text.push_str(" FORCE");
-    }
-    if let Some(ms) = timeout_ms {
-        text.push_str(&format!(" TIMEOUT {ms}"));
-    }
-    text
-}
-
-fn set_slot(names: Names<'_>, what: SetSlot) -> String {
-    match what {
-        SetSlot::Migrating(node) => format!("MIGRATING {}", names.node(node)),
-        SetSlot::Importing(node) => format!("IMPORTING {}", names.node(node)),
-        SetSlot::Node(node) => format!("NODE {}", names.node(node)),
-        SetSlot::Stable => "STABLE".to_owned(),
-    }
-}
-
-fn migrate_slots(names: Names<'_>, slots: SlotRange, to: NodeId) -> String {
-    let to = names.node(to);
-    format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slots} NODE {to}")
-}
-
-/// What the ends of a slot migration say to each other.
-fn sync_slots(said: SyncSlots) -> String {
-    let what = match said {
-        SyncSlots::Establish { slots, .. } => {
-            return format!("CLUSTER SYNCSLOTS ESTABLISH {slots}");
-        }
-        SyncSlots::Snapshot(_) => return "the keys of the slots".to_owned(),
-        SyncSlots::Write(_) => return "a write on one of the slots".to_owned(),
-        SyncSlots::Ack => "ACK",
-        SyncSlots::RequestPause => "REQUEST-PAUSE",
-        SyncSlots::Paused => "PAUSED",
-        SyncSlots::RequestFailover => "REQUEST-FAILOVER",
-        SyncSlots::FailoverGranted => "FAILOVER-GRANTED",
-    };
-    format!("CLUSTER SYNCSLOTS {what}")
-}
-
-fn shutdown(how: Shutdown) -> String {
-    let Shutdown {
-        nosave,
-        now,
-        failover,
-    } = how;
-    let words = [(nosave, " NOSAVE"), (now, " NOW"), (failover, " FAILOVER")];
-    let said = words
-        .iter()
-        .filter(|(said, _)| *said)
-        .map(|(_, word)| *word);
-    ["SHUTDOWN"].into_iter().chain(said).collect()
-}
-
-fn seconds(ms: u32) -> String {
-    if ms.is_multiple_of(1_000) {
-        (ms / 1_000).to_string()
-    } else {
-        format!("{}.{:03}", ms / 1_000, ms % 1_000)
-    }
-}
-
 /// A reply as the server writes it; what has no short form is described.
-pub(super) fn reply(names: Names<'_>, reply: Reply) -> String {
-    match reply {
-        Reply::Ok => "+OK".to_owned(),
-        Reply::Pong => "+PONG".to_owned(),
-        Reply::Queued => "+QUEUED".to_owned(),
-        Reply::Nil => "nil".to_owned(),
-        Reply::Int(n) => format!(":{n}"),
-        Reply::Value(write) => format!("the value of write {}", write.0),
-        Reply::Array(n) | Reply::Elements(Elements { count: n, .. }) => format!("an array of {n}"),
-        Reply::Subscribed => "the subscription's confirmation".to_owned(),
-        Reply::Published(_) => "a published message".to_owned(),
-        Reply::Error(kind) => kind.text().to_owned(),
-        Reply::Redirect(Redirect {
-            kind,
-            to,
-            epoch: said,
-            ..
-        }) => format!("-{kind} {}{}", names.address(to), epoch(said)),
-        Reply::Info {
-            belief: believed,
-            primary,
-            offset,
-            link_down_seconds: _,
-            particulars: _,
-        } => format!("\"{}, offset {offset}\"", belief(names, believed, primary)),
-        Reply::Continue {
-            replid: id,
-            epoch: said,
-        } => format!("+CONTINUE {}{}", replid(id), epoch(said)),
-        Reply::FullResync {
-            replid: id,
-            offset,
-            epoch: said,
-        } => format!("+FULLRESYNC {} {offset}{}", replid(id), epoch(said)),
-        Reply::NewLine => "an empty line (still alive)".to_owned(),
-        Reply::Topology(_) => "who serves each slot".to_owned(),
-        Reply::Reset => "+RESET".to_owned(),
-        Reply::ConfigEpoch { bumped, epoch } => {
-            let said = if bumped { "BUMPED" } else { "STILL" };
-            format!("+{said} {epoch}")
+impl Phrase for Reply {
+    fn say(self, text: &mut Text<'_>) {
+        let names = text.names;
+        match self {
+            Reply::Ok => say!(text, "+OK"),
+            Reply::Pong => say!(text, "+PONG"),
+            Reply::Queued => say!(text, "+QUEUED"),
+            Reply::Nil => say!(text, "nil"),
+            Reply::Int(n) => say!(text, ":", itoa::Buffer::new().format(n)),
+            Reply::Value(write) => say!(text, "the value of write ", write.0),
+            Reply::Array(n) | Reply::Elements(Elements { count: n, .. }) => {
+                say!(text, "an array of ", u64::from(n))
+            }
+            Reply::Subscribed => say!(text, "the subscription's confirmation"),
+            Reply::Published(_) => say!(text, "a published message"),
+            Reply::Error(kind) => say!(text, kind.text()),
+            Reply::Redirect(Redirect {
+                kind,
+                to,
+                epoch: said,
+                ..
+            }) => say!(text, "-", kind, " ", to, epoch(said)),
+            Reply::Info {
+                belief,
+                primary,
+                offset,
+                link_down_seconds: _,
+                particulars: _,
+            } => say!(
+                text,
+                "\"",
+                Believes(belief, primary),
+                ", offset ",
+                offset,
+                "\""
+            ),
+            Reply::Continue {
+                replid: id,
+                epoch: said,
+            } => say!(text, "+CONTINUE ", replid(id), epoch(said)),
+            Reply::FullResync {
+                replid: id,
+                offset,
+                epoch: said,
+            } => say!(text, "+FULLRESYNC ", replid(id), " ", offset, epoch(said)),
+            Reply::NewLine => say!(text, "an empty line (still alive)"),
+            Reply::Topology(_) => say!(text, "who serves each slot"),
+            Reply::Reset => say!(text, "+RESET"),
+            Reply::ConfigEpoch { bumped, epoch } => {
+                say!(text, if bumped { "+BUMPED " } else { "+STILL " }, epoch)
+            }
+            Reply::DualChannelSync => say!(text, "+DUALCHANNELSYNC"),
+            Reply::Encoding(encoding) => say!(text, encoding.name()),
+            Reply::Module(call) => {
+                let said = names.visit().and_then(|visit| visit.reply(call));
+                say!(text, said.unwrap_or("a reply"));
+            }
+            Reply::Sentinel(answer) => say!(text, sentinels_answer(names, answer)),
         }
-        Reply::DualChannelSync => "+DUALCHANNELSYNC".to_owned(),
-        Reply::Encoding(encoding) => encoding.name().to_owned(),
-        Reply::Module(call) => {
-            let said = names.visit().and_then(|visit| visit.reply(call));
-            said.unwrap_or("a reply").to_owned()
-        }
-        Reply::Sentinel(answer) => sentinels_answer(names, answer),
     }
 }
 
-/// What is asked of a Sentinel, as one would type it.
-fn sentinels_query(names: Names<'_>, query: sentinel::Query) -> String {
-    match query {
-        sentinel::Query::IsPrimaryDown {
-            primary,
-            epoch,
-            candidate,
-        } => {
-            let candidate = candidate.map_or("*".to_owned(), |id| names.sentinel(id));
-            let primary = host_and_port(names, AddressBook::of(primary));
-            format!("SENTINEL is-master-down-by-addr {primary} {epoch} {candidate}")
-        }
-        sentinel::Query::PrimaryAddress => {
-            format!("SENTINEL get-master-addr-by-name {MONITORED}")
-        }
-        sentinel::Query::Primaries => "SENTINEL masters".to_owned(),
+impl Phrase for RedirectKind {
+    fn say(self, text: &mut Text<'_>) {
+        write!(text.so_far, "{self}").expect("a string takes all");
+    }
+}
+
+impl Phrase for Offset {
+    fn say(self, text: &mut Text<'_>) {
+        say!(text, self.bytes());
+    }
+}
+
+/// `host:port`.
+impl Phrase for Addr {
+    fn say(self, text: &mut Text<'_>) {
+        let entry = text.names.addresses().entry(self);
+        say!(text, &*entry.host, ":", u32::from(entry.port));
     }
 }
 
@@ -367,26 +183,35 @@ fn sentinels_answer(names: Names<'_>, answer: sentinel::Answer) -> String {
 }
 
 /// What a node believes of itself: `a replica of new, failover-in-progress, link down`.
-pub(super) fn belief(names: Names<'_>, belief: Belief, primary: Option<Addr>) -> String {
-    let mut parts = vec![role(names, belief.role, primary)];
-    match belief.failover {
-        FailoverState::NoFailover => {}
-        FailoverState::WaitForSync | FailoverState::InProgress => {
-            parts.push(belief.failover.name().to_owned());
+#[derive(Copy, Clone)]
+pub(super) struct Believes(pub Belief, pub Option<Addr>);
+
+impl Phrase for Believes {
+    fn say(self, text: &mut Text<'_>) {
+        let Believes(belief, primary) = self;
+        say!(text, Is(belief.role, primary));
+        match belief.failover {
+            FailoverState::NoFailover => {}
+            FailoverState::WaitForSync | FailoverState::InProgress => {
+                say!(text, ", ", belief.failover.name())
+            }
+        }
+        if let Some(link) = belief.link.name() {
+            say!(text, ", link ", link);
         }
     }
-    if let Some(link) = belief.link.name() {
-        parts.push(format!("link {link}"));
-    }
-    parts.join(", ")
 }
 
-/// `a primary`, `a replica of new`.
-pub(super) fn role(names: Names<'_>, role: Role, primary: Option<Addr>) -> String {
-    match (role, primary) {
-        (Role::Primary, _) => "a primary".to_owned(),
-        (Role::Replica, Some(primary)) => format!("a replica of {}", names.listener(primary)),
-        (Role::Replica, None) => "a replica".to_owned(),
+/// A node's role, and its primary: `a primary`, `a replica of new`.
+pub(super) struct Is(pub Role, pub Option<Addr>);
+
+impl Phrase for Is {
+    fn say(self, text: &mut Text<'_>) {
+        match self {
+            Is(Role::Primary, _) => say!(text, "a primary"),
+            Is(Role::Replica, Some(of)) => say!(text, "a replica of ", text.names.listener(of)),
+            Is(Role::Replica, None) => say!(text, "a replica"),
+        }
     }
 }
 
@@ -461,14 +286,16 @@ pub(super) fn sentinel(
 }
 
 /// How a command ended.
-pub(super) fn outcome(outcome: CommandOutcome) -> String {
-    match outcome {
-        CommandOutcome::Served => "is served".to_owned(),
-        CommandOutcome::Error(kind) => format!("fails: {}", kind.text()),
-        CommandOutcome::Redirect => "fails: the redirect reaches the application".to_owned(),
-        CommandOutcome::TimedOut => "fails: no reply in time".to_owned(),
-        CommandOutcome::Disconnected => "fails: the connection is lost".to_owned(),
-        CommandOutcome::Unreachable => "fails: no connection can be made".to_owned(),
+impl Phrase for CommandOutcome {
+    fn say(self, text: &mut Text<'_>) {
+        match self {
+            CommandOutcome::Served => say!(text, "is served"),
+            CommandOutcome::Error(kind) => say!(text, "fails: ", kind.text()),
+            CommandOutcome::Redirect => say!(text, "fails: the redirect reaches the application"),
+            CommandOutcome::TimedOut => say!(text, "fails: no reply in time"),
+            CommandOutcome::Disconnected => say!(text, "fails: the connection is lost"),
+            CommandOutcome::Unreachable => say!(text, "fails: no connection can be made"),
+        }
     }
 }
 
@@ -505,7 +332,7 @@ pub(super) fn value(value: Value) -> String {
 mod tests {
     use super::*;
     use rebound_sim::valkey::{
-        AddressBook, ClientType, ErrorKind, NodeId, PauseKind, RedirectKind, WriteId,
+        AddressBook, ClientType, Command, ErrorKind, NodeId, PauseKind, RedirectKind, WriteId,
     };
 
     fn with_names(check: impl Fn(Names<'_>)) {
@@ -562,7 +389,7 @@ mod tests {
                     "PUBLISH __sentinel__:hello",
                 ),
             ] {
-                assert_eq!(command(names, given), text);
+                assert_eq!(given.in_words(names), text);
             }
         });
     }
@@ -573,13 +400,13 @@ mod tests {
             let b = AddressBook::of(NodeId(1));
             let redirect = Redirect::new(RedirectKind::Redirect, b, Belief::default());
             let redirect = Reply::Redirect(redirect);
-            assert_eq!(reply(names, redirect), "-REDIRECT b:6379");
+            assert_eq!(redirect.in_words(names), "-REDIRECT b:6379");
             let error = Reply::Error(ErrorKind::ReadOnly);
             assert_eq!(
-                reply(names, error),
+                error.in_words(names),
                 "-READONLY You can't write against a read only replica."
             );
-            assert_eq!(reply(names, Reply::Int(3)), ":3");
+            assert_eq!(Reply::Int(3).in_words(names), ":3");
         });
     }
 }

@@ -139,7 +139,7 @@ impl Chains {
         }
     }
 
-    #[cold]
+    #[inline(never)]
     fn add(&mut self, client: ClientId, command: u32, kind: CommandKind, hop: Hop) {
         self.redirects += 1;
         let chains = &mut self.open[client.0 as usize];

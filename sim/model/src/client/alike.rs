@@ -1,11 +1,11 @@
 //! What of a client's past is of no consequence any more.
 
-use super::commands::Progress;
 use super::flight::{Answer, Body, Flight};
 use super::note::{Saw, WriteRange};
 use super::pool::Stage;
 use super::spec::ClientSpec;
 use super::state::Client;
+use super::units::Progress;
 use crate::valkey::{Addr, Command, CommandKind};
 use rebound_engine::{Duration, Time};
 

@@ -1,7 +1,6 @@
-//! The units in which logical commands are sent: a single command, a pipeline, or a transaction.
+//! How commands are issued, sent and ended.
 
 use super::cluster_policy::Trouble;
-use super::deadlines::Deadlines;
 use super::flight::{Answer, Body, Flight};
 use super::generate::{Generated, generate, inner_command};
 use super::note::CommandOutcome;
@@ -9,206 +8,10 @@ use super::policy::{Batch, RedirectAction, TimeoutAction};
 use super::pool::Class;
 use super::spec::ClientSpec;
 use super::state::Client;
+use super::units::{Next, Progress};
 use super::{Context, Effect};
-use crate::valkey::{Addr, Command, Redirect, Tag};
+use crate::valkey::{Command, Tag};
 use rebound_engine::{Duration, Time};
-
-/// What a unit does when its sleep is over.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Next {
-    /// Follows a redirect to this address.
-    Follow(Addr),
-    /// Is sent again after an error.
-    Retry,
-    /// Tries to connect again.
-    Dial,
-    /// Sends again what was on a lost connection.
-    Resend,
-}
-
-/// Where a unit stands.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Progress {
-    Free,
-    /// Between two others, within one input.
-    Idle,
-    /// Waits for a connection.
-    Queued,
-    /// Waits for replies.
-    Sent,
-    Sleeping(Next),
-    /// Waits for the client to move to a redirect's target.
-    Moving,
-    /// Waits until a primary is found.
-    Searching,
-    /// Waits until the client knows who serves which slot.
-    Unmapped,
-}
-
-/// Logical commands that are sent together.
-#[derive(Clone, Debug, Hash)]
-pub(super) struct Unit {
-    pub state: Progress,
-    /// Flights, by index; those before `first` have ended.
-    pub members: Vec<u32>,
-    pub first: usize,
-    pub class: Class,
-    pub transaction: bool,
-    /// Each member is dealt with as its reply comes.
-    pub each: bool,
-    /// Was issued as part of a pipeline.
-    pub piped: bool,
-    pub addr: Addr,
-    pub slot: u32,
-    pub received: u32,
-    pub expected: u32,
-    /// The redirect that a transaction met first.
-    pub inner_redirect: Option<Redirect>,
-    /// Cluster: its address is where a redirect pointed, not where the client's map does.
-    pub redirected: bool,
-    /// Cluster: `ASKING` goes before it.
-    pub asking: bool,
-    /// Only [`Units::set_deadline`] may make it earlier.
-    pub deadline: Time,
-    pub issued_at: Time,
-    pub redirects: u32,
-    /// Redirects that it has ignored since it followed one.
-    pub ignored: u32,
-    pub dial_failures: u32,
-    pub resends: u32,
-    pub error_retries: u32,
-    pub application_retries: u32,
-    /// Why it searches; how it ends if nobody is found.
-    pub cause: CommandOutcome,
-}
-
-impl Unit {
-    /// Nothing has become of it yet.
-    #[inline]
-    fn begin(&mut self, class: Class, addr: Addr, now: Time) {
-        self.members.clear();
-        self.first = 0;
-        self.class = class;
-        self.transaction = false;
-        self.each = true;
-        self.piped = false;
-        self.addr = addr;
-        self.received = 0;
-        self.expected = 0;
-        self.redirected = false;
-        self.asking = false;
-        self.deadline = Time::NEVER;
-        self.issued_at = now;
-        self.redirects = 0;
-        self.ignored = 0;
-        self.dial_failures = 0;
-        self.resends = 0;
-        self.error_retries = 0;
-        self.application_retries = 0;
-    }
-
-    /// What it was is forgotten.
-    pub(super) fn vacate(&mut self) {
-        self.begin(Class::Shared, Addr(0), Time::ZERO);
-        self.slot = 0;
-        self.inner_redirect = None;
-        self.cause = CommandOutcome::Disconnected;
-    }
-}
-
-/// Units by index.
-#[derive(Clone, Debug, Hash)]
-pub(super) struct Units {
-    pub table: Vec<Unit>,
-    free: Vec<u16>,
-    /// No unit's deadline is earlier.
-    pub earliest: Time,
-    deadlines: Deadlines,
-}
-
-impl Default for Units {
-    fn default() -> Self {
-        Units {
-            table: Vec::with_capacity(1),
-            free: Vec::with_capacity(8),
-            earliest: Time::NEVER,
-            deadlines: Deadlines::default(),
-        }
-    }
-}
-
-impl Units {
-    pub(super) fn clear(&mut self) {
-        self.free.clear();
-        self.earliest = Time::NEVER;
-        self.deadlines.clear();
-        for (index, unit) in self.table.iter_mut().enumerate().rev() {
-            unit.state = Progress::Free;
-            unit.deadline = Time::NEVER;
-            unit.members.clear();
-            self.free.push(index as u16);
-        }
-    }
-
-    /// Which free one is taken next depends on nothing that has happened.
-    pub(super) fn sort_free(&mut self) {
-        self.free.sort_unstable_by(|one, other| other.cmp(one));
-    }
-
-    #[inline]
-    pub(super) fn at(&mut self, unit: u16) -> &mut Unit {
-        &mut self.table[usize::from(unit)]
-    }
-
-    pub(super) fn take(&mut self, class: Class, addr: Addr, now: Time) -> u16 {
-        let index = self.free.pop().unwrap_or_else(|| {
-            self.table.push(Unit {
-                state: Progress::Free,
-                members: Vec::new(),
-                first: 0,
-                class,
-                transaction: false,
-                each: true,
-                piped: false,
-                addr,
-                slot: 0,
-                received: 0,
-                expected: 0,
-                inner_redirect: None,
-                redirected: false,
-                asking: false,
-                deadline: Time::NEVER,
-                issued_at: now,
-                redirects: 0,
-                ignored: 0,
-                dial_failures: 0,
-                resends: 0,
-                error_retries: 0,
-                application_retries: 0,
-                cause: CommandOutcome::Disconnected,
-            });
-            self.deadlines.reserve(self.table.len());
-            self.table.len() as u16 - 1
-        });
-        let unit = self.at(index);
-        unit.begin(class, addr, now);
-        unit.state = Progress::Idle;
-        index
-    }
-
-    pub(super) fn release(&mut self, unit: u16) {
-        let work = self.at(unit);
-        work.state = Progress::Free;
-        work.deadline = Time::NEVER;
-        self.free.push(unit);
-    }
-
-    pub(super) fn set_deadline(&mut self, unit: u16, at: Time) {
-        self.at(unit).deadline = at;
-        self.earliest = self.earliest.min(at);
-        self.deadlines.lower(usize::from(unit), at);
-    }
-}
 
 /// No worker: the command belongs to an open loop.
 pub(super) const NO_WORKER: u16 = u16::MAX;
@@ -401,12 +204,13 @@ impl Client {
         work.inner_redirect = None;
         work.redirected = false;
         let conn = self.conns.at(slot);
-        conn.load += 1;
         conn.held = work.transaction;
+        self.units.load(unit, conn);
         self.units.set_deadline(unit, deadline);
     }
 
     /// Lets a unit wait before it goes on.
+    #[inline]
     pub(super) fn sleep(
         &mut self,
         spec: &ClientSpec,
@@ -494,36 +298,23 @@ impl Client {
 
     #[inline(never)]
     fn wake_units(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
-        let (mut from, count) = (0, self.units.table.len());
-        while let Some(index) = self.units.deadlines.first(from, ctx.now)
-            && index < count
-        {
-            from = index + 1;
-            let unit = index as u16;
+        let mut left = self.units.all();
+        while let Some(unit) = self.units.next_due(&mut left, ctx.now) {
             let work = self.units.at(unit);
-            if work.deadline > ctx.now {
-                continue;
-            }
-            work.deadline = Time::NEVER;
             match work.state {
                 Progress::Sent => self.reply_late(spec, ctx, unit),
                 Progress::Queued => {
                     let slot = work.slot;
-                    self.conns.at(slot).waiting.retain(|other| *other != unit);
+                    self.conns.stop_waiting(slot, unit);
                     self.fail(ctx, unit, CommandOutcome::TimedOut);
                 }
                 Progress::Sleeping(next) => {
                     work.state = Progress::Idle;
                     self.go_on(spec, ctx, unit, next);
                 }
-                Progress::Free
-                | Progress::Idle
-                | Progress::Moving
-                | Progress::Searching
-                | Progress::Unmapped => {}
+                Progress::Free | Progress::Idle | Progress::Parked(_) => {}
             }
         }
-        let units = &mut self.units;
-        units.earliest = units.deadlines.earliest(|unit| units.table[unit].deadline);
+        self.units.update_earliest();
     }
 }

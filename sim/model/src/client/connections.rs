@@ -1,12 +1,12 @@
 //! A client's connections: dialling, greeting, choosing one for a command, abandoning, losing.
 
 use super::cluster_policy::Trouble;
-use super::commands::Progress;
 use super::note::CommandOutcome;
 use super::policy::{AskOver, Reach};
 use super::pool::{Class, Stage};
 use super::spec::ClientSpec;
 use super::state::{Client, Own, own_tag};
+use super::units::Progress;
 use super::{ConnSlot, Context, Effect};
 use crate::valkey::{Addr, AddressBook, Command, NodeId, Request, Tag};
 use rebound_engine::{Duration, Time};
@@ -34,6 +34,7 @@ impl Client {
 
     /// A connection to `addr`: an idle one, a new one while there may be more, or the least
     /// busy.
+    #[inline(always)]
     pub(super) fn connection_to(
         &mut self,
         spec: &ClientSpec,
@@ -41,31 +42,13 @@ impl Client {
         class: Class,
         addr: Addr,
     ) -> u32 {
-        let mut count = 0;
-        let mut best = None;
-        for slot in &self.conns.pool {
-            let conn = &self.conns.table[*slot as usize];
-            if conn.addr != addr || conn.class != class {
-                continue;
-            }
-            count += 1;
-            let load = conn.load + conn.waiting.len() as u32;
-            if best.is_none_or(|(least, _)| load < least) {
-                best = Some((load, *slot));
-                if load == 0 {
-                    break;
-                }
-            }
-        }
         let most = match class {
             Class::Shared => u32::from(spec.workload.connections),
             Class::Subscriber | Class::Questions => 1,
             Class::Blocking | Class::Next | Class::Events => u32::MAX,
         };
-        match best {
-            Some((load, slot)) if load == 0 || count >= most => slot,
-            Some(_) | None => self.dial(spec, ctx, class, addr),
-        }
+        let chosen = self.conns.choose((class, addr), most);
+        chosen.unwrap_or_else(|| self.dial(spec, ctx, class, addr))
     }
 
     /// A connection on which to ask for a role, a map or the primary.
@@ -219,16 +202,11 @@ impl Client {
             self.dial_failed(spec, ctx, slot);
             return;
         }
-        let busy = conn.load > 0;
         let expected = conn.abandoned;
         let mut affected = self.take_waiting(slot);
         let unsent = affected.len();
-        if busy {
-            let on_it = |(index, unit): (usize, &super::commands::Unit)| {
-                (unit.state == Progress::Sent && unit.slot == slot).then_some(index as u16)
-            };
-            affected.extend(self.units.table.iter().enumerate().filter_map(on_it));
-        }
+        affected.extend(self.units.on(self.conns.at(slot)));
+        affected[unsent..].sort_unstable();
         self.gone(spec, ctx, slot);
         for unit in &affected {
             self.units.at(*unit).state = Progress::Idle;
@@ -271,10 +249,11 @@ impl Client {
 
     /// Leaves the connections to a node that is the primary no more.
     pub(super) fn leave(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, addr: Addr) {
-        while let Some(slot) = self.conns.pool.iter().copied().find(|slot| {
-            let conn = &self.conns.table[*slot as usize];
-            conn.addr == addr
-        }) {
+        let mut passed = 0;
+        while let Some(slot) = self.conns.next_pooled(&mut passed) {
+            if self.conns.at(slot).addr != addr {
+                continue;
+            }
             let mut homeless = self.take_waiting(slot);
             self.abandon(spec, ctx, slot);
             for unit in homeless.drain(..) {
@@ -314,12 +293,11 @@ impl Client {
         let mut homeless = std::mem::take(&mut self.conns.scratch);
         homeless.clear();
         let keeps_subscriptions = spec.policy.reach == Reach::NewPool;
-        let mut place = 0;
-        while let Some(slot) = self.conns.pool.get(place).copied() {
+        let mut passed = 0;
+        while let Some(slot) = self.conns.next_pooled(&mut passed) {
             let conn = self.conns.at(slot);
             let borrowed = keeps_subscriptions && conn.class == Class::Subscriber;
             if Some(slot) == kept || conn.class == Class::Next || borrowed {
-                place += 1;
                 continue;
             }
             homeless.extend(conn.waiting.drain(..));
@@ -354,7 +332,7 @@ impl Client {
     }
 
     /// A unit no longer occupies its connection.
-    #[inline]
+    #[inline(always)]
     pub(super) fn release_connection(
         &mut self,
         spec: &ClientSpec,
@@ -365,8 +343,9 @@ impl Client {
         work.state = Progress::Idle;
         work.deadline = Time::NEVER;
         let (slot, transaction) = (work.slot, work.transaction);
+        self.units.unload(unit, self.conns.at(slot));
+        self.conns.relieved(slot);
         let conn = self.conns.at(slot);
-        conn.load -= 1;
         if conn.abandoned && conn.load == 0 && spec.policy.linger == Duration::ZERO {
             ctx.effects.push(Effect::Close(ConnSlot(slot)));
             self.conns.release(slot);
@@ -401,18 +380,13 @@ impl Client {
         if ctx.now < self.conns.earliest {
             return;
         }
-        let mut place = 0;
-        while let Some(slot) = self.conns.pool.get(place).copied() {
-            if self.conns.at(slot).deadline <= ctx.now {
-                ctx.effects.push(Effect::Close(ConnSlot(slot)));
-                self.dial_failed(spec, ctx, slot);
-                place = 0;
-            } else {
-                place += 1;
-            }
+        while let Some(slot) = self.conns.oldest_unready()
+            && self.conns.at(slot).deadline <= ctx.now
+        {
+            ctx.effects.push(Effect::Close(ConnSlot(slot)));
+            self.dial_failed(spec, ctx, slot);
         }
-        let deadlines = self.conns.pool.iter();
-        let earliest = deadlines.map(|slot| self.conns.table[*slot as usize].deadline);
-        self.conns.earliest = earliest.min().unwrap_or(Time::NEVER);
+        let next = self.conns.oldest_unready();
+        self.conns.earliest = next.map_or(Time::NEVER, |slot| self.conns.at(slot).deadline);
     }
 }

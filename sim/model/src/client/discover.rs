@@ -3,12 +3,12 @@
 
 use super::Context;
 use super::backoff::Backoff;
-use super::commands::Progress;
 use super::note::CommandOutcome;
 use super::policy::DisconnectAction;
 use super::pool::Stage;
 use super::spec::ClientSpec;
 use super::state::{Client, Own, own_tag};
+use super::units::Awaited;
 use crate::valkey::{Addr, Reply, Role};
 use rebound_engine::Time;
 
@@ -122,7 +122,7 @@ impl Client {
             DisconnectAction::Rediscover { attempts, backoff } => {
                 let work = self.units.at(unit);
                 work.cause = cause;
-                work.state = Progress::Searching;
+                self.units.park(unit, Awaited::Primary);
                 self.search(spec, ctx, attempts, backoff);
                 true
             }
@@ -265,18 +265,15 @@ impl Client {
 
     /// A search has ended: what waited for it goes to the primary, or gives up.
     pub(super) fn search_over(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, found: bool) {
-        for index in 0..self.units.table.len() {
-            let work = &mut self.units.table[index];
-            if work.state != Progress::Searching {
-                continue;
-            }
-            work.state = Progress::Idle;
+        let mut left = self.units.all();
+        while let Some(unit) = self.units.unpark(&mut left, Awaited::Primary) {
+            let work = self.units.at(unit);
             work.addr = self.primary;
             let cause = work.cause;
             if found {
-                self.dispatch(spec, ctx, index as u16);
+                self.dispatch(spec, ctx, unit);
             } else {
-                self.fail(ctx, index as u16, cause);
+                self.fail(ctx, unit, cause);
             }
         }
     }

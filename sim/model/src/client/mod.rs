@@ -7,7 +7,7 @@ mod backoff;
 mod cluster_policy;
 mod commands;
 mod connections;
-mod deadlines;
+mod derived;
 mod discover;
 mod epochs;
 mod flight;
@@ -33,6 +33,8 @@ mod subscriptions;
 mod tests;
 mod timers;
 mod topology;
+mod tournament;
+mod units;
 mod workload;
 
 pub use backoff::Backoff;

@@ -1,6 +1,5 @@
 //! What becomes of replies: served, an error to be retried, a redirect to be followed.
 
-use super::commands::{Next, Progress};
 use super::epochs::node_of;
 use super::flight::{Answer, Body};
 use super::note::{CommandOutcome, Note, Saw};
@@ -9,6 +8,7 @@ use super::pool::Class;
 use super::spec::ClientSpec;
 use super::state::Client;
 use super::subscriptions::Subscription;
+use super::units::{Awaited, Next, Progress};
 use super::{Context, Effect};
 use crate::valkey::{Addr, Command, ErrorKind, NodeId, Redirect, RedirectKind, Reply, Value};
 use rebound_engine::Time;
@@ -184,7 +184,7 @@ impl Client {
 
     /// Deals with one member's answer. It gets a unit of its own if it is not finished and not
     /// `alone` in its unit.
-    #[inline]
+    #[inline(always)]
     fn settle(
         &mut self,
         spec: &ClientSpec,
@@ -336,7 +336,7 @@ impl Client {
                 self.sleep(spec, ctx, unit, wait, Next::Retry);
             }
             ErrorAction::Rediscover { attempts, backoff } if tries < attempts && !late => {
-                work.state = Progress::Searching;
+                self.units.park(unit, Awaited::Primary);
                 self.search(spec, ctx, attempts, backoff);
             }
             ErrorAction::Leave => {
@@ -435,6 +435,7 @@ impl Client {
 
     /// Notes down the redirects of a unit's members that are followed. The most bounces that
     /// one of those sent back has seen, if any was.
+    #[inline(always)]
     fn note_hops(
         &mut self,
         spec: &ClientSpec,
@@ -491,7 +492,7 @@ impl Client {
     }
 
     /// Goes where a redirect points.
-    #[inline]
+    #[inline(always)]
     pub(super) fn follow(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, unit: u16, to: Addr) {
         let policy = &spec.policy;
         let work = self.units.at(unit);
@@ -511,7 +512,7 @@ impl Client {
                 self.dispatch(spec, ctx, unit);
             }
             (Scope::Client, Reach::Dial) => {
-                work.state = Progress::Moving;
+                self.units.park(unit, Awaited::Move);
                 self.forget_answers(unit);
                 if self.moving.is_none() {
                     let slot = self.dial(spec, ctx, Class::Next, to);
@@ -536,13 +537,11 @@ impl Client {
             return;
         };
         self.primary = moving.to;
-        self.conns.at(moving.slot).class = Class::Shared;
+        self.conns.share(moving.slot);
         self.abandon_pool(spec, ctx, Some(moving.slot));
-        for index in 0..self.units.table.len() {
-            if self.units.table[index].state == Progress::Moving {
-                self.units.table[index].state = Progress::Idle;
-                self.dispatch(spec, ctx, index as u16);
-            }
+        let mut left = self.units.all();
+        while let Some(unit) = self.units.unpark(&mut left, Awaited::Move) {
+            self.dispatch(spec, ctx, unit);
         }
     }
 
@@ -552,15 +551,11 @@ impl Client {
         let Some(moving) = self.moving.take() else {
             return;
         };
-        for index in 0..self.units.table.len() {
-            if self.units.table[index].state != Progress::Moving {
-                continue;
-            }
-            let unit = index as u16;
+        let mut left = self.units.all();
+        while let Some(unit) = self.units.unpark(&mut left, Awaited::Move) {
             if unit == moving.leader {
                 self.unreachable(spec, ctx, unit);
             } else {
-                self.units.at(unit).state = Progress::Idle;
                 self.dispatch(spec, ctx, unit);
             }
         }

@@ -1,11 +1,11 @@
 //! Trying a command again when its connection is lost or cannot be made.
 
 use super::Context;
-use super::commands::{Next, Progress};
 use super::note::CommandOutcome;
 use super::policy::DisconnectAction;
 use super::spec::ClientSpec;
 use super::state::Client;
+use super::units::{Next, Progress};
 use rebound_engine::Time;
 
 impl Client {

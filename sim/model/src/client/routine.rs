@@ -66,6 +66,9 @@ impl Routine {
 }
 
 impl Client {
+    /// How many of its first bytes the routine needs.
+    pub(crate) const ROUTINE_BYTES: usize = std::mem::offset_of!(Client, renewed);
+
     /// Takes up the routine, if the client has nothing to do but let its only worker think.
     #[inline]
     pub(super) fn begin_routine(&mut self, spec: &ClientSpec) {
@@ -221,14 +224,10 @@ impl Client {
     /// The connection that a command to this address gets, if it can be sent there without more ado.
     #[inline(never)]
     fn idle_connection(&self, addr: Addr) -> Option<Idle> {
-        let mut pool = self
-            .conns
-            .pool
-            .iter()
-            .map(|slot| (*slot, &self.conns.table[*slot as usize]));
+        let mut pool = self.conns.pooled();
         let (slot, conn) =
             pool.find(|(_, conn)| conn.addr == addr && conn.class == Class::Shared)?;
-        let is_used = conn.load > 0 || !conn.waiting.is_empty() || conn.held || conn.dirty;
+        let is_used = !conn.is_idle() || conn.held || conn.dirty;
         (conn.stage == Stage::Ready && !is_used).then_some(Idle {
             slot: ConnSlot(slot),
             addr,

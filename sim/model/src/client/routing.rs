@@ -2,12 +2,12 @@
 //! redirect.
 
 use super::cluster_policy::{OwnAddress, ReadFrom, SendTo, Trouble};
-use super::commands::Progress;
 use super::policy::Scope;
 use super::pool::Stage;
 use super::redirect::{Source, is_readonly};
 use super::spec::ClientSpec;
 use super::state::Client;
+use super::units::{Awaited, Progress};
 use super::{ConnSlot, Context, Effect};
 use crate::valkey::{Addr, CommandKind, ErrorKind, HashSlot, Redirect, RedirectKind};
 use rebound_engine::{Duration, Time};
@@ -88,8 +88,8 @@ impl Client {
             return true;
         }
         if !topology.slots.is_filled() {
-            work.state = Progress::Unmapped;
             work.deadline = Time::NEVER;
+            self.units.park(unit, Awaited::Map);
             self.forget_answers(unit);
             return false;
         }

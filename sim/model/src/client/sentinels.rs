@@ -1,6 +1,5 @@
 //! Asking Sentinels for the primary, and hearing from them that it has changed.
 
-use super::commands::{Next, Progress};
 use super::discover::Aim;
 use super::note::CommandOutcome;
 use super::policy::DisconnectAction;
@@ -8,6 +7,7 @@ use super::pool::Class;
 use super::sentinel_policy::{SentinelOrder, SentinelPolicy, SentinelQuestion};
 use super::spec::ClientSpec;
 use super::state::{Client, Own, own_tag};
+use super::units::{Awaited, Next, Progress};
 use super::{Backoff, Context};
 use crate::sentinel::{Answer, EVENTS, Note as SentinelNote, Query};
 use crate::valkey::{Addr, AddressBook, Command};
@@ -124,7 +124,7 @@ impl Client {
     pub(super) fn ask_for(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, unit: u16) {
         let work = self.units.at(unit);
         work.cause = CommandOutcome::Unreachable;
-        work.state = Progress::Searching;
+        self.units.park(unit, Awaited::Primary);
         self.forget_answers(unit);
         // How often it asks in vain, and how long it waits in between.
         let (attempts, backoff) = match spec.policy.on_disconnect {
@@ -135,11 +135,8 @@ impl Client {
     }
 
     fn is_connected_to_primary(&self) -> bool {
-        let mut pool = self.conns.pool.iter();
-        pool.any(|slot| {
-            let conn = &self.conns.table[*slot as usize];
-            conn.addr == self.primary && conn.class != Class::Questions
-        })
+        let mut pool = self.conns.pooled();
+        pool.any(|(_, conn)| conn.addr == self.primary && conn.class != Class::Questions)
     }
 
     /// A connection could not be made or is over: it asks again, if the library does.

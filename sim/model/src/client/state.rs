@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::commands::{NO_WORKER, Next, Progress, Units};
+use super::commands::NO_WORKER;
 use super::discover::Probe;
 use super::flight::Flight;
 use super::numbers::Numbers;
@@ -14,6 +14,7 @@ use super::spec::ClientSpec;
 use super::subscriptions::Subscription;
 use super::timers::{Thinking, Wakes};
 use super::topology::Topology;
+use super::units::{Awaited, Next, Progress, Units};
 use super::workload::Pace;
 use super::{ClientId, Context, Effect, Input, Note};
 use crate::valkey::{Addr, AddressBook, CommandKind, Epoch, Reply, Tag};
@@ -472,7 +473,7 @@ impl Client {
         entered.chain(self.pending_in_routine())
     }
 
-    fn waits_of(&self, unit: &super::commands::Unit) -> Waits {
+    fn waits_of(&self, unit: &super::units::Unit) -> Waits {
         let (to, at) = (unit.addr, unit.deadline);
         match unit.state {
             Progress::Sent if unit.class == Class::Blocking => Waits::Element(to),
@@ -484,9 +485,11 @@ impl Client {
             Progress::Sleeping(Next::Follow(to)) => Waits::Redirect { to, at },
             Progress::Sleeping(Next::Retry) => Waits::Retry { to, at },
             Progress::Sleeping(Next::Dial | Next::Resend) => Waits::Redial { to, at },
-            Progress::Moving => Waits::Connection(self.moving.map_or(to, |moving| moving.to)),
-            Progress::Searching => Waits::Primary,
-            Progress::Unmapped => Waits::Topology,
+            Progress::Parked(Awaited::Move) => {
+                Waits::Connection(self.moving.map_or(to, |moving| moving.to))
+            }
+            Progress::Parked(Awaited::Primary) => Waits::Primary,
+            Progress::Parked(Awaited::Map) => Waits::Topology,
             Progress::Free | Progress::Idle => Waits::Retry { to, at },
         }
     }

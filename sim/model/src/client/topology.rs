@@ -3,13 +3,13 @@
 
 use super::Context;
 use super::cluster_policy::{AskWhom, Refresh, Trouble};
-use super::commands::Progress;
 use super::policy::AskOver;
 use super::pool::{Class, Stage};
 use super::routing::has_no_map;
 use super::slot_cache::SlotCache;
 use super::spec::ClientSpec;
 use super::state::{Client, Own, own_tag};
+use super::units::Awaited;
 use crate::valkey::{Addr, Command, Reply};
 use rebound_engine::{Calm, Time};
 
@@ -252,11 +252,9 @@ impl Client {
         if first && spec.policy.warm_up {
             self.warm_up(spec, ctx);
         }
-        for index in 0..self.units.table.len() {
-            if self.units.table[index].state == Progress::Unmapped {
-                self.units.table[index].state = Progress::Idle;
-                self.dispatch(spec, ctx, index as u16);
-            }
+        let mut left = self.units.all();
+        while let Some(unit) = self.units.unpark(&mut left, Awaited::Map) {
+            self.dispatch(spec, ctx, unit);
         }
     }
 

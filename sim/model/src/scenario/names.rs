@@ -21,6 +21,9 @@ pub struct Names<'a> {
 }
 
 impl<'a> Names<'a> {
+    /// What the only host is called that is not one of the plan's.
+    pub const OPERATOR: &'static str = "the operator";
+
     /// The names in `plan`.
     pub fn new(plan: &'a Plan) -> Names<'a> {
         Names { plan }
@@ -46,7 +49,7 @@ impl<'a> Names<'a> {
         match self.role(host) {
             HostRole::Node(node) => self.node(node).to_owned(),
             HostRole::Client(client) => self.client(client),
-            HostRole::Operator => "the operator".to_owned(),
+            HostRole::Operator => Names::OPERATOR.to_owned(),
             HostRole::Sentinel(sentinel) => self.sentinel(sentinel),
         }
     }
@@ -118,6 +121,11 @@ impl<'a> Names<'a> {
     pub fn channel(&self, channel: u32) -> String {
         let named = self.visit().and_then(|visit| visit.channel(channel));
         named.map_or_else(|| channel.to_string(), str::to_owned)
+    }
+
+    /// Which node listens where.
+    pub fn addresses(&self) -> &'a AddressBook {
+        &self.plan.addresses
     }
 
     /// An address as `host:port`.

@@ -34,7 +34,7 @@ pub use timers::Timers;
 use self::election::Ballot;
 use self::failover::Failover;
 use self::instance::Instance;
-use crate::valkey::{NodeId, Role};
+use crate::valkey::{Interests, NodeId, Role};
 use rebound_engine::{Calm, Distribution, Duration, Time};
 
 /// The channel `__sentinel__:hello`, which no scenario can name.
@@ -118,7 +118,7 @@ pub struct Sentinel {
     /// `previous_time`
     ticked_at: Time,
     /// Who has subscribed to its events.
-    subscribers: Vec<PeerSlot>,
+    subscribers: Interests,
 }
 
 impl Sentinel {
@@ -144,7 +144,7 @@ impl Sentinel {
             failover: Failover::default(),
             tilt: None,
             ticked_at: Time::ZERO,
-            subscribers: Vec::new(),
+            subscribers: Interests::default(),
         };
         sentinel.reset();
         sentinel

@@ -4,7 +4,7 @@ use super::interface::{Context, Effect, PeerSlot};
 use super::note::Note;
 use super::talk::{Answer, Party, Query};
 use super::{EVENTS, Sentinel};
-use crate::valkey::{Command, ErrorKind, Reply, Request, Tag};
+use crate::valkey::{Command, ConnSlot, ErrorKind, Reply, Request, Tag};
 
 impl Sentinel {
     /// A request on a connection that another has opened.
@@ -18,7 +18,7 @@ impl Sentinel {
             self.hear_hello(hello, ctx);
             Reply::Int(1)
         } else if command == Command::Subscribe(EVENTS) {
-            self.subscribers.push(peer);
+            self.set_subscriber(peer, true);
             Reply::Subscribed
         } else if let Command::Sentinel(query) = command {
             Reply::Sentinel(self.answer_query(query, ctx))
@@ -59,8 +59,10 @@ impl Sentinel {
 
     /// Says whether a connection is sent the events.
     pub(crate) fn set_subscriber(&mut self, peer: PeerSlot, subscriber: bool) {
-        self.subscribers.retain(|other| *other != peer);
-        self.subscribers.extend(subscriber.then_some(peer));
+        self.subscribers.forget(ConnSlot(peer.0));
+        if subscriber {
+            self.subscribers.add(ConnSlot(peer.0), EVENTS);
+        }
     }
 
     /// An event goes to all who have subscribed.
@@ -74,8 +76,8 @@ impl Sentinel {
                 false => self.epoch,
             },
         });
-        let messages = self.subscribers.iter();
+        let peers = self.subscribers.of(EVENTS).map(|slot| PeerSlot(slot.0));
         ctx.effects
-            .extend(messages.map(|peer| Effect::Answer(*peer, Tag::PUSHED, event)));
+            .extend(peers.map(|peer| Effect::Answer(peer, Tag::PUSHED, event)));
     }
 }

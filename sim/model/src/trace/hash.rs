@@ -13,7 +13,7 @@ const GATHERED: usize = 2_048;
 
 /// Hashes records as they come. What of a record is hashed is said beside its types; different
 /// records, and different sequences of them, have different bytes.
-pub(crate) struct TraceHash {
+pub struct TraceHash {
     state: Xxh3,
     gathered: [u8; GATHERED + MOST_BYTES],
     used: usize,
@@ -37,7 +37,7 @@ impl TraceHash {
     }
 
     /// Takes in one record.
-    pub(crate) fn absorb(&mut self, at: Time, event: &Event) {
+    pub fn absorb(&mut self, at: Time, event: &Event) {
         self.absorb_parts(at, &(), &(), event);
     }
 

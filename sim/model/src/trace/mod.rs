@@ -8,7 +8,7 @@ use crate::valkey::Message;
 use rebound_engine::Time;
 
 pub use event::{Event, FaultKind, Record};
-pub(crate) use hash::TraceHash;
+pub use hash::TraceHash;
 
 /// A message of a run that begins its way.
 pub type Sending = rebound_net::Sending<Message>;

@@ -76,6 +76,7 @@ pub use remedy::{Axis, Remedies, Remedy};
 pub use replication::{MessageId, Offset, ReplId, ReplOp, SnapshotId, StreamEntry};
 pub use rule::Rule;
 pub use script::Script;
+pub(crate) use server::Interests;
 pub use server::{
     BusInput, Chance, Clock, ClusterMember, ClusterSpec, ClusterSurvey, ConnSlot, Effect, Input,
     LinkNo, Module, ModuleContext, Outcome, Packets, ReplicaSurvey, ReplicationSurvey, Server,

@@ -12,12 +12,13 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::Time;
+use super::pops::Pops;
 use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Pending};
 use crate::results::{GroupTally, ServiceKind};
 use crate::scenario::Plan;
 use crate::trace::FaultKind;
 use crate::valkey::{CommandKind, GateVerdict, Message, NodeId, Note as NodeNote};
-use rebound_engine::Duration;
+use rebound_engine::{Duration, prefetch};
 use rebound_net::{HostId, Note as NetNote};
 
 /// Round trips of a healthy client's first command: to connect, to say who it is, to learn who
@@ -54,8 +55,7 @@ struct Application {
     /// Commands without an end that the application could not issue when it wanted them: how long
     /// they had waited. In the order of their numbers.
     queued: VecDeque<(u32, Duration)>,
-    /// Blocking pops without an end.
-    pops: Vec<Pop>,
+    pops: Pops,
 }
 
 /// One kind of a client's commands.
@@ -64,18 +64,6 @@ struct Line {
     /// The issue of the first command that failed since one was served.
     failing_since: Option<Time>,
     longest_outage: Duration,
-}
-
-/// A blocking pop.
-#[derive(Copy, Clone, Debug)]
-struct Pop {
-    number: u32,
-    /// The node that has it waiting, or had it last.
-    at: Option<NodeId>,
-    /// Since when no node has it waiting, as far as is known.
-    unserved_since: Option<Time>,
-    /// Whether more than the way there keeps it from waiting.
-    troubled: bool,
 }
 
 impl Line {
@@ -130,7 +118,7 @@ impl Applications {
             client.lines = Default::default();
             client.postponed.clear();
             client.queued.clear();
-            client.pops.clear();
+            client.pops = Pops::default();
         }
     }
 
@@ -143,6 +131,12 @@ impl Applications {
     pub(super) fn outages(&self, kind: ServiceKind) -> impl Iterator<Item = u64> {
         let clients = self.clients.iter();
         clients.map(move |client| client.lines[kind as usize].longest_outage.as_nanos())
+    }
+
+    /// Prefetches for the end of a command that is not served at once.
+    #[inline(always)]
+    pub(super) fn prefetch(&self, client: ClientId) {
+        prefetch::element(&self.clients, client.0 as usize);
     }
 
     /// Takes note of what a client says.
@@ -172,7 +166,7 @@ impl Applications {
             }
             ClientNote::Hop { command, kind, .. } | ClientNote::Ignored { command, kind, .. } => {
                 if kind.is_blocking_pop() {
-                    self.clients[client.0 as usize].pop_refused(command, now);
+                    self.clients[client.0 as usize].pops.trouble(command, now);
                 }
             }
             ClientNote::Element { .. }
@@ -217,7 +211,7 @@ impl Applications {
         if let NetNote::Closed { from, to, .. } = *note
             && let Some(client) = self.plan.client_at(to)
         {
-            self.clients[client.0 as usize].lost(from, now);
+            self.clients[client.0 as usize].pops.lost(from, now);
         }
     }
 
@@ -225,7 +219,7 @@ impl Applications {
     pub(super) fn observe_fault(&mut self, now: Time, kind: FaultKind, host: HostId) {
         if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
             for client in &mut self.clients {
-                client.lost(host, now);
+                client.pops.lost(host, now);
             }
         }
     }
@@ -247,12 +241,7 @@ impl Applications {
             brief.is_untroubled = false;
         }
         if kind.is_blocking_pop() {
-            client.pops.push(Pop {
-                number,
-                at: None,
-                unserved_since: Some(now),
-                troubled: false,
-            });
+            client.pops.issued(number, now);
         }
     }
 
@@ -323,14 +312,13 @@ impl Applications {
         let brief = self.briefs[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         let longest = self.at_once[usize::from(brief.group)];
-        let Some(pop) = client.pops.iter_mut().find(|pop| pop.number == number) else {
+        let Some(pop) = client.pops.waits(number, node) else {
             return;
         };
-        if let Some(since) = pop.unserved_since.take() {
+        if let Some(since) = pop.unserved_since {
             let at_once = !pop.troubled && now.since(since) <= longest;
             client.lines[ServiceKind::Write as usize].served(since, now, at_once);
         }
-        (pop.at, pop.troubled) = (Some(node), false);
     }
 
     #[cold]
@@ -341,7 +329,7 @@ impl Applications {
         let brief = &mut self.briefs[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         if kind.is_blocking_pop() {
-            client.pop_refused(number, now);
+            client.pops.trouble(number, now);
         } else if let Err(place) = client.postponed.binary_search(&number) {
             client.postponed.insert(place, number);
             brief.is_untroubled = false;
@@ -362,7 +350,7 @@ impl Applications {
             group.commands.unfinished += 1;
             let kind = ServiceKind::of(pending.kind);
             let since = if pending.kind.is_blocking_pop() {
-                let pop = client.pops.iter().find(|pop| pop.number == pending.command);
+                let pop = client.pops.take(pending.command);
                 pop.and_then(|pop| pop.unserved_since)
             } else {
                 let took = now.since(pending.issued_at) + pending.queued;
@@ -407,33 +395,49 @@ impl Application {
         place.map(|place| self.postponed.remove(place)).is_ok()
     }
 
-    /// A pop was redirected or postponed.
-    fn pop_refused(&mut self, number: u32, now: Time) {
-        for pop in self.pops.iter_mut().filter(|pop| pop.number == number) {
-            pop.unserved_since.get_or_insert(now);
-            pop.troubled = true;
-        }
-    }
-
-    /// A connection from a node is gone, or the node is. What waited there may wait no more: it
-    /// does not if it is sent again.
-    fn lost(&mut self, node: HostId, now: Time) {
-        for pop in &mut self.pops {
-            if pop.at.is_some_and(|at| u32::from(at.0) == node.0) {
-                pop.unserved_since.get_or_insert(now);
-                pop.troubled = true;
-            }
-        }
-    }
-
     fn popped(&mut self, number: u32, now: Time, served: bool) {
-        let Some(place) = self.pops.iter().position(|pop| pop.number == number) else {
-            return;
-        };
-        let pop = self.pops.swap_remove(place);
-        if !served {
+        if let Some(pop) = self.pops.take(number)
+            && !served
+        {
             let since = pop.unserved_since.unwrap_or(now);
             self.lines[ServiceKind::Write as usize].failed(since);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn the_short_path_changes_nothing(
+            commands in prop::collection::vec((0_usize..3, 0..8, 0_u64..20), 0..12)
+        ) {
+            let text = r#"{"name": "one", "nodes": [{"name": "a"}],
+                           "clients": [{"name": "app", "count": 1, "policy": "warm"}]}"#;
+            let plan = Arc::new(crate::scenario::parse(text, "one").unwrap());
+            let [with, without] = [true, false].map(|short| {
+                let (mut felt, client, mut now) = (Applications::new(&plan), ClientId(0), Time(1_000));
+                for (number, (kind, fate, sixteenths)) in (0..).zip(commands.iter().copied()) {
+                    let kind = [CommandKind::Get, CommandKind::Set, CommandKind::BlPop][kind];
+                    let (waited, postponed, failed) = (fate == 0, fate == 1, fate == 2);
+                    felt.issued(now, client, (number, kind), waited.into());
+                    if postponed {
+                        felt.postponed(now, plan.client_host(client), (number, kind));
+                    }
+                    let took = Duration(felt.at_once[0].0 * sixteenths / 16);
+                    now += took;
+                    let outcome = if failed { CommandOutcome::TimedOut } else { CommandOutcome::Served };
+                    if failed || !short || !felt.served_at_once(client, kind, took) {
+                        felt.ended(now, client, (number, kind), outcome, (0, took));
+                    }
+                }
+                felt.end_client(client, now, std::iter::empty());
+                felt.groups
+            });
+            prop_assert_eq!(with, without);
         }
     }
 }

@@ -14,6 +14,8 @@ pub(super) struct ClientPort {
     pub(super) group: usize,
     /// The connection in each of its slots.
     pub(super) slots: Vec<Option<ConnId>>,
+    /// The slot that it last sent by: a guess at the next.
+    pub(super) latest: ConnSlot,
     pub(super) streams: ClientStreams,
     pub(super) start: Addr,
     pub(super) client: Client,
@@ -27,6 +29,7 @@ impl ClientPort {
             group: _,
             start,
             slots,
+            latest: _,
             streams: _,
         } = self;
         client.reset(*start);
@@ -102,7 +105,9 @@ impl Session<'_> {
         agenda: &mut Pending,
     ) {
         let state = &mut *self.state;
-        if let Some(conn) = state.clients[id.0 as usize].slots[slot.0 as usize] {
+        let port = &mut state.clients[id.0 as usize];
+        port.latest = slot;
+        if let Some(conn) = port.slots[slot.0 as usize] {
             let (end, message) = ((conn, Side::Initiator), Message::Request(request));
             let now = agenda.now();
             transmit(&mut state.net, &mut self.sink, now, end, &message, agenda);

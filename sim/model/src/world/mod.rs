@@ -13,6 +13,8 @@ mod guests;
 mod memory;
 mod names;
 mod nodes;
+mod pops;
+mod prefetch;
 mod recorder;
 mod runner;
 mod sentinel;
@@ -42,7 +44,8 @@ use crate::valkey::{
     self, Behaviour, ElementLog, Message, NodeId, Packets, ParticularsLog, Snapshots, Topologies,
     WriteId,
 };
-use rebound_engine::{Agenda, Phase, StreamId, Time};
+use rebound_engine::prefetch::Stage;
+use rebound_engine::{Agenda, Chooser, Phase, StreamId, Time};
 use rebound_net::{ConnId, HostId, NetEvent, Network, Side};
 
 /// The agenda of a run.
@@ -210,6 +213,15 @@ impl rebound_engine::World for Session<'_> {
             None => self.state.recorder.tally.open_commands() == 0,
             Some(port) => port.guests.are_gone(),
         }
+    }
+
+    fn is_large(&self) -> bool {
+        self.state.clients.len() >= prefetch::MANY_CLIENTS
+    }
+
+    #[inline(always)]
+    fn prefetch(&self, event: Packed, stage: Stage, chooser: &Chooser) {
+        self.state.prefetch(event.unpack(), stage, chooser);
     }
 
     fn is_open(&self) -> bool {

@@ -2,7 +2,8 @@
 
 use super::bus::{Bus, NodeChance};
 use super::guests::GuestPort;
-use super::{Event, Pending, Session, transmit};
+use super::prefetch::EFFECTS_AHEAD;
+use super::{Event, Pending, Session, State, transmit};
 use crate::scenario::{Trigger, TriggerMessage};
 use crate::trace::{Event as TraceEvent, FaultKind};
 use crate::valkey::{
@@ -352,31 +353,62 @@ impl Session<'_> {
     /// server's, of which one has set off what led to this turn.)
     #[inline(always)]
     fn apply_effects(&mut self, id: NodeId, before: usize, at: Time, agenda: &mut Pending) {
-        for index in before..self.state.node_effects.len() {
-            let state = &mut *self.state;
-            let node = &state.nodes[usize::from(id.0)];
-            if !node.alive {
-                // A fault that waited for one of the effects has ended the process.
-                break;
-            }
-            // Most effects are one of these two. No trigger waits for them, so they need no copy.
-            let effect = &state.node_effects[index];
+        let mut next = before;
+        while let Some(other) = self.apply_plain_effects(id, next, at, agenda) {
+            self.apply_effect(id, other, at, agenda);
+            next = other + 1;
+        }
+        self.state.node_effects.truncate(before);
+    }
+
+    /// Most effects are a message or a gate's note that no trigger waits for. Applies those from
+    /// `first` on, and returns the place of the first other one.
+    #[inline(always)]
+    fn apply_plain_effects(
+        &mut self,
+        id: NodeId,
+        first: usize,
+        at: Time,
+        agenda: &mut Pending,
+    ) -> Option<usize> {
+        let State {
+            nodes,
+            node_effects,
+            net,
+            recorder,
+            ..
+        } = &mut *self.state;
+        let node = &nodes[usize::from(id.0)];
+        if !node.alive {
+            // A fault that waited for one of the effects has ended the process.
+            return None;
+        }
+        let mut left = &node_effects[first..];
+        while let [effect, rest @ ..] = left {
             if let Effect::Send(slot, message) = effect
                 && *slot != ConnSlot::OPERATOR
                 && node.handover.is_none()
                 && let Some(&Some(conn)) = node.slots.get(slot.0 as usize)
             {
-                let end = (conn, Side::Acceptor);
-                transmit(&mut state.net, &mut self.sink, at, end, message, agenda);
+                transmit(
+                    net,
+                    &mut self.sink,
+                    at,
+                    (conn, Side::Acceptor),
+                    message,
+                    agenda,
+                );
+                if left.len() > 3 * EFFECTS_AHEAD {
+                    node.prefetch_replies(left, net, &agenda.chooser);
+                }
             } else if let Effect::Note(note @ NodeNote::Gate { .. }) = effect {
-                state
-                    .recorder
-                    .note_of_node(&mut self.sink, agenda.now(), id, note);
+                recorder.note_of_node(&mut self.sink, agenda.now(), id, note);
             } else {
-                self.apply_effect(id, index, at, agenda);
+                return Some(node_effects.len() - left.len());
             }
+            left = rest;
         }
-        self.state.node_effects.truncate(before);
+        None
     }
 
     #[inline(never)]

@@ -1,6 +1,7 @@
 //! The Sentinels in the world: their wake-ups, who connects to them, and where their effects go.
 
-use std::collections::VecDeque;
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
 
 use super::faults::Undo;
 use super::{Event, Pending, Session};
@@ -21,6 +22,8 @@ pub(super) struct SentinelPort {
     slots: Vec<Option<ConnId>>,
     /// Those that others have opened.
     accepted: Vec<Option<ConnId>>,
+    /// The empty places among them. The first is taken first.
+    vacant: BinaryHeap<Reverse<usize>>,
     alive: bool,
     /// The process that runs, counted from the first: faults and wake-ups of an earlier one are void.
     process: u16,
@@ -56,6 +59,7 @@ impl SentinelPort {
             sentinel: Sentinel::new(id, plan.config.clone(), plan.primary, known),
             slots: Vec::new(),
             accepted: Vec::new(),
+            vacant: BinaryHeap::new(),
             alive: false,
             process: 0,
             stopped: 0,
@@ -82,6 +86,7 @@ impl SentinelPort {
             sentinel: _,
             slots,
             accepted,
+            vacant,
             alive,
             process,
             stopped,
@@ -95,6 +100,7 @@ impl SentinelPort {
         } = self;
         slots.clear();
         accepted.clear();
+        vacant.clear();
         *alive = false;
         *process = process.wrapping_add(1);
         *stopped = 0;
@@ -293,8 +299,10 @@ impl Session<'_> {
 
     /// Somebody has connected to a Sentinel.
     pub(super) fn sentinel_accepts(&mut self, id: SentinelId, conn: ConnId) {
-        let accepted = &mut self.port(id).accepted;
-        let free = accepted.iter().position(Option::is_none);
+        let SentinelPort {
+            accepted, vacant, ..
+        } = self.port(id);
+        let free = vacant.pop().map(|Reverse(place)| place);
         let place = free.unwrap_or_else(|| {
             accepted.push(None);
             accepted.len() - 1
@@ -307,8 +315,11 @@ impl Session<'_> {
 
     /// A connection that somebody had opened to a Sentinel is over.
     pub(super) fn sentinel_left(&mut self, id: SentinelId, peer: PeerSlot, agenda: &mut Pending) {
-        if let Some(conn) = self.port(id).accepted.get_mut(peer.0 as usize) {
-            *conn = None;
+        let (port, place) = (self.port(id), peer.0 as usize);
+        if let Some(conn) = port.accepted.get_mut(place)
+            && conn.take().is_some()
+        {
+            port.vacant.push(Reverse(place));
         }
         self.sentinel_input(id, Input::Left(peer), agenda);
     }

@@ -64,6 +64,7 @@ fn cluster_spec(plan: &Plan) -> Option<Arc<ClusterSpec>> {
 /// A client before its start, with its streams.
 fn client_port(plan: &Plan, client: ClientId, chooser: &mut Chooser) -> ClientPort {
     ClientPort {
+        latest: crate::client::ConnSlot(0),
         client: Client::new(client),
         group: plan.group_of(client.0).0,
         start: plan.start_of(client),

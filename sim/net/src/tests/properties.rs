@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::connection::Content;
 
 /// What was seen when these messages (gap before each in microseconds) were sent over a path
 /// with these odds of loss. Odd seeds have a sender that waits for acknowledgements.
@@ -159,7 +160,12 @@ fn perform(act: Act, number: u32, opened: &[ConnId], wire: &mut Wire, agenda: &m
             if let Some(conn) = pick(conn).filter(|conn| has(wire, *conn, side)) {
                 let at = now + Duration::micros(u64::from(number % 3));
                 let message = agenda.events() as u32;
-                wire.network.send(agenda, at, conn, side, &message);
+                if wire.short_paths {
+                    wire.network.send(agenda, at, conn, side, &message);
+                } else if wire.network.can_send(conn, side) {
+                    let (index, content) = (conn.index as usize, Content::Message(message));
+                    wire.network.transmit(agenda, at, index, side, content);
+                }
             }
         }
         Act::Close(conn, side) | Act::Abort(conn, side) => {
@@ -253,10 +259,10 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
 type Opened = std::rc::Rc<std::cell::RefCell<Vec<ConnId>>>;
 
 /// A network long after these acts, each with its delay in milliseconds.
-fn performed(seed: u64, acts: &[(u64, Act)], takes_singles: bool) -> (Bench, Opened) {
+fn performed(seed: u64, acts: &[(u64, Act)], short_paths: bool) -> (Bench, Opened) {
     let mut bench = jittery();
     bench.agenda.reset(seed);
-    bench.wire.takes_singles = takes_singles;
+    bench.wire.short_paths = short_paths;
     let opened = Opened::default();
     let mut ms = 0;
     for (number, (gap, act)) in acts.iter().cloned().enumerate() {
@@ -271,11 +277,11 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
     #[test]
-    fn taking_single_messages_in_one_step_changes_nothing(
+    fn the_short_paths_change_nothing(
         seed in any::<u64>(),
         acts in prop::collection::vec((prop_oneof![0u64..2, 0u64..300], acts()), 1..120),
     ) {
-        let [with, without] = [true, false].map(|singles| performed(seed, &acts, singles).0);
+        let [with, without] = [true, false].map(|short| performed(seed, &acts, short).0);
         with.wire.network.assert_invariants();
         prop_assert_eq!(with.wire.log, without.wire.log);
         prop_assert_eq!(with.agenda.events(), without.agenda.events());
@@ -289,7 +295,7 @@ proptest! {
         seed in any::<u64>(),
         acts in prop::collection::vec((0u64..300, acts()), 1..120),
     ) {
-        let (mut bench, opened) = performed(seed, &acts, false);
+        let (mut bench, opened) = performed(seed, &acts, true);
         for conn in opened.borrow().iter() {
             let of_it = |side| {
                 bench.wire.log.iter().filter(move |(_, id, seen)| id == conn && match seen {

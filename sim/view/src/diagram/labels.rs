@@ -1,7 +1,7 @@
 //! The text of arrows and notes: short, since there is little room.
 
 use super::{Arrow, ArrowLook, NoteLook};
-use crate::words;
+use crate::words::{self, Is, Phrase};
 use rebound_engine::Duration;
 use rebound_net::{Closing, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
@@ -53,7 +53,7 @@ pub(super) fn message(
             } else if between_nodes {
                 given.kind().name().to_owned()
             } else if whole {
-                words::command(names, given)
+                given.in_words(names)
             } else {
                 command(given.kind(), number)
             };
@@ -134,7 +134,7 @@ fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowLook) {
         | Reply::ConfigEpoch { .. }
         | Reply::Encoding(_)
         | Reply::Module(_)
-        | Reply::DualChannelSync => words::reply(names, reply),
+        | Reply::DualChannelSync => reply.in_words(names),
     };
     (label, ArrowLook::Reply)
 }
@@ -142,8 +142,8 @@ fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowLook) {
 /// A message in full.
 pub(super) fn detail(names: Names<'_>, message: Message) -> String {
     match message {
-        Message::Request(request) => words::command(names, request.command),
-        Message::Reply { reply, .. } => words::reply(names, reply),
+        Message::Request(request) => request.command.in_words(names),
+        Message::Reply { reply, .. } => reply.in_words(names),
         Message::Stream(entry) => stream(entry.op).to_owned(),
         Message::Snapshot(_) => "a snapshot".to_owned(),
         Message::Bus(message) => format!("{} on the cluster bus", message.kind.name()),
@@ -179,7 +179,7 @@ pub(super) fn closed(other: &str, how: Closing) -> String {
 
 /// What a node is, after it has said so.
 pub(super) fn role(names: Names<'_>, role: Role, primary: Option<Addr>, link: LinkState) -> String {
-    let is = words::role(names, role, primary);
+    let is = Is(role, primary).in_words(names);
     let is = is.strip_prefix("a ").unwrap_or(&is);
     link.name()
         .map_or(is.to_owned(), |link| format!("{is}, link {link}"))

@@ -24,6 +24,7 @@ use std::sync::Arc;
 
 use super::run::{Changed, Run};
 use super::story::{self, StoryKind, is_handshake};
+use super::words::Phrase;
 use bands::Bands;
 use rebound_engine::Time;
 use rebound_net::{HostId, Note as NetNote};
@@ -132,7 +133,7 @@ impl Painter {
                     lost,
                     text: self
                         .texts
-                        .whole(&story::message(&self.run, sending.message)),
+                        .whole(&sending.message.in_words(self.run.names())),
                 }
             })
             .collect();

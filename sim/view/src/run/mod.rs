@@ -22,7 +22,7 @@ pub use state::{ClientState, CommandState, FaultState, NodeState, StateReport};
 pub(crate) use command::{Arrival, Ask};
 pub(crate) use wire::{DialId, Flight, FlightId};
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use member::Opinion;
 use rebound_engine::{Duration, Time};
@@ -43,6 +43,8 @@ const STALLED: Duration = Duration::millis(100);
 #[derive(Clone, Debug)]
 pub struct Run {
     plan: Arc<Plan>,
+    /// By host, once they are asked for. Copies of a run share them.
+    host_names: Arc<OnceLock<Vec<String>>>,
     behaviour: &'static Behaviour,
     at: Time,
     records: u64,
@@ -109,6 +111,7 @@ impl Run {
         });
         Run {
             plan: plan.clone(),
+            host_names: Arc::default(),
             behaviour,
             at: Time::ZERO,
             records: 0,
@@ -139,6 +142,14 @@ impl Run {
     /// What its hosts are called.
     pub fn names(&self) -> Names<'_> {
         self.plan.names()
+    }
+
+    /// [`Names::host`], without making the name anew.
+    pub(crate) fn host_name(&self, host: HostId) -> &str {
+        let name = |host| self.names().host(HostId(host));
+        let all = || (0..self.plan.hosts()).map(name).collect();
+        let name = self.host_names.get_or_init(all).get(host.0 as usize);
+        name.map_or(Names::OPERATOR, String::as_str)
     }
 
     /// What is run.

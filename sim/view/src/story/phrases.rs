@@ -1,8 +1,8 @@
 //! A record in words, with what is remembered of the run.
 
-use super::{client, cluster, process};
-use crate::run::{Ask, Node, Run, Said};
-use crate::words;
+use super::{cluster, process};
+use crate::run::{Ask, Asked, Node, Run, Said};
+use crate::words::{self, Believes, Is, Phrase, Text, say};
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, Note as NetNote};
 use rebound_sim::scenario::{Action, Names, Plan};
@@ -25,104 +25,98 @@ pub(super) struct Phrases<'r> {
 }
 
 impl Phrases<'_> {
-    /// What happens, to be read after the name of the host that it happens to.
-    pub(super) fn words(&self, record: &Record) -> String {
-        let names = self.names;
+    /// Says what happens, to be read after the name of the host that it happens to.
+    pub(super) fn say(&self, record: &Record, text: &mut Text<'_>) {
         match record.event {
-            Event::Net(NetNote::Dialled { from, to, .. }) => {
-                format!("dials {}{}", names.host(to), self.why_now(from, record.at))
+            Event::Net(ref note) => self.of_net(record.at, note, text),
+            Event::Node(node, ref note) => self.of_node(node, note, text),
+            Event::Client(_, note) => say!(text, note),
+            Event::Sentinel {
+                what, about, epoch, ..
+            } => say!(text, words::sentinel(self.names, what, about, epoch)),
+            Event::Fault {
+                of: of @ FaultKind::Shutdown,
+                ..
+            } => say!(text, words::fault(of, None)),
+            Event::Fault { kind, from, to, .. } => {
+                let to = (from != to).then(|| self.names.end(to));
+                say!(text, "FAULT: ", words::fault(kind, to.as_deref()));
             }
-            Event::Net(NetNote::Connected { to, .. }) => {
-                format!("is connected to {}", names.host(to))
+        }
+    }
+
+    fn of_net(&self, at: Time, note: &NetNote<Message>, text: &mut Text<'_>) {
+        let host = |host| self.run.host_name(host);
+        match *note {
+            NetNote::Dialled { from, to, .. } => {
+                say!(text, "dials ", host(to), self.why_now(from, at))
             }
-            Event::Net(NetNote::ConnectFailed { to, why, .. }) => format!(
-                "cannot connect to {}: {}",
-                names.host(to),
-                words::connect_failure(why)
-            ),
-            Event::Net(NetNote::Closed { from, how, .. }) => format!(
-                "learns that its connection with {} is {}{}",
-                names.host(from),
-                words::closing(how),
-                self.why_now(from, record.at)
-            ),
-            Event::Net(NetNote::Delivered {
+            NetNote::Connected { to, .. } => say!(text, "is connected to ", host(to)),
+            NetNote::ConnectFailed { to, why, .. } => {
+                let why = words::connect_failure(why);
+                say!(text, "cannot connect to ", host(to), ": ", why);
+            }
+            NetNote::Closed { from, how, .. } => {
+                say!(text, "learns that its connection with ", host(from));
+                say!(text, " is ", words::closing(how), self.why_now(from, at));
+            }
+            NetNote::Delivered {
                 from,
                 sent_at,
                 message,
                 ..
-            }) => {
-                let lag = record.at.since(sent_at);
-                let message = self.message(message);
-                if self.condensed && lag < SLOW {
-                    format!("receives {message} from {}", names.host(from))
-                } else {
-                    format!(
-                        "receives {message} from {}, sent {lag} before",
-                        names.host(from)
-                    )
+            } => {
+                say!(text, "receives ", message, " from ", host(from));
+                let lag = at.since(sent_at);
+                if !self.condensed || lag >= SLOW {
+                    say!(text, ", sent ", lag, " before");
                 }
             }
-            Event::Node(
-                node,
-                NodeNote::Gate {
-                    peer,
-                    command,
-                    verdict,
-                    belief,
-                    ..
-                },
-            ) => self.gate(node, peer, command, verdict, belief),
-            Event::Node(_, NodeNote::Released { commands, .. }) => format!(
-                "runs {} again that it had postponed",
-                words::count(u64::from(commands), "command")
-            ),
-            Event::Node(node, NodeNote::Role { replid, offset, .. }) => format!(
-                "{} ({}, offset {offset}){}",
-                self.role(node),
-                words::replid(replid),
-                self.primaries(node)
-            ),
-            Event::Node(
-                _,
-                NodeNote::Failover {
-                    state, target, how, ..
-                },
-            ) => words::failover(names, state, target, how),
-            Event::Sentinel {
-                what, about, epoch, ..
-            } => words::sentinel(names, what, about, epoch),
-            Event::Node(_, NodeNote::Repeated { peer, .. }) => format!(
-                "carries out a write of {} again: its data had it already",
-                names.host(peer)
-            ),
-            Event::Node(_, NodeNote::Published { peer, channel, .. }) => {
-                let (channel, peer) = (names.channel(channel), names.host(peer));
-                format!("takes a message for channel {channel} from {peer}")
+        }
+    }
+
+    fn of_node(&self, node: NodeId, note: &NodeNote, text: &mut Text<'_>) {
+        let (names, host) = (self.names, |host| self.run.host_name(host));
+        match *note {
+            NodeNote::Gate {
+                peer,
+                command,
+                verdict,
+                belief,
+                ..
+            } => {
+                self.asked(command.name(), host(peer), text);
+                self.gate(node, command, verdict, belief, text);
             }
-            Event::Node(_, NodeNote::Resync { peer, how }) => match how.why_full() {
-                None => format!("lets {} go on from where it was", names.host(peer)),
-                Some(why) => format!("has to send {} everything: {why}", names.host(peer)),
+            NodeNote::Released { commands, .. } => {
+                let commands = words::count(u64::from(commands), "command");
+                say!(text, "runs ", commands, " again that it had postponed");
+            }
+            NodeNote::Role { replid, offset, .. } => {
+                say!(text, self.role(node), " (", words::replid(replid));
+                say!(text, ", offset ", offset, ")", self.primaries(node));
+            }
+            NodeNote::Failover {
+                state, target, how, ..
+            } => say!(text, words::failover(names, state, target, how)),
+            NodeNote::Repeated { peer, .. } => {
+                say!(text, "carries out a write of ", host(peer));
+                say!(text, " again: its data had it already");
+            }
+            NodeNote::Published { peer, channel, .. } => {
+                say!(text, "takes a message for channel ", names.channel(channel));
+                say!(text, " from ", host(peer));
+            }
+            NodeNote::Resync { peer, how } => match how.why_full() {
+                None => say!(text, "lets ", host(peer), " go on from where it was"),
+                Some(why) => say!(text, "has to send ", host(peer), " everything: ", why),
             },
-            Event::Node(node, NodeNote::Cluster(what)) => cluster::event(names, node, what),
-            Event::Node(_, NodeNote::Process(what)) => process::event(names, what),
-            Event::Node(node, NodeNote::Operator { command, reply, .. }) => {
+            NodeNote::Cluster(what) => say!(text, cluster::event(names, node, what)),
+            NodeNote::Process(what) => say!(text, process::event(names, what)),
+            NodeNote::Operator { command, reply, .. } => {
                 let told = operator_command(self.run.plan(), node, command);
-                let told = told.map_or(command.name().to_owned(), |told| {
-                    words::command(names, told)
-                });
-                format!(
-                    "answers the operator's {told}: {}",
-                    words::reply(names, reply)
-                )
-            }
-            Event::Client(_, note) => client::event(names, note),
-            Event::Fault { kind, of, from, to } => {
-                if of == FaultKind::Shutdown {
-                    return words::fault(of, None);
-                }
-                let to = (from != to).then(|| names.end(to));
-                format!("FAULT: {}", words::fault(kind, to.as_deref()))
+                let told = told.map_or(command.name().to_owned(), |told| told.in_words(names));
+                say!(text, "answers the operator's ", told, ": ", reply);
             }
         }
     }
@@ -141,52 +135,13 @@ impl Phrases<'_> {
         })
     }
 
-    pub(super) fn message(&self, message: Message) -> String {
-        match message {
-            Message::Request(request) => words::command(self.names, request.command),
-            Message::Reply { reply, .. } => words::reply(self.names, reply),
-            Message::Stream(entry) => match entry.op {
-                ReplOp::HandOver(target) => format!(
-                    "\"a failover to {} is in progress\" in the replication stream, up to {}",
-                    self.names.listener(target),
-                    entry.end
-                ),
-                ReplOp::HandOverOff => format!(
-                    "\"the failover is cancelled\" in the replication stream, up to {}",
-                    entry.end
-                ),
-                ReplOp::Ping
-                | ReplOp::GetAck
-                | ReplOp::TakeOver(_)
-                | ReplOp::Set(..)
-                | ReplOp::Incr(..)
-                | ReplOp::Del(..)
-                | ReplOp::LPush(..)
-                | ReplOp::LPop(..)
-                | ReplOp::Publish(..)
-                | ReplOp::RPush(..)
-                | ReplOp::XAdd(..)
-                | ReplOp::FlushAll(_)
-                | ReplOp::ExpireAt(..)
-                | ReplOp::Expired(_)
-                | ReplOp::ImportBegins(_)
-                | ReplOp::Import(..)
-                | ReplOp::ImportEnds(_) => {
-                    format!("the replication stream up to {}", entry.end)
-                }
-            },
-            Message::Snapshot(_) => "a snapshot".to_owned(),
-            Message::Bus(message) => format!("{} on the cluster bus", message.kind.name()),
-        }
-    }
-
     /// What a node is now, and what has changed.
     fn role(&self, node: NodeId) -> String {
         let node = self.run.node(node);
         let Some(now) = node.said() else {
             return String::new();
         };
-        let is = words::role(self.names, now.role, now.primary);
+        let is = Is(now.role, now.primary).in_words(self.names);
         let link = now
             .link
             .name()
@@ -223,7 +178,7 @@ impl Phrases<'_> {
                     primary,
                     ..
                 }) if id != changed => {
-                    let is = words::role(self.names, Role::Replica, primary);
+                    let is = Is(Role::Replica, primary).in_words(self.names);
                     replicas.push(format!("{} is {is}", self.names.node(id)));
                 }
                 Some(Said {
@@ -241,76 +196,95 @@ impl Phrases<'_> {
         }
     }
 
-    fn gate(
-        &self,
-        node: NodeId,
-        peer: HostId,
-        kind: CommandKind,
-        verdict: GateVerdict,
-        belief: Belief,
-    ) -> String {
-        let names = self.names;
-        let name = kind.name();
-        let peer = names.host(peer);
-        let asked = match self.run.asked() {
-            None => format!("is asked {name} by {peer}"),
-            Some(asked) => {
-                let number = asked.number;
-                match asked.ask {
-                    Ask::First => format!("is asked {name} #{number} by {peer}"),
-                    Ask::Part => format!("is asked {name} of #{number} by {peer}"),
-                    Ask::Again => format!("is asked {name} #{number} by {peer} again"),
-                    Ask::Resumed => format!("looks again at {name} #{number} of {peer}"),
-                }
-            }
+    /// Says that a node looks at a peer's command.
+    fn asked(&self, name: &str, peer: &str, text: &mut Text<'_>) {
+        let Some(Asked { number, ask, .. }) = self.run.asked() else {
+            return say!(text, "is asked ", name, " by ", peer);
         };
-        let node_name = names.node(node);
-        let is = words::belief(names, belief, self.run.node(node).is.primary);
-        match verdict {
-            GateVerdict::Passed => {
-                format!("{asked}: all gates let it pass ({node_name} is {is})")
-            }
-            GateVerdict::Redirected(gate, to) => format!(
-                "{asked}: gate {} redirects it to {}, because {node_name} is {is} and {}",
-                gate.name(),
-                names.address(to),
-                self.why_redirected(node, gate, kind, belief)
+        match ask {
+            Ask::First => say!(text, "is asked ", name, " #", number, " by ", peer),
+            Ask::Part => say!(text, "is asked ", name, " of #", number, " by ", peer),
+            Ask::Again => say!(
+                text,
+                "is asked ",
+                name,
+                " #",
+                number,
+                " by ",
+                peer,
+                " again"
             ),
-            GateVerdict::Postponed(gate) => format!(
-                "{asked}: gate {} postpones it, because {} ({node_name} is {is})",
-                gate.name(),
-                why_postponed(gate, belief, self.run.node(node))
-            ),
-            GateVerdict::Rejected(gate, error) => format!(
-                "{asked}: gate {} rejects it with {}, because {} ({node_name} is {is})",
-                gate.name(),
-                error.text(),
-                why_rejected(gate, error)
-            ),
+            Ask::Resumed => say!(text, "looks again at ", name, " #", number, " of ", peer),
         }
     }
 
-    /// The rest of why a redirect is given, after what the node is.
-    fn why_redirected(
+    /// Says what the node's gates make of the command, and why.
+    fn gate(
         &self,
-        node: NodeId,
-        gate: Gate,
+        id: NodeId,
         kind: CommandKind,
+        verdict: GateVerdict,
         belief: Belief,
-    ) -> String {
-        if gate == Gate::ClusterRedirect {
-            return "its table of slots says so".to_owned();
+        text: &mut Text<'_>,
+    ) {
+        let (node, name) = (self.run.node(id), self.names.node(id));
+        let is = Believes(belief, node.is.primary);
+        match verdict {
+            GateVerdict::Passed => say!(text, ": all gates let it pass"),
+            GateVerdict::Redirected(gate, to) => {
+                say!(text, ": gate ", gate.name(), " redirects it to ", to);
+                say!(text, ", because ", name, " is ", is, " and ");
+                return why_redirected(gate, kind, belief, node, text);
+            }
+            GateVerdict::Postponed(gate) => {
+                say!(text, ": gate ", gate.name(), " postpones it");
+                say!(text, ", because ", why_postponed(gate, belief, node));
+            }
+            GateVerdict::Rejected(gate, error) => {
+                say!(text, ": gate ", gate.name(), " rejects it with ");
+                say!(text, error.text(), ", because ", why_rejected(gate, error));
+            }
         }
-        let mut why = "the client said CLIENT CAPA redirect".to_owned();
-        if !kind.flags().any(Flags::WRITE) && kind.flags().any(Flags::READ) {
-            why.push_str(" and not READONLY");
+        say!(text, " (", name, " is ", is, ")");
+    }
+}
+
+impl Phrase for Message {
+    fn say(self, text: &mut Text<'_>) {
+        match self {
+            Message::Request(request) => say!(text, request.command),
+            Message::Reply { reply, .. } => say!(text, reply),
+            Message::Stream(entry) => match entry.op {
+                ReplOp::HandOver(target) => {
+                    let target = text.names.listener(target);
+                    say!(text, "\"a failover to ", target, " is in progress\"");
+                    say!(text, " in the replication stream, up to ", entry.end);
+                }
+                ReplOp::HandOverOff => {
+                    say!(text, "\"the failover is cancelled\"");
+                    say!(text, " in the replication stream, up to ", entry.end);
+                }
+                ReplOp::Ping
+                | ReplOp::GetAck
+                | ReplOp::TakeOver(_)
+                | ReplOp::Set(..)
+                | ReplOp::Incr(..)
+                | ReplOp::Del(..)
+                | ReplOp::LPush(..)
+                | ReplOp::LPop(..)
+                | ReplOp::Publish(..)
+                | ReplOp::RPush(..)
+                | ReplOp::XAdd(..)
+                | ReplOp::FlushAll(_)
+                | ReplOp::ExpireAt(..)
+                | ReplOp::Expired(_)
+                | ReplOp::ImportBegins(_)
+                | ReplOp::Import(..)
+                | ReplOp::ImportEnds(_) => say!(text, "the replication stream up to ", entry.end),
+            },
+            Message::Snapshot(_) => say!(text, "a snapshot"),
+            Message::Bus(message) => say!(text, message.kind.name(), " on the cluster bus"),
         }
-        if belief.failover == FailoverState::InProgress
-            && pause_comes_after(gate, self.run.node(node).behaviour)
-        {
-            why.push_str("; the pause is looked at only later");
-        }
-        why
     }
 }
 
@@ -339,6 +313,20 @@ fn operator_command(plan: &Plan, node: NodeId, kind: CommandKind) -> Option<Comm
 fn pause_comes_after(gate: Gate, behaviour: &Behaviour) -> bool {
     let place = |wanted| behaviour.gates.iter().position(|gate| *gate == wanted);
     place(Gate::ClientPause) > place(gate)
+}
+
+/// Says the rest of why a redirect is given, after what the node is.
+fn why_redirected(gate: Gate, kind: CommandKind, belief: Belief, node: &Node, text: &mut Text<'_>) {
+    if gate == Gate::ClusterRedirect {
+        return say!(text, "its table of slots says so");
+    }
+    say!(text, "the client said CLIENT CAPA redirect");
+    if !kind.flags().any(Flags::WRITE) && kind.flags().any(Flags::READ) {
+        say!(text, " and not READONLY");
+    }
+    if belief.failover == FailoverState::InProgress && pause_comes_after(gate, node.behaviour) {
+        say!(text, "; the pause is looked at only later");
+    }
 }
 
 fn why_postponed(gate: Gate, belief: Belief, node: &Node) -> &'static str {

@@ -7,7 +7,7 @@ use super::ConnSlot;
 
 /// Clients and what each of them is interested in, by the number of the thing.
 #[derive(Clone, Debug, Default, Hash)]
-pub(super) struct Interests {
+pub(crate) struct Interests {
     /// By thing, in the order in which they came.
     things: BTreeMap<(u32, u64), ConnSlot>,
     clients: BTreeSet<(ConnSlot, u32, u64)>,
@@ -15,14 +15,14 @@ pub(super) struct Interests {
 }
 
 impl Interests {
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.things.clear();
         self.clients.clear();
         self.next = 0;
     }
 
     /// A client is interested in a thing from now on; false if it was already.
-    pub(super) fn add(&mut self, slot: ConnSlot, thing: u32) -> bool {
+    pub(crate) fn add(&mut self, slot: ConnSlot, thing: u32) -> bool {
         let known = (slot, thing, 0)..=(slot, thing, u64::MAX);
         if self.clients.range(known).next().is_some() {
             return false;
@@ -34,7 +34,7 @@ impl Interests {
     }
 
     /// A client is interested in nothing any more.
-    pub(super) fn forget(&mut self, slot: ConnSlot) {
+    pub(crate) fn forget(&mut self, slot: ConnSlot) {
         while let Some(&(of, thing, came)) = self.clients.range((slot, 0, 0)..).next()
             && of == slot
         {
@@ -49,7 +49,7 @@ impl Interests {
     }
 
     /// Who is interested in a thing, the first that came first.
-    pub(super) fn of(&self, thing: u32) -> impl Iterator<Item = ConnSlot> {
+    pub(crate) fn of(&self, thing: u32) -> impl Iterator<Item = ConnSlot> {
         let there = self.things.range((thing, 0)..=(thing, u64::MAX));
         there.map(|(_, slot)| *slot)
     }

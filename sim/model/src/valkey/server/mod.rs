@@ -44,6 +44,7 @@ pub use self::boot::Start;
 pub use self::clock::Clock;
 pub use self::cluster::{BusInput, ClusterMember, ClusterSpec, ClusterSurvey, Packets, Way};
 pub use self::info::{ReplicaSurvey, ReplicationSurvey};
+pub(crate) use self::interest::Interests;
 pub use self::interface::{Chance, ConnSlot, Effect, Input, LinkNo, Turn};
 pub use self::module::{Module, ModuleContext, Outcome};
 pub use self::snapshots::Snapshots;
@@ -54,7 +55,6 @@ use self::cluster::Cluster;
 use self::handshake::PrimaryLink;
 use self::hold::Hold;
 use self::info::RunId;
-use self::interest::Interests;
 use self::loading::Loading;
 use self::replicas::{Backlog, Replica};
 use self::shutdown::ShuttingDown;
@@ -69,8 +69,11 @@ use super::message::{FailoverState, Message, Reply, Request, Tag};
 use super::note::Note;
 use super::pause::{PauseTable, Release};
 use super::replication::{ReplId, StreamEntry};
-use rebound_engine::{Duration, Time, memory};
+use rebound_engine::{Duration, Time, memory, prefetch};
 use rebound_net::HostId;
+
+/// How far ahead a long turn prefetches the connections of its requests.
+const REQUESTS_AHEAD: usize = 8;
 
 /// A primary or a replica.
 #[derive(Clone, Debug, Hash)]
@@ -239,6 +242,12 @@ impl Server {
         ConnSlot((self.clients.len() - 1) as u32)
     }
 
+    /// Prefetches what it knows of a connection.
+    #[inline(always)]
+    pub(crate) fn prefetch(&self, slot: ConnSlot) {
+        prefetch::element(&self.clients, slot.0 as usize);
+    }
+
     /// Whether something is waiting to be handled.
     #[inline]
     pub fn has_input(&self) -> bool {
@@ -293,6 +302,9 @@ impl Server {
         self.handled = 0;
         for index in 0..self.inbox.len() {
             if let Input::Request(slot, request) = self.inbox[index] {
+                if let Some(Input::Request(later, _)) = self.inbox.get(index + REQUESTS_AHEAD) {
+                    self.prefetch(*later);
+                }
                 self.read_request(slot, request, turn);
             } else {
                 self.handle(self.inbox[index], turn);

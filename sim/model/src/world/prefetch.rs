@@ -1,0 +1,118 @@
+//! What the events of a large world are about to need of the memory.
+
+use std::mem::offset_of;
+
+use super::State;
+use super::clients::ClientPort;
+use super::event::Event;
+use super::nodes::Node;
+use crate::client::{Client, ClientId};
+use crate::valkey::{ConnSlot, Effect, Message};
+use rebound_engine::Chooser;
+use rebound_engine::prefetch::{self, Stage};
+use rebound_net::{ConnId, NetEvent, Network, Side};
+
+/// A command touches about a kilobyte, so this many clients fill a core's own cache.
+pub(super) const MANY_CLIENTS: usize = 1_000;
+
+/// How many of a server's effects lie between one stage and the next.
+pub(super) const EFFECTS_AHEAD: usize = 8;
+
+impl State {
+    #[inline(always)]
+    pub(super) fn prefetch(&self, event: Event, stage: Stage, chooser: &Chooser) {
+        if let Event::ClientWake(client) = event {
+            self.prefetch_command(&self.clients[client.0 as usize], stage, chooser);
+        } else if let Event::Net(NetEvent::Arrives(conn, side)) = event {
+            self.prefetch_arrival(conn, side, stage);
+        }
+    }
+
+    /// A client that wakes up mostly sends a command, whose reply follows too soon to be foreseen.
+    #[inline(always)]
+    fn prefetch_command(&self, port: &ClientPort, stage: Stage, chooser: &Chooser) {
+        match stage {
+            Stage::First => port.prefetch(),
+            Stage::Second => {
+                chooser.prefetch(port.streams.workload);
+                prefetch::element(&port.slots, port.latest.0 as usize);
+            }
+            Stage::Third => {
+                if let Some(conn) = port.latest_connection() {
+                    self.net.prefetch(conn);
+                }
+            }
+            Stage::Fourth => {
+                if let Some(conn) = port.latest_connection() {
+                    self.net.prefetch_sending(conn, Side::Initiator, chooser);
+                    self.net.prefetch_sending(conn, Side::Acceptor, chooser);
+                    self.prefetch_receiver(conn, Side::Acceptor);
+                }
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn prefetch_arrival(&self, conn: ConnId, side: Side, stage: Stage) {
+        match stage {
+            Stage::First => self.net.prefetch(conn),
+            Stage::Third => {
+                self.net.prefetch_arrival(conn, side);
+                self.prefetch_receiver(conn, side);
+            }
+            Stage::Second | Stage::Fourth => {}
+        }
+    }
+
+    #[inline(always)]
+    fn prefetch_receiver(&self, conn: ConnId, side: Side) {
+        let (_, host, cookie) = self.net.receiver(conn, side);
+        if let Some(node) = self.nodes.get(host.0 as usize) {
+            node.server.prefetch(ConnSlot(cookie));
+            prefetch::element(&node.slots, cookie as usize);
+        } else if let Some(client) = host.0.checked_sub(self.servers) {
+            self.clients[client as usize].prefetch();
+            self.recorder.applications.prefetch(ClientId(client));
+        }
+    }
+}
+
+impl ClientPort {
+    #[inline(always)]
+    fn prefetch(&self) {
+        prefetch::beginning(self, offset_of!(ClientPort, client) + Client::ROUTINE_BYTES);
+    }
+
+    #[inline(always)]
+    fn latest_connection(&self) -> Option<ConnId> {
+        *self.slots.get(self.latest.0 as usize)?
+    }
+}
+
+impl Node {
+    /// Prefetches for the replies among the `effects` that are left of a long turn.
+    #[inline(never)]
+    pub(super) fn prefetch_replies(
+        &self,
+        effects: &[Effect],
+        net: &Network<Message>,
+        chooser: &Chooser,
+    ) {
+        let connection = |stages: usize| {
+            let Effect::Send(slot, _) = effects.get(stages * EFFECTS_AHEAD)? else {
+                return None;
+            };
+            self.slots.get(slot.0 as usize)
+        };
+        net.prefetch_room();
+        if let Some(place) = connection(3) {
+            prefetch::whole(place);
+        }
+        if let Some(&Some(conn)) = connection(2) {
+            net.prefetch(conn);
+        }
+        if let Some(&Some(conn)) = connection(1) {
+            net.prefetch_sending(conn, Side::Acceptor, chooser);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! How fast a trace is put into words. Compare ratios within one sitting; machines are noisy.
+
+use std::hint::black_box;
+use std::sync::Arc;
+
+use criterion::{Criterion, Throughput, criterion_group, criterion_main};
+use rebound_sim::{Runner, scenario};
+use rebound_view::{Filter, Run, Story};
+
+const FAILOVER: &str = r#"{
+    "name": "failover",
+    "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+    "clients": [{"name": "app", "count": 20, "policy": "warm"}],
+    "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}]
+}"#;
+
+/// All records of a failover; the throughput is lines.
+fn every_record(criterion: &mut Criterion) {
+    let plan = scenario::parse(FAILOVER, "failover.json").unwrap_or_else(|error| panic!("{error}"));
+    let (plan, mut records, all) = (Arc::new(plan), Vec::new(), Filter::all());
+    Runner::new(plan.clone(), plan.behaviour).run(0, &mut records);
+    let mut group = criterion.benchmark_group("story");
+    group
+        .throughput(Throughput::Elements(records.len() as u64))
+        .sample_size(20);
+    group.bench_function("every record", |bench| {
+        bench.iter(|| {
+            let (mut run, mut story) = (Run::new(&plan, plan.behaviour), Story::default());
+            for record in &records {
+                run.observe(record);
+                story.tell_each(&run, record, &all, |line| _ = black_box(line));
+            }
+        });
+    });
+    group.finish();
+}
+
+criterion_group!(benches, every_record);
+criterion_main!(benches);
