@@ -5,6 +5,9 @@ use super::prefetch::Stage;
 use super::queue::Queue;
 use super::time::Time;
 
+/// After how many events a run's backlog and memory are counted again.
+const WEIGHED_EVERY: u64 = 256;
+
 /// What a run simulates. The engine knows nothing else about it.
 pub trait World {
     /// A pending event.
@@ -253,6 +256,8 @@ impl<E: Copy> Agenda<E> {
         draining: bool,
     ) -> Option<Stop> {
         let (is_large, mut upcoming) = (world.is_large(), None);
+        // Before this event, only its work can stop the run.
+        let mut look_at = 0;
         while let Some((at, event)) = self.queue.pop_before(end) {
             assert!(at >= self.chooser.now, "time runs forward");
             self.chooser.now = at;
@@ -261,27 +266,40 @@ impl<E: Copy> Agenda<E> {
             if is_large && let Some(soon) = self.queue.upcoming() {
                 self.prefetch(world, soon, upcoming.get_or_insert([soon; 3]));
             }
-            if draining && world.settled() {
-                return Some(Stop::Settled);
-            }
-            if self.events >= limits.max_events {
-                return Some(Stop::EventBudget);
-            }
-            if world.work() > limits.max_events {
-                return Some(Stop::WorkBudget);
-            }
-            if self.events.is_multiple_of(256) {
-                let pending = self.queue.len();
-                if pending as u64 + world.backlog() > limits.max_backlog {
-                    return Some(Stop::BacklogBudget);
+            if self.events >= look_at || world.work() > limits.max_events {
+                if let Some(stop) = self.reason_to_stop(world, limits, draining) {
+                    return Some(stop);
                 }
-                let memory = Queue::<E>::memory(pending).saturating_add(world.memory());
-                if memory > limits.max_memory {
-                    return Some(Stop::MemoryBudget);
+                if !draining {
+                    look_at = (self.events + 1).next_multiple_of(WEIGHED_EVERY);
+                    look_at = look_at.min(limits.max_events);
                 }
             }
         }
         None
+    }
+
+    /// Why the run ends after the latest event, if it does.
+    #[inline(never)]
+    fn reason_to_stop<W: World>(&self, world: &W, limits: &Limits, draining: bool) -> Option<Stop> {
+        if draining && world.settled() {
+            return Some(Stop::Settled);
+        }
+        if self.events >= limits.max_events {
+            return Some(Stop::EventBudget);
+        }
+        if world.work() > limits.max_events {
+            return Some(Stop::WorkBudget);
+        }
+        if !self.events.is_multiple_of(WEIGHED_EVERY) {
+            return None;
+        }
+        let pending = self.queue.len();
+        if pending as u64 + world.backlog() > limits.max_backlog {
+            return Some(Stop::BacklogBudget);
+        }
+        let memory = Queue::<E>::memory(pending).saturating_add(world.memory());
+        (memory > limits.max_memory).then_some(Stop::MemoryBudget)
     }
 
     /// Takes each of the `upcoming` events to its next stage, and a new one to the first.

@@ -92,14 +92,15 @@ impl Timing {
 
 /// Something in a pipe.
 #[derive(Copy, Clone)]
+#[repr(C)] // What is written first is copied straight from the sender.
 pub(super) struct Item<M> {
-    /// When it travels.
-    pub timing: Timing,
+    /// What it is.
+    pub content: Content<M>,
     /// When it reaches the receiver in its turn; [`Time::NEVER`] while a cut keeps it or what
     /// is before it.
     pub deliver_at: Time,
-    /// What it is.
-    pub content: Content<M>,
+    /// When it travels.
+    pub timing: Timing,
 }
 
 /// What is in all pipes of a network. Most pipes are empty most of the time.

@@ -38,35 +38,44 @@ pub(super) enum Event {
 /// An event in two words: what, and to whom.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Packed {
-    what: u64,
+    what: What,
     whom: u64,
 }
 
-const ARRIVES: u64 = 0;
-const RETRIES_OVER: u64 = 2;
-const SYN_ARRIVES: u64 = 4;
-const SYN_ANSWERED: u64 = 5;
-const SYN_GIVEN_UP: u64 = 6;
-const NODE_WAKE: u64 = 7;
-const CLIENT_WAKE: u64 = 8;
-const CLIENT_START: u64 = 9;
-const TIMELINE: u64 = 10;
-const FAULT: u64 = 11;
-const FAULT_OVER: u64 = 12;
-const BOOT: u64 = 13;
-const SENTINEL_WAKE: u64 = 14;
-const SENTINEL_BOOT: u64 = 15;
-const SENTINEL_READY: u64 = 16;
+/// The kinds of [`Event`], in a whole word.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[repr(u64)]
+enum What {
+    ArrivesAtInitiator,
+    ArrivesAtAcceptor,
+    InitiatorsRetriesOver,
+    AcceptorsRetriesOver,
+    SynArrives,
+    SynAnswered,
+    SynGivenUp,
+    NodeWake,
+    ClientWake,
+    ClientStart,
+    Timeline,
+    Fault,
+    FaultOver,
+    Boot,
+    SentinelWake,
+    SentinelBoot,
+    SentinelReady,
+}
 
 impl From<NetEvent> for Packed {
     #[inline(always)]
     fn from(event: NetEvent) -> Packed {
         let (what, conn) = match event {
-            NetEvent::Arrives(conn, side) => (ARRIVES | side as u64, conn),
-            NetEvent::RetriesOver(conn, side) => (RETRIES_OVER | side as u64, conn),
-            NetEvent::SynArrives(conn) => (SYN_ARRIVES, conn),
-            NetEvent::SynAnswered(conn) => (SYN_ANSWERED, conn),
-            NetEvent::SynGivenUp(conn) => (SYN_GIVEN_UP, conn),
+            NetEvent::Arrives(conn, Side::Initiator) => (What::ArrivesAtInitiator, conn),
+            NetEvent::Arrives(conn, Side::Acceptor) => (What::ArrivesAtAcceptor, conn),
+            NetEvent::RetriesOver(conn, Side::Initiator) => (What::InitiatorsRetriesOver, conn),
+            NetEvent::RetriesOver(conn, Side::Acceptor) => (What::AcceptorsRetriesOver, conn),
+            NetEvent::SynArrives(conn) => (What::SynArrives, conn),
+            NetEvent::SynAnswered(conn) => (What::SynAnswered, conn),
+            NetEvent::SynGivenUp(conn) => (What::SynGivenUp, conn),
         };
         let whom = u64::from(conn.index) | u64::from(conn.generation) << 32;
         Packed { what, whom }
@@ -78,20 +87,20 @@ impl From<Event> for Packed {
     fn from(event: Event) -> Packed {
         let (what, whom) = match event {
             Event::Net(event) => return event.into(),
-            Event::NodeWake(node) => (NODE_WAKE, u64::from(node.0)),
-            Event::ClientWake(client) => (CLIENT_WAKE, u64::from(client.0)),
-            Event::ClientStart(client) => (CLIENT_START, u64::from(client.0)),
+            Event::NodeWake(node) => (What::NodeWake, u64::from(node.0)),
+            Event::ClientWake(client) => (What::ClientWake, u64::from(client.0)),
+            Event::ClientStart(client) => (What::ClientStart, u64::from(client.0)),
             Event::SentinelWake(sentinel, process) => {
-                (SENTINEL_WAKE, process_of(sentinel, process))
+                (What::SentinelWake, process_of(sentinel, process))
             }
             Event::SentinelReady(sentinel, process) => {
-                (SENTINEL_READY, process_of(sentinel, process))
+                (What::SentinelReady, process_of(sentinel, process))
             }
-            Event::SentinelBoot(sentinel) => (SENTINEL_BOOT, u64::from(sentinel.0)),
-            Event::Timeline(item) => (TIMELINE, u64::from(item)),
-            Event::Fault(fault) => (FAULT, u64::from(fault)),
-            Event::FaultOver(fault) => (FAULT_OVER, u64::from(fault)),
-            Event::Boot(node) => (BOOT, u64::from(node.0)),
+            Event::SentinelBoot(sentinel) => (What::SentinelBoot, u64::from(sentinel.0)),
+            Event::Timeline(item) => (What::Timeline, u64::from(item)),
+            Event::Fault(fault) => (What::Fault, u64::from(fault)),
+            Event::FaultOver(fault) => (What::FaultOver, u64::from(fault)),
+            Event::Boot(node) => (What::Boot, u64::from(node.0)),
         };
         Packed { what, whom }
     }
@@ -111,27 +120,24 @@ impl Packed {
             index: self.whom as u32,
             generation: (self.whom >> 32) as u32,
         };
-        let side = match self.what & 1 {
-            0 => Side::Initiator,
-            _ => Side::Acceptor,
-        };
         match self.what {
-            ARRIVES..RETRIES_OVER => Event::Net(NetEvent::Arrives(conn, side)),
-            RETRIES_OVER..SYN_ARRIVES => Event::Net(NetEvent::RetriesOver(conn, side)),
-            SYN_ARRIVES => Event::Net(NetEvent::SynArrives(conn)),
-            SYN_ANSWERED => Event::Net(NetEvent::SynAnswered(conn)),
-            SYN_GIVEN_UP => Event::Net(NetEvent::SynGivenUp(conn)),
-            NODE_WAKE => Event::NodeWake(NodeId(small)),
-            CLIENT_WAKE => Event::ClientWake(ClientId(self.whom as u32)),
-            CLIENT_START => Event::ClientStart(ClientId(self.whom as u32)),
-            TIMELINE => Event::Timeline(small),
-            FAULT => Event::Fault(small),
-            FAULT_OVER => Event::FaultOver(small),
-            BOOT => Event::Boot(NodeId(small)),
-            SENTINEL_WAKE => Event::SentinelWake(SentinelId((self.whom >> 16) as u8), small),
-            SENTINEL_READY => Event::SentinelReady(SentinelId((self.whom >> 16) as u8), small),
-            SENTINEL_BOOT => Event::SentinelBoot(SentinelId(small as u8)),
-            _ => unreachable!("packed from an event"),
+            What::ArrivesAtInitiator => Event::Net(NetEvent::Arrives(conn, Side::Initiator)),
+            What::ArrivesAtAcceptor => Event::Net(NetEvent::Arrives(conn, Side::Acceptor)),
+            What::InitiatorsRetriesOver => Event::Net(NetEvent::RetriesOver(conn, Side::Initiator)),
+            What::AcceptorsRetriesOver => Event::Net(NetEvent::RetriesOver(conn, Side::Acceptor)),
+            What::SynArrives => Event::Net(NetEvent::SynArrives(conn)),
+            What::SynAnswered => Event::Net(NetEvent::SynAnswered(conn)),
+            What::SynGivenUp => Event::Net(NetEvent::SynGivenUp(conn)),
+            What::NodeWake => Event::NodeWake(NodeId(small)),
+            What::ClientWake => Event::ClientWake(ClientId(self.whom as u32)),
+            What::ClientStart => Event::ClientStart(ClientId(self.whom as u32)),
+            What::Timeline => Event::Timeline(small),
+            What::Fault => Event::Fault(small),
+            What::FaultOver => Event::FaultOver(small),
+            What::Boot => Event::Boot(NodeId(small)),
+            What::SentinelWake => Event::SentinelWake(SentinelId((self.whom >> 16) as u8), small),
+            What::SentinelReady => Event::SentinelReady(SentinelId((self.whom >> 16) as u8), small),
+            What::SentinelBoot => Event::SentinelBoot(SentinelId(small as u8)),
         }
     }
 }
