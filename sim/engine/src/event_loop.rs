@@ -1,6 +1,7 @@
 //! The loop that runs a world through virtual time, in two phases and within a budget.
 
 use super::chooser::{Chooser, StreamId};
+use super::lookout::Lookout;
 use super::prefetch::Stage;
 use super::queue::Queue;
 use super::time::Time;
@@ -255,7 +256,7 @@ impl<E: Copy> Agenda<E> {
         limits: &Limits,
         draining: bool,
     ) -> Option<Stop> {
-        let (is_large, mut upcoming) = (world.is_large(), None);
+        let mut lookout = world.is_large().then(Lookout::default);
         // Before this event, only its work can stop the run.
         let mut look_at = 0;
         while let Some((at, event)) = self.queue.pop_before(end) {
@@ -263,8 +264,8 @@ impl<E: Copy> Agenda<E> {
             self.chooser.now = at;
             self.events += 1;
             world.handle(event, self);
-            if is_large && let Some(soon) = self.queue.upcoming() {
-                self.prefetch(world, soon, upcoming.get_or_insert([soon; 3]));
+            if let Some(lookout) = &mut lookout {
+                lookout.prefetch(world, &mut self.queue, &self.chooser);
             }
             if self.events >= look_at || world.work() > limits.max_events {
                 if let Some(stop) = self.reason_to_stop(world, limits, draining) {
@@ -300,17 +301,6 @@ impl<E: Copy> Agenda<E> {
         }
         let memory = Queue::<E>::memory(pending).saturating_add(world.memory());
         (memory > limits.max_memory).then_some(Stop::MemoryBudget)
-    }
-
-    /// Takes each of the `upcoming` events to its next stage, and a new one to the first.
-    #[inline(never)]
-    fn prefetch<W: World<Event = E>>(&self, world: &W, new: E, upcoming: &mut [E; 3]) {
-        let [second, third, fourth] = *upcoming;
-        *upcoming = [new, second, third];
-        world.prefetch(new, Stage::First, &self.chooser);
-        world.prefetch(second, Stage::Second, &self.chooser);
-        world.prefetch(third, Stage::Third, &self.chooser);
-        world.prefetch(fourth, Stage::Fourth, &self.chooser);
     }
 }
 

@@ -18,6 +18,7 @@ mod chooser;
 mod distribution;
 mod event_loop;
 mod hashed;
+mod lookout;
 pub mod memory;
 mod named;
 mod normal_quantiles;

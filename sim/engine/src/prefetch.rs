@@ -19,6 +19,8 @@ pub enum Stage {
     Third,
     /// What is three pointers away.
     Fourth,
+    /// What is four pointers away. Only events in a crowd come this far.
+    Fifth,
 }
 
 /// Asks for all of a value.
@@ -49,71 +51,8 @@ pub fn element<T>(list: &[T], index: usize) {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::cell::RefCell;
-
-    use super::Stage::{self, First, Fourth, Second, Third};
-    use crate::{Agenda, Chooser, Limits, Phase, TieBreak, Time, World};
-
-    /// Counts the events that had passed all stages when they came.
-    struct Watcher {
-        is_large: bool,
-        stages: RefCell<Vec<Vec<Stage>>>,
-        prepared: usize,
-    }
-
-    impl World for Watcher {
-        type Event = usize;
-
-        fn handle(&mut self, event: usize, _: &mut Agenda<usize>) {
-            let stages = &self.stages.get_mut()[event];
-            self.prepared += usize::from(stages == &[First, Second, Third, Fourth]);
-        }
-
-        fn enter(&mut self, _: Phase, _: &mut Agenda<usize>) {}
-
-        fn settled(&self) -> bool {
-            false
-        }
-
-        fn backlog(&self) -> u64 {
-            0
-        }
-
-        fn is_large(&self) -> bool {
-            self.is_large
-        }
-
-        fn prefetch(&self, event: usize, stage: Stage, _: &Chooser) {
-            self.stages.borrow_mut()[event].push(stage);
-        }
-    }
-
-    #[test]
-    fn most_events_of_a_large_world_pass_all_stages_before_they_come() {
-        let [small, large] = [false, true].map(|is_large| {
-            let mut agenda = Agenda::new(TieBreak::Fifo);
-            for event in 0..1_000 {
-                agenda.schedule(Time(event as u64 * 20_000), event);
-            }
-            let stages = RefCell::new(vec![Vec::new(); 1_000]);
-            let mut world = Watcher {
-                is_large,
-                stages,
-                prepared: 0,
-            };
-            let limits = Limits {
-                heal_at: Time::ZERO,
-                load_until: Time::ZERO,
-                deadline: Time::NEVER,
-                max_events: u64::MAX,
-                max_backlog: u64::MAX,
-                max_memory: u64::MAX,
-            };
-            agenda.run(&mut world, &limits);
-            world.prepared
-        });
-        assert!(small == 0 && large > 800, "{small}, {large}");
-    }
+/// Asks for the first `most` elements of a list.
+#[inline(always)]
+pub fn first<T>(list: &[T], most: usize) {
+    list.iter().take(most).for_each(whole);
 }

@@ -7,7 +7,7 @@
 //! a comparison; only events of the same tick are put in order, by a heap.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BinaryHeap, VecDeque};
 
 use super::memory;
 use super::pool::{LinkId, Pool};
@@ -30,7 +30,11 @@ const _: () = assert!(BUCKETS == 64 * 64);
 /// A tick with this many events is one of a burst, which the next tick is likely to go on with.
 const BURST: usize = 6;
 
+/// How many events [`Queue::line_up`] lines up.
+pub(crate) const AHEAD: usize = 12;
+
 /// A pending event.
+#[derive(Copy, Clone)]
 struct Entry<E> {
     at: Time,
     /// The tie in the upper half and the insertion number in the lower, so no two are equal.
@@ -48,9 +52,13 @@ type Due = Reverse<(Time, u64, LinkId)>;
 /// stale timer is ignored when it fires).
 pub struct Queue<E> {
     entries: Pool<Entry<E>>,
-    /// The entries up to the end of the present tick.
+    /// The earliest entries in their order, as far as they have been [lined up](Self::line_up).
+    ahead: VecDeque<Entry<E>>,
+    /// A time after all of those. What is pushed for it or later cannot come before them.
+    horizon: Time,
+    /// The others up to the end of the present tick.
     due: BinaryHeap<Due>,
-    /// The others. Those of a bucket are all earlier than those of the next, and in no order.
+    /// The rest. Those of a bucket are all earlier than those of the next, and in no order.
     buckets: Box<[LinkId; BUCKETS]>,
     /// A bit for each bucket that holds something.
     occupied: [u64; 64],
@@ -69,6 +77,8 @@ impl<E: Copy> Default for Queue<E> {
     fn default() -> Self {
         Queue {
             entries: Pool::default(),
+            ahead: VecDeque::new(),
+            horizon: Time::ZERO,
             due: BinaryHeap::new(),
             buckets: Box::new([LinkId::END; BUCKETS]),
             occupied: [0; 64],
@@ -98,8 +108,33 @@ impl<E: Copy> Queue<E> {
     pub fn push(&mut self, at: Time, tie: u32, event: E) {
         self.pushed = (self.pushed.checked_add(1)).expect("fewer than 2^32 events in one run");
         let order = u64::from(tie) << 32 | u64::from(self.pushed);
-        let id = (self.entries).insert(LinkId::END, || Entry { at, order, event });
-        self.place(id, tick(at));
+        if at < self.horizon {
+            return self.push_ahead(at, order, event);
+        }
+        self.push_behind(Entry { at, order, event });
+    }
+
+    #[inline(always)]
+    fn push_behind(&mut self, entry: Entry<E>) {
+        let id = self.entries.insert(LinkId::END, || entry);
+        self.place(id, tick(entry.at));
+    }
+
+    /// Adds an entry that may come before some that are lined up. The line stays short: its last
+    /// entry makes room.
+    #[inline(never)]
+    fn push_ahead(&mut self, at: Time, order: u64, event: E) {
+        let entry = Entry { at, order, event };
+        let mut lined_up = self.ahead.iter();
+        let Some(place) = lined_up.position(|other| (other.at, other.order) > (at, order)) else {
+            return self.push_behind(entry);
+        };
+        self.ahead.insert(place, entry);
+        if self.ahead.len() > 2 * AHEAD
+            && let Some(last) = self.ahead.pop_back()
+        {
+            self.push_behind(last);
+        }
     }
 
     #[inline(always)]
@@ -131,6 +166,13 @@ impl<E: Copy> Queue<E> {
     /// Takes the earliest event, if it is before `end`.
     #[inline(always)]
     pub(crate) fn pop_before(&mut self, end: Time) -> Option<(Time, E)> {
+        if let Some(&Entry { at, event, .. }) = self.ahead.front() {
+            return (at < end).then(|| {
+                self.ahead.pop_front();
+                self.popped += 1;
+                (at, event)
+            });
+        }
         let id = self.unlink_earliest()?;
         let Entry { at, event, .. } = self.entries[id].value;
         if at >= end {
@@ -144,6 +186,9 @@ impl<E: Copy> Queue<E> {
 
     /// The time of the earliest event; [`Time::NEVER`] if nothing is pending.
     pub(crate) fn earliest(&mut self) -> Time {
+        if let Some(first) = self.ahead.front() {
+            return first.at;
+        }
         self.unlink_earliest().map_or(Time::NEVER, |id| {
             let at = self.entries[id].value.at;
             self.place(id, tick(at));
@@ -205,17 +250,55 @@ impl<E: Copy> Queue<E> {
         }
     }
 
+    /// Lines up the next events, as far as they are near. If the present moved on to a distant one, all
+    /// that is pushed before it would go through the heap.
+    #[inline(always)]
+    pub(crate) fn line_up(&mut self) {
+        while self.ahead.len() < AHEAD
+            && self.is_next_near()
+            && let Some(id) = self.unlink_earliest()
+        {
+            let entry = self.entries[id].value;
+            self.entries.remove(id);
+            self.ahead.push_back(entry);
+            self.horizon = Time(entry.at.0.saturating_add(1));
+        }
+        for scout in &mut self.scouts {
+            Self::advance(scout, &self.entries);
+        }
+    }
+
+    /// Whether an entry differs from the present only in its lowest digit, or lies in the wider bucket
+    /// that follows.
+    #[inline(always)]
+    fn is_next_near(&self) -> bool {
+        const WORDS: u32 = (1 << DIGIT_BITS) / 64;
+        let following = ((self.present >> DIGIT_BITS) + 1) as usize % (1 << DIGIT_BITS);
+        self.occupied_words.trailing_zeros() < WORDS
+            || !self.due.is_empty()
+            || self.buckets[1 << DIGIT_BITS | following] != LinkId::END
+    }
+
+    /// The event that comes after `others` others, if it is lined up.
+    #[inline(always)]
+    pub(crate) fn lined_up(&self, others: usize) -> Option<E> {
+        self.ahead.get(others).map(|entry| entry.event)
+    }
+
     /// Another event that is likely to come soon. It is a guess: some are left out, and one may have
     /// happened already.
     #[inline(always)]
-    pub(crate) fn upcoming(&mut self) -> Option<E> {
-        let scout = self
-            .scouts
-            .iter_mut()
-            .find(|scout| **scout != LinkId::END)?;
-        let link = &self.entries[*scout];
+    pub(crate) fn guess(&mut self) -> Option<E> {
+        let mut scouts = self.scouts.iter_mut();
+        scouts.find_map(|scout| Self::advance(scout, &self.entries))
+    }
+
+    /// Returns the event at which a scout stands, and prefetches the entry to which it goes on.
+    #[inline(always)]
+    fn advance(scout: &mut LinkId, entries: &Pool<Entry<E>>) -> Option<E> {
+        let link = entries.get(*scout)?;
         *scout = link.next;
-        self.entries.prefetch(link.next);
+        entries.prefetch(link.next);
         Some(link.value.event)
     }
 
@@ -237,6 +320,8 @@ impl<E: Copy> Queue<E> {
     /// Forgets everything but the memory it holds.
     pub fn clear(&mut self) {
         self.entries.clear();
+        self.ahead.clear();
+        self.horizon = Time::ZERO;
         self.due.clear();
         while self.empty_first_bucket().is_some() {}
         self.present = 0;
@@ -258,7 +343,8 @@ mod tests {
         fn pops_in_order_of_time_tie_and_insertion(
             // Times within a tick, and of more and more digits.
             range in prop::sample::select(vec![50, 5_000, 40_000_000, 30_000_000_000, u64::MAX]),
-            steps in prop::collection::vec((any::<u64>(), 0u32..3, any::<bool>()), 0..400)
+            steps in prop::collection::vec((any::<u64>(), 0u32..3, any::<bool>()), 0..400),
+            lines_up_every in prop::sample::select(vec![1, 7, 60, usize::MAX]),
         ) {
             let mut queue = Queue::default();
             let mut sorted: Vec<(u64, u32, usize)> = Vec::new();
@@ -266,6 +352,9 @@ mod tests {
                 let at = at % range;
                 queue.push(Time(at), tie, number);
                 sorted.push((at, tie, number));
+                if (number + 1) % lines_up_every == 0 {
+                    queue.line_up();
+                }
                 if pop {
                     sorted.sort_unstable();
                     let (at, _, event) = sorted.remove(0);
@@ -298,6 +387,11 @@ mod tests {
                         sorted.insert((ahead, number));
                         continue;
                     }
+                    if span % 3 == 0 {
+                        queue.line_up();
+                    }
+                    let lined_up = (0..).map_while(|others| queue.lined_up(others));
+                    prop_assert!(lined_up.zip(&sorted).all(|(event, (_, next))| event == *next));
                     let earliest = sorted.first().map_or(Time::NEVER, |(at, _)| *at);
                     if span % 2 == 0 {
                         prop_assert_eq!(queue.earliest(), earliest);
@@ -323,12 +417,25 @@ mod tests {
             while let Some((_, now)) = queue.pop() {
                 foreseen.extend(
                     queue
-                        .upcoming()
+                        .guess()
                         .filter(|soon| (now + 1..now + 60).contains(soon)),
                 );
             }
             assert!(foreseen.len() > 9_000, "{}", foreseen.len());
         }
+    }
+
+    /// Each would be put at the head of an ever longer line.
+    #[test]
+    fn ever_earlier_events_do_not_lengthen_the_line() {
+        let mut queue = Queue::default();
+        for event in (0..1_000).rev() {
+            queue.push(Time(event), 0, event);
+            queue.line_up();
+        }
+        assert_eq!(queue.ahead.len(), 2 * AHEAD);
+        let popped = std::iter::from_fn(|| queue.pop());
+        assert!(popped.map(|(_, event)| event).eq(0..1_000));
     }
 
     #[test]

@@ -6,7 +6,7 @@
 
 use super::timers::{MOST_LOSSES, losses};
 use super::types::{ConnId, Direction, HostId, PathProfile};
-use rebound_engine::{Chooser, Duration, Odds, StreamId, StreamName, Topic};
+use rebound_engine::{Chooser, Duration, Odds, StreamId, StreamName, Topic, prefetch};
 
 /// The place of no connection.
 pub(super) const NONE: u32 = u32::MAX;
@@ -172,6 +172,14 @@ impl Paths {
     #[inline]
     pub fn faults(&self, path: u32) -> &PathFaults {
         &self.faults[self.paths[path as usize].faults as usize]
+    }
+
+    /// Prefetches what [`draw`](Self::draw) needs once any path has had a fault.
+    #[inline(always)]
+    pub(crate) fn prefetch_faults(&self, path: u32) {
+        if self.faults.len() > 1 {
+            prefetch::whole(&self.paths[path as usize].faults);
+        }
     }
 
     /// The faults of a path, mutable.

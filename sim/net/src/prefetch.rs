@@ -18,9 +18,10 @@ impl<M> Network<M> {
     /// Prefetches the delay of what `side` sends next. It reads the connection.
     #[inline(always)]
     pub fn prefetch_sending(&self, conn: ConnId, side: Side, chooser: &Chooser) {
-        let pipes = &self.connections[conn.index as usize].pipes;
-        if let Some(route) = pipes[side.sends().place()].route {
+        let connection = &self.connections[conn.index as usize];
+        if let Some(route) = connection.pipes[side.sends().place()].route {
             chooser.prefetch(route.latencies);
+            self.paths.prefetch_faults(connection.path);
         }
     }
 

@@ -2,11 +2,11 @@
 
 use std::collections::VecDeque;
 
-use crate::client::{ClientId, Note as ClientNote};
+use crate::client::{ClientId, Depth, Note as ClientNote};
 use crate::scenario::Plan;
 use crate::trace::Event;
 use crate::valkey::{Addr, Belief, CommandKind, NodeId, RedirectKind};
-use rebound_engine::{Time, memory};
+use rebound_engine::{Time, memory, prefetch};
 
 /// A redirect that was met.
 #[derive(Copy, Clone, Debug)]
@@ -88,6 +88,21 @@ impl Chains {
     /// Bytes that the open ones take.
     pub(super) fn memory(&self) -> u64 {
         memory::of_list::<Hop>(self.redirects)
+    }
+
+    /// Prefetches for a client's next redirect.
+    #[inline(always)]
+    pub(super) fn prefetch(&self, client: ClientId, depth: Depth) {
+        let chains = &self.open[client.0 as usize];
+        match depth {
+            Depth::Own => prefetch::whole(chains),
+            Depth::Tables => prefetch::first(chains.as_slices().0, 1),
+            Depth::Members => {
+                if let Some(last) = chains.front().and_then(|chain| chain.hops.last()) {
+                    prefetch::beginning(last, 2 * size_of::<Hop>());
+                }
+            }
+        }
     }
 
     /// Takes note that a client follows a redirect, or that a command has ended.

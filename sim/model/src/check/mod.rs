@@ -64,7 +64,7 @@ use self::two_in_one_epoch::TwoInOneEpoch;
 use self::two_primaries::TwoPrimaries;
 use self::undone_migration::UndoneMigration;
 use self::unvoted_election::UnvotedElection;
-use crate::client::{ClientId, Waits};
+use crate::client::{ClientId, Depth, Waits};
 use crate::results::{Cause, CauseCount, Causes, ChainHop, CheckId, Finding};
 use crate::scenario::Plan;
 use crate::trace::Event;
@@ -461,6 +461,12 @@ impl Checks {
     #[inline(always)]
     pub(crate) fn wants(&self, topic: Topic) -> bool {
         self.wanted.has(topic)
+    }
+
+    /// Prefetches for a client's next redirect.
+    #[inline(always)]
+    pub(crate) fn prefetch(&self, client: ClientId, depth: Depth) {
+        self.known.chains.prefetch(client, depth);
     }
 
     /// Keeps this many findings of one cause, until the next run.

@@ -17,6 +17,7 @@ mod note;
 mod numbers;
 mod policy;
 mod pool;
+mod prefetch;
 mod presets;
 mod redirect;
 mod retries;
@@ -45,6 +46,7 @@ pub use policy::{
     Application, AskOver, Batch, DisconnectAction, Epochs, ErrorAction, Policy, Reach,
     RedirectAction, Scope, TimeoutAction,
 };
+pub(crate) use prefetch::Depth;
 pub use presets::{Origin, PRESETS, Parameter, Preset, policy, preset};
 pub use sentinel_policy::{SentinelOrder, SentinelPolicy, SentinelQuestion};
 pub use spec::ClientSpec;

@@ -27,6 +27,11 @@ impl Numbers {
         self.units.clear();
     }
 
+    #[inline(always)]
+    pub(super) fn prefetch(&self) {
+        rebound_engine::prefetch::first(self.units.as_slices().0, 1);
+    }
+
     /// The next command is issued, in this unit. Numbers may be left out while none is unfinished.
     #[inline]
     pub(super) fn issue(&mut self, unit: u16, number: u32) {

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use super::derived::Derived;
 use super::tournament::Tournament;
 use crate::valkey::{Addr, CommandKind};
-use rebound_engine::Time;
+use rebound_engine::{Time, prefetch};
 
 /// Up to this many connections are looked through faster than they are ranked.
 const FEW: usize = 16;
@@ -227,6 +227,12 @@ impl Conns {
     #[inline]
     pub(super) fn at(&mut self, slot: u32) -> &mut Conn {
         &mut self.table[slot as usize]
+    }
+
+    #[inline(always)]
+    pub(super) fn prefetch(&self) {
+        prefetch::first(&self.table, 2);
+        prefetch::first(self.pool.as_slices().0, 1);
     }
 
     /// Whether something is open or being opened in this slot.

@@ -69,6 +69,12 @@ impl Client {
     /// How many of its first bytes the routine needs.
     pub(crate) const ROUTINE_BYTES: usize = std::mem::offset_of!(Client, renewed);
 
+    /// Whether its next input is likely to need more than those.
+    #[inline(always)]
+    pub(crate) fn needs_tables(&self) -> bool {
+        (self.routine.as_ref()).is_none_or(|routine| routine.over.is_none())
+    }
+
     /// Takes up the routine, if the client has nothing to do but let its only worker think.
     #[inline]
     pub(super) fn begin_routine(&mut self, spec: &ClientSpec) {

@@ -33,6 +33,11 @@ impl Thinking {
         self.0.push(Reverse((at, worker)));
     }
 
+    #[inline(always)]
+    pub(super) fn prefetch(&self) {
+        rebound_engine::prefetch::first(self.0.as_slice(), 1);
+    }
+
     /// When the first of them issues.
     #[inline]
     pub(super) fn next(&self) -> Time {

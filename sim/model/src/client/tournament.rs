@@ -18,6 +18,11 @@ impl Tournament {
         self.0.fill(Self::OUT);
     }
 
+    #[inline(always)]
+    pub(super) fn prefetch(&self) {
+        rebound_engine::prefetch::element(&self.0, ROOT);
+    }
+
     fn leaves(&self) -> usize {
         self.0.len() / 2
     }

@@ -7,7 +7,7 @@ use super::note::CommandOutcome;
 use super::pool::{Class, Conn};
 use super::tournament::Tournament;
 use crate::valkey::{Addr, Redirect};
-use rebound_engine::Time;
+use rebound_engine::{Time, prefetch};
 
 /// What a unit does when its sleep is over.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -167,6 +167,12 @@ impl Units {
     #[inline]
     pub(super) fn at(&mut self, unit: u16) -> &mut Unit {
         &mut self.table[usize::from(unit)]
+    }
+
+    #[inline(always)]
+    pub(super) fn prefetch(&self) {
+        prefetch::first(&self.table, 1);
+        self.deadlines.0.prefetch();
     }
 
     pub(super) fn take(&mut self, class: Class, addr: Addr, now: Time) -> u16 {

@@ -6,7 +6,7 @@ use super::State;
 use super::clients::ClientPort;
 use super::event::Event;
 use super::nodes::Node;
-use crate::client::{Client, ClientId};
+use crate::client::{Client, ClientId, Depth};
 use crate::valkey::{ConnSlot, Effect, Message};
 use rebound_engine::Chooser;
 use rebound_engine::prefetch::{self, Stage};
@@ -24,11 +24,11 @@ impl State {
         if let Event::ClientWake(client) = event {
             self.prefetch_command(&self.clients[client.0 as usize], stage, chooser);
         } else if let Event::Net(NetEvent::Arrives(conn, side)) = event {
-            self.prefetch_arrival(conn, side, stage);
+            self.prefetch_arrival(conn, side, stage, chooser);
         }
     }
 
-    /// A client that wakes up mostly sends a command, whose reply follows too soon to be foreseen.
+    /// A client that wakes up mostly sends a command, whose reply may follow too soon to be foreseen.
     #[inline(always)]
     fn prefetch_command(&self, port: &ClientPort, stage: Stage, chooser: &Chooser) {
         match stage {
@@ -36,43 +36,75 @@ impl State {
             Stage::Second => {
                 chooser.prefetch(port.streams.workload);
                 prefetch::element(&port.slots, port.latest.0 as usize);
+                port.client.prefetch(Depth::Own);
             }
             Stage::Third => {
                 if let Some(conn) = port.latest_connection() {
                     self.net.prefetch(conn);
                 }
+                port.client.prefetch(Depth::Tables);
             }
             Stage::Fourth => {
                 if let Some(conn) = port.latest_connection() {
                     self.net.prefetch_sending(conn, Side::Initiator, chooser);
                     self.net.prefetch_sending(conn, Side::Acceptor, chooser);
-                    self.prefetch_receiver(conn, Side::Acceptor);
+                    self.prefetch_node(conn, Side::Acceptor);
+                }
+                port.client.prefetch(Depth::Members);
+            }
+            Stage::Fifth => {}
+        }
+    }
+
+    /// What arrives at a client that is out of its routine may well be a redirect. It then sends again,
+    /// over another connection.
+    #[inline(always)]
+    fn prefetch_arrival(&self, conn: ConnId, side: Side, stage: Stage, chooser: &Chooser) {
+        if stage == Stage::First {
+            return self.net.prefetch(conn);
+        }
+        if stage == Stage::Second {
+            self.net.prefetch_arrival(conn, side);
+        }
+        let host = self.net.host(conn, side);
+        let Some(client) = host.0.checked_sub(self.servers) else {
+            return;
+        };
+        let (id, port) = (ClientId(client), &self.clients[client as usize]);
+        match stage {
+            Stage::First | Stage::Second => {
+                port.prefetch();
+                self.recorder.applications.prefetch(id);
+            }
+            _ if !port.client.needs_tables() => {}
+            Stage::Third => {
+                port.client.prefetch(Depth::Own);
+                prefetch::first(&port.slots, 2);
+                self.recorder.checks.prefetch(id, Depth::Own);
+            }
+            Stage::Fourth => {
+                port.client.prefetch(Depth::Tables);
+                self.recorder.checks.prefetch(id, Depth::Tables);
+                for conn in port.slots.iter().take(2).flatten() {
+                    self.net.prefetch(*conn);
+                }
+            }
+            Stage::Fifth => {
+                port.client.prefetch(Depth::Members);
+                self.recorder.checks.prefetch(id, Depth::Members);
+                for conn in port.slots.iter().take(2).flatten() {
+                    self.net.prefetch_sending(*conn, Side::Initiator, chooser);
                 }
             }
         }
     }
 
     #[inline(always)]
-    fn prefetch_arrival(&self, conn: ConnId, side: Side, stage: Stage) {
-        match stage {
-            Stage::First => self.net.prefetch(conn),
-            Stage::Third => {
-                self.net.prefetch_arrival(conn, side);
-                self.prefetch_receiver(conn, side);
-            }
-            Stage::Second | Stage::Fourth => {}
-        }
-    }
-
-    #[inline(always)]
-    fn prefetch_receiver(&self, conn: ConnId, side: Side) {
+    fn prefetch_node(&self, conn: ConnId, side: Side) {
         let (_, host, cookie) = self.net.receiver(conn, side);
         if let Some(node) = self.nodes.get(host.0 as usize) {
             node.server.prefetch(ConnSlot(cookie));
             prefetch::element(&node.slots, cookie as usize);
-        } else if let Some(client) = host.0.checked_sub(self.servers) {
-            self.clients[client as usize].prefetch();
-            self.recorder.applications.prefetch(ClientId(client));
         }
     }
 }

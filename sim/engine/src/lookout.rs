@@ -1,0 +1,168 @@
+//! Tells a large world which events come soon, so that it can [prefetch](super::prefetch) for them.
+//!
+//! Where events are far apart, most of the next ones are not scheduled yet, and they need what the one
+//! before them has just used. A guess at the others is enough. In a crowd each event concerns somebody
+//! else, and all that come soon are scheduled already. Then the queue lines them up.
+
+use super::chooser::Chooser;
+use super::event_loop::World;
+use super::prefetch::Stage;
+use super::queue::{AHEAD, Queue};
+use super::time::{Duration, Time};
+
+/// Over how many events it is judged whether they are a crowd.
+const SAMPLE: u32 = 64;
+
+/// A sample that takes less is one of a crowd. Where events were 2.5 µs apart, lining them up took a
+/// fifth more time than guessing.
+const CROWDED: Duration = Duration(SAMPLE as u64 * 1_500);
+
+/// What is known of the events that come.
+pub(crate) struct Lookout<E> {
+    /// The latest guesses, the newest first.
+    guessed: Option<[E; 3]>,
+    is_crowded: bool,
+    /// When the present sample began, and its events so far.
+    sample: (Time, u32),
+}
+
+impl<E> Default for Lookout<E> {
+    fn default() -> Self {
+        Lookout {
+            guessed: None,
+            is_crowded: false,
+            sample: (Time::ZERO, 0),
+        }
+    }
+}
+
+impl<E: Copy> Lookout<E> {
+    /// Takes events to their next stages, after one has happened.
+    #[inline(never)]
+    pub(crate) fn prefetch<W: World<Event = E>>(
+        &mut self,
+        world: &W,
+        queue: &mut Queue<E>,
+        chooser: &Chooser,
+    ) {
+        self.count(chooser.now);
+        if self.is_crowded {
+            queue.line_up();
+            // Two events lie between one stage and the next: about the time that memory takes.
+            let lined_up = |stage| queue.lined_up(AHEAD - 1 - 2 * stage as usize);
+            pass(world, lined_up, chooser);
+        } else if let Some(new) = queue.guess() {
+            let [second, third, fourth] = self.guessed.unwrap_or([new; 3]);
+            self.guessed = Some([new, second, third]);
+            let guessed = [new, second, third, fourth];
+            pass(world, |stage| guessed.get(stage as usize).copied(), chooser);
+        }
+    }
+
+    #[inline(always)]
+    fn count(&mut self, now: Time) {
+        let (began, events) = &mut self.sample;
+        *events += 1;
+        if *events == SAMPLE {
+            self.is_crowded = now < *began + CROWDED;
+            self.sample = (now, 0);
+        }
+    }
+}
+
+/// Prefetches for the event at each stage. It is no loop, so that each stage is compiled by itself.
+#[inline(always)]
+fn pass<W: World>(world: &W, event_at: impl Fn(Stage) -> Option<W::Event>, chooser: &Chooser) {
+    macro_rules! each {
+        ($($stage:ident)*) => {$(
+            if let Some(event) = event_at(Stage::$stage) {
+                world.prefetch(event, Stage::$stage, chooser);
+            }
+        )*};
+    }
+    each!(First Second Third Fourth Fifth);
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::RefCell;
+
+    use super::Stage::{self, Fifth, First, Fourth, Second, Third};
+    use crate::{Agenda, Chooser, Limits, Phase, TieBreak, Time, World};
+
+    /// Notes the stages that each event had passed when it came.
+    struct Watcher {
+        is_large: bool,
+        stages: RefCell<Vec<Vec<Stage>>>,
+        passed: Vec<Vec<Stage>>,
+    }
+
+    impl World for Watcher {
+        type Event = usize;
+
+        fn handle(&mut self, event: usize, _: &mut Agenda<usize>) {
+            self.passed.push(self.stages.get_mut()[event].clone());
+        }
+
+        fn enter(&mut self, _: Phase, _: &mut Agenda<usize>) {}
+
+        fn settled(&self) -> bool {
+            false
+        }
+
+        fn backlog(&self) -> u64 {
+            0
+        }
+
+        fn is_large(&self) -> bool {
+            self.is_large
+        }
+
+        fn prefetch(&self, event: usize, stage: Stage, _: &Chooser) {
+            self.stages.borrow_mut()[event].push(stage);
+        }
+    }
+
+    /// How many of a thousand events, which are `apart` nanoseconds apart, had passed just `stages`.
+    fn prepared(is_large: bool, apart: u64, stages: &[Stage]) -> usize {
+        let mut agenda = Agenda::new(TieBreak::Fifo);
+        for event in 0..1_000 {
+            agenda.schedule(Time(event as u64 * apart), event);
+        }
+        let mut world = Watcher {
+            is_large,
+            stages: RefCell::new(vec![Vec::new(); 1_000]),
+            passed: Vec::new(),
+        };
+        let limits = Limits {
+            heal_at: Time::ZERO,
+            load_until: Time::ZERO,
+            deadline: Time::NEVER,
+            max_events: u64::MAX,
+            max_backlog: u64::MAX,
+            max_memory: u64::MAX,
+        };
+        agenda.run(&mut world, &limits);
+        let passed = world.passed.iter();
+        passed.filter(|passed| *passed == stages).count()
+    }
+
+    #[test]
+    fn a_small_world_is_told_of_nothing() {
+        assert_eq!(prepared(false, 20, &[]), 1_000);
+    }
+
+    #[test]
+    fn most_events_that_are_far_apart_pass_four_stages_before_they_come() {
+        let prepared = prepared(true, 20_000, &[First, Second, Third, Fourth]);
+        assert!(prepared > 800, "{prepared}");
+    }
+
+    #[test]
+    fn events_pass_all_stages_once_their_crowd_is_noticed() {
+        for apart in [0, 20, 1_000] {
+            let prepared = prepared(true, apart, &[First, Second, Third, Fourth, Fifth]);
+            assert!(prepared > 900, "{apart} ns apart: {prepared}");
+        }
+    }
+}
