@@ -198,6 +198,35 @@ fn watchers(clients: u64) -> u64 {
     (watching + writing) as u64
 }
 
+/// All wait for a replica that there is not, each from a turn of its own. No client of a scenario says
+/// `WAIT`. Returns the number of those that wait.
+fn waiters(clients: u64) -> u64 {
+    let (mut machine, mut server, all) = Machine::with_primary(clients as u32);
+    let wait = |_| valkey::Command::Wait {
+        replicas: 1,
+        timeout_ms: 0,
+    };
+    let waits = |client: &&[_]| machine.answers(&mut server, client, wait) == 0;
+    all.chunks(1).filter(waits).count() as u64
+}
+
+/// Half of them subscribe and the others publish, on as many channels. Returns the number of events.
+fn channels(clients: u64) -> u64 {
+    let half = clients / 2;
+    let group = |command: &str, arrive: &str| {
+        format!(
+            r#""count": {half}, "policy": "warm", "arrive": {arrive},
+               "workload": {{"mix": {{"{command}": 1}}, "keys": {half}, "commands": 5}}"#
+        )
+    };
+    let groups = format!(
+        r#"{}}}, {{"name": "publishers", "start": "old", {}"#,
+        group("subscribe", AT_ONCE),
+        group("publish", SPREAD)
+    );
+    run("channels", &groups, "", "").events
+}
+
 impl Shape {
     /// Runs it with so many clients, and returns the number of events.
     fn run(&self, clients: u64) -> u64 {
@@ -259,10 +288,14 @@ fn a_counted_run() {
             Some(shape.run(many))
         } else if let Some(of_one) = CROWDS.iter().find(|crowd| crowd.name == name) {
             Some(crowd(of_one, many))
-        } else if name == "listeners" {
-            Some(listeners(many))
         } else {
-            (name == "watchers").then(|| watchers(many))
+            match name {
+                "listeners" => Some(listeners(many)),
+                "watchers" => Some(watchers(many)),
+                "waiters" => Some(waiters(many)),
+                "channels" => Some(channels(many)),
+                _ => None,
+            }
         }
     });
     println!("events: {}", run.expect("a shape and a number of clients"));
@@ -314,4 +347,6 @@ shapes! {
     unanswered_dials_of_one_client_cost_the_same_with_many: "unanswered",
     commands_that_give_up_on_a_connection_cost_the_same_with_many: "unsent",
     clients_of_sentinels_cost_the_same_with_many: "listeners",
+    clients_in_wait_cost_the_same_with_many: "waiters",
+    messages_cost_the_same_with_many_channels: "channels",
 }

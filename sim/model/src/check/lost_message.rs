@@ -5,6 +5,7 @@
 //! nothing.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::topic::{Topic, Topics};
@@ -15,12 +16,11 @@ use crate::trace::Event;
 use crate::valkey::{Addr, CommandKind, MessageId, NodeId, Note as NodeNote};
 use rebound_engine::{Duration, Time, memory};
 
-/// A message, in the order in which nodes took them.
+/// A message that a node has taken.
 #[derive(Copy, Clone, Debug)]
 struct Published {
     at: Time,
     by: NodeId,
-    channel: u32,
 }
 
 /// An application that takes itself for subscribed.
@@ -35,16 +35,20 @@ struct Listener {
     until: Option<Time>,
     /// From when on which server sent it messages; none while its library had lost the connection.
     stays: Vec<(Time, Option<Addr>)>,
-    /// One bit per message that it has heard, in the order of messages.
-    heard: Vec<u64>,
+    /// The places of the messages that it has heard among those of its channel.
+    heard: Vec<u32>,
 }
 
 /// The check.
 pub(super) struct LostMessage {
     plan: Arc<Plan>,
     within: Duration,
-    published: Vec<Published>,
-    places: BTreeMap<MessageId, u32>,
+    /// By channel, in the order in which nodes took them.
+    published: BTreeMap<u32, Vec<Published>>,
+    /// The channel of each message, and its place there.
+    places: BTreeMap<MessageId, (u32, u32)>,
+    /// How many messages all listeners have heard.
+    heard: usize,
     /// Who listens now, by client and channel.
     listening: BTreeMap<(ClientId, u32), Listener>,
     /// Who has been told that it is over.
@@ -58,8 +62,9 @@ impl Check for LostMessage {
         LostMessage {
             plan: plan.clone(),
             within: plan.checks.lost_message.within,
-            published: Vec::new(),
+            published: BTreeMap::new(),
             places: BTreeMap::new(),
+            heard: 0,
             listening: BTreeMap::new(),
             ended: Vec::new(),
         }
@@ -72,16 +77,15 @@ impl Check for LostMessage {
 
     fn memory(&self) -> u64 {
         let listeners = self.listening.len() + self.ended.len();
-        let words = self.published.len().div_ceil(64) * listeners;
-        memory::of_list::<Published>(self.published.len())
-            + memory::of_list::<(MessageId, u32)>(self.places.len())
+        memory::of_list::<(Published, MessageId, (u32, u32))>(self.places.len())
             + memory::of_list::<Listener>(listeners)
-            + memory::of_list::<u64>(words)
+            + memory::of_list::<u32>(self.heard)
     }
 
     fn reset(&mut self) {
         self.published.clear();
         self.places.clear();
+        self.heard = 0;
         self.listening.clear();
         self.ended.clear();
     }
@@ -94,12 +98,10 @@ impl Check for LostMessage {
             },
         ) = *event
         {
-            self.places.insert(message, self.published.len() as u32);
-            self.published.push(Published {
-                at: now,
-                by,
-                channel,
-            });
+            let published = self.published.entry(channel).or_default();
+            self.places
+                .insert(message, (channel, published.len() as u32));
+            published.push(Published { at: now, by });
         } else if let Event::Client(client, ClientNote::Heard { message }) = *event {
             self.heard(client, message);
         } else if let Event::Client(client, ClientNote::SubscriptionLost { channel, again }) =
@@ -131,22 +133,16 @@ impl Check for LostMessage {
         let mut listeners = std::mem::take(&mut self.ended);
         listeners.extend(std::mem::take(&mut self.listening).into_values());
         listeners.sort_by_key(|listener| (listener.since, listener.client, listener.channel));
-        for listener in &listeners {
+        for listener in &mut listeners {
+            let Some(published) = self.published.get(&listener.channel) else {
+                continue;
+            };
             let until = listener.until.unwrap_or(ending.at);
-            let (mut all, mut missed, mut first) = (0, 0, None);
-            for (place, message) in self.published.iter().enumerate() {
-                let counts = message.channel == listener.channel
-                    && message.at > listener.since
-                    && message.at + self.within <= until;
-                if counts {
-                    all += 1;
-                    if !listener.has_heard(place) {
-                        missed += 1;
-                        first.get_or_insert(message);
-                    }
-                }
-            }
-            if let Some(first) = first {
+            let owed = published.partition_point(|message| message.at <= listener.since) as u32
+                ..published.partition_point(|message| message.at + self.within <= until) as u32;
+            let all = owed.len();
+            if let Some((first, missed)) = listener.missed(owed) {
+                let first = &published[first as usize];
                 let cause = match listener.stay(first.at) {
                     Some((_, Some(_))) => Cause::OtherNode,
                     Some((_, None)) | None => Cause::ConnectionLost,
@@ -164,16 +160,11 @@ impl Check for LostMessage {
 
 impl LostMessage {
     fn heard(&mut self, client: ClientId, message: MessageId) {
-        let Some(place) = self.places.get(&message).copied() else {
-            return;
-        };
-        let channel = self.published[place as usize].channel;
-        if let Some(listener) = self.listening.get_mut(&(client, channel)) {
-            let word = place as usize / 64;
-            if listener.heard.len() <= word {
-                listener.heard.resize(word + 1, 0);
-            }
-            listener.heard[word] |= 1 << (place % 64);
+        if let Some(&(channel, place)) = self.places.get(&message)
+            && let Some(listener) = self.listening.get_mut(&(client, channel))
+        {
+            listener.heard.push(place);
+            self.heard += 1;
         }
     }
 
@@ -231,9 +222,14 @@ impl Listener {
         self.stays.iter().rfind(|(since, _)| *since < at)
     }
 
-    fn has_heard(&self, place: usize) -> bool {
-        let word = self.heard.get(place / 64);
-        word.is_some_and(|word| word & (1 << (place % 64)) != 0)
+    /// The first of these places whose message it has not heard, and how many there are.
+    fn missed(&mut self, mut owed: Range<u32>) -> Option<(u32, usize)> {
+        self.heard.retain(|place| owed.contains(place));
+        self.heard.sort_unstable();
+        self.heard.dedup();
+        let missed = owed.len() - self.heard.len();
+        let first = owed.find(|place| self.heard.binary_search(place).is_err())?;
+        Some((first, missed))
     }
 }
 
@@ -307,6 +303,25 @@ mod tests {
         // One that was told that it is over is no subscriber any more.
         let told = [subscribed(2), lost(5, false), published(6, 0)];
         assert!(found(&told).is_empty());
+    }
+
+    /// One from before the subscription, and one that two servers have sent.
+    #[test]
+    fn a_message_that_was_not_owed_or_came_twice_makes_up_for_no_other() {
+        let all = [
+            published(1, 0),
+            subscribed(2),
+            published(3, 1),
+            published(4, 2),
+            published(5, 3),
+            heard(6, 0),
+            heard(7, 3),
+            heard(8, 1),
+            heard(9, 3),
+        ];
+        let found = found(&all);
+        assert_eq!(found[0].at, at(4));
+        assert!(found[0].why.contains("1 of 3"), "{}", found[0].why);
     }
 
     #[test]

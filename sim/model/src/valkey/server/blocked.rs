@@ -41,31 +41,15 @@ impl Server {
     /// `blockedBeforeSleep` (8.0.1, blocked.c:718): time-outs, `WAIT`, then every unblocked
     /// client's command and input, first in first out.
     pub(super) fn blocked_before_sleep(&mut self, turn: &mut Turn<'_>) {
-        for slot in self.blocked.due(turn.now) {
+        for slot in self
+            .blocked
+            .due(turn.now, |offset| self.acknowledged(offset))
+        {
             let client = &self.clients[slot.0 as usize];
             let (tag, reply) = match client.blocked {
-                Blocked::List { tag, until, .. } | Blocked::Stream { tag, until, .. }
-                    if until <= turn.now =>
-                {
-                    (tag, Reply::Nil)
-                }
-                Blocked::Wait {
-                    tag,
-                    replicas,
-                    offset,
-                    until,
-                } => {
-                    let acknowledged = self.acknowledged(offset);
-                    if acknowledged < u32::from(replicas) && until > turn.now {
-                        continue;
-                    }
-                    (tag, Reply::Int(acknowledged))
-                }
-                Blocked::List { .. }
-                | Blocked::Stream { .. }
-                | Blocked::No
-                | Blocked::Postponed(_)
-                | Blocked::Released(_) => continue,
+                Blocked::List { tag, .. } | Blocked::Stream { tag, .. } => (tag, Reply::Nil),
+                Blocked::Wait { tag, offset, .. } => (tag, Reply::Int(self.acknowledged(offset))),
+                Blocked::No | Blocked::Postponed(_) | Blocked::Released(_) => continue,
             };
             self.unblock(slot, tag, reply, turn);
         }

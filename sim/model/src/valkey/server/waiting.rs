@@ -2,6 +2,7 @@
 //! with one of them takes longer the more there are.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Unbounded};
 
 use super::ConnSlot;
 use super::client::Blocked;
@@ -73,8 +74,8 @@ pub(super) struct BlockedLine {
     deadlines: BTreeSet<(Time, Place)>,
     /// Those that wait for a list or a stream, by key.
     keys: BTreeSet<(u32, Place)>,
-    /// Those in `WAIT`.
-    acknowledgements: BTreeSet<Place>,
+    /// Those in `WAIT`, by how many replicas must acknowledge which offset.
+    acknowledgements: BTreeSet<(u8, u64, Place)>,
 }
 
 impl BlockedLine {
@@ -88,13 +89,13 @@ impl BlockedLine {
     /// A client blocks in this.
     pub(super) fn join(&mut self, slot: ConnSlot, blocked: Blocked) -> Place {
         let place = self.line.join(slot);
-        let (key, until) = wants(blocked);
+        let (wanted, until) = wants(blocked);
         if until != Time::NEVER {
             self.deadlines.insert((until, place));
         }
-        match key {
-            Some(key) => self.keys.insert((key, place)),
-            None => self.acknowledgements.insert(place),
+        match wanted {
+            Wanted::Key(key) => self.keys.insert((key, place)),
+            Wanted::Replicas(count, offset) => self.acknowledgements.insert((count, offset, place)),
         };
         place
     }
@@ -102,11 +103,13 @@ impl BlockedLine {
     /// A client that blocked in this does no longer.
     pub(super) fn leave(&mut self, place: Place, blocked: Blocked) {
         self.line.leave(place);
-        let (key, until) = wants(blocked);
+        let (wanted, until) = wants(blocked);
         self.deadlines.remove(&(until, place));
-        match key {
-            Some(key) => self.keys.remove(&(key, place)),
-            None => self.acknowledgements.remove(&place),
+        match wanted {
+            Wanted::Key(key) => self.keys.remove(&(key, place)),
+            Wanted::Replicas(count, offset) => {
+                self.acknowledgements.remove(&(count, offset, place))
+            }
         };
     }
 
@@ -124,11 +127,24 @@ impl BlockedLine {
         self.deadlines.first().map_or(Time::NEVER, |(at, _)| *at)
     }
 
-    /// Those whose command has given up by now, and those in `WAIT`: the last that came first.
-    pub(super) fn due(&self, now: Time) -> Vec<ConnSlot> {
+    /// Those whose command has given up by now, and those in `WAIT` that have enough replicas: the last
+    /// that came first. `acknowledged` says how many have an offset, which are no more for a later one.
+    pub(super) fn due(&self, now: Time, acknowledged: impl Fn(u64) -> u32) -> Vec<ConnSlot> {
         let over = self.deadlines.range(..=(now, Place::LAST));
-        let over = over.map(|(_, place)| *place);
-        let mut due: Vec<Place> = over.chain(self.acknowledgements.iter().copied()).collect();
+        let mut due: Vec<Place> = over.map(|(_, place)| *place).collect();
+        let mut next = self.acknowledgements.first();
+        while let Some(&(replicas, offset, place)) = next {
+            let passed = if acknowledged(offset) >= u32::from(replicas) {
+                due.push(place);
+                (replicas, offset, place)
+            } else {
+                (replicas, u64::MAX, Place::LAST)
+            };
+            next = self
+                .acknowledgements
+                .range((Excluded(passed), Unbounded))
+                .next();
+        }
         due.sort_unstable();
         due.dedup();
         let slots = due
@@ -150,12 +166,28 @@ impl BlockedLine {
     }
 }
 
-/// The key that a blocking command waits for, if it does, and when it gives up.
-fn wants(blocked: Blocked) -> (Option<u32>, Time) {
+/// What a blocking command waits for.
+enum Wanted {
+    Key(u32),
+    /// That this many replicas acknowledge this offset.
+    Replicas(u8, u64),
+}
+
+/// What a blocking command waits for, and when it gives up.
+fn wants(blocked: Blocked) -> (Wanted, Time) {
     match blocked {
-        Blocked::List { key, until, .. } | Blocked::Stream { key, until, .. } => (Some(key), until),
-        Blocked::Wait { until, .. } => (None, until),
-        Blocked::No | Blocked::Postponed(_) | Blocked::Released(_) => (None, Time::NEVER),
+        Blocked::List { key, until, .. } | Blocked::Stream { key, until, .. } => {
+            (Wanted::Key(key), until)
+        }
+        Blocked::Wait {
+            replicas,
+            offset,
+            until,
+            ..
+        } => (Wanted::Replicas(replicas, offset), until),
+        Blocked::No | Blocked::Postponed(_) | Blocked::Released(_) => {
+            unreachable!("only a blocking command is in the line of the blocked")
+        }
     }
 }
 
@@ -163,6 +195,7 @@ fn wants(blocked: Blocked) -> (Option<u32>, Time) {
 mod tests {
     use super::super::super::message::{Tag, WriteId};
     use super::*;
+    use proptest::prelude::*;
 
     #[test]
     fn a_line_is_first_in_first_out_and_anybody_may_leave() {
@@ -199,11 +232,34 @@ mod tests {
         assert_eq!(line.next_deadline(), Time(50));
         let on_key: Vec<_> = line.on_key(4).collect();
         assert_eq!(on_key, [ConnSlot(1), ConnSlot(2)]);
-        assert_eq!(line.due(Time(49)), [ConnSlot(3)]);
-        assert_eq!(line.due(Time(90)), [ConnSlot(4), ConnSlot(3), ConnSlot(1)]);
+        assert_eq!(line.due(Time(49), |_| 0), []);
+        assert_eq!(
+            line.due(Time(90), |_| 0),
+            [ConnSlot(4), ConnSlot(3), ConnSlot(1)]
+        );
         line.leave(first, list(4, Time(50)));
         assert_eq!(line.next_deadline(), Time(70));
         assert_eq!(line.on_key(4).next(), Some(ConnSlot(2)));
         assert_eq!(line.backward(), [ConnSlot(4), ConnSlot(3), ConnSlot(2)]);
+    }
+
+    proptest! {
+        #[test]
+        fn those_in_wait_are_due_when_they_have_enough_replicas_or_give_up(
+            waits in prop::collection::vec((0_u8..5, 0_u64..8, 1_u64..20), 0..40),
+            replicas_at in prop::collection::vec(0_u64..8, 0..4),
+            now in 0_u64..6,
+        ) {
+            let acknowledged = |offset| replicas_at.iter().filter(|at| **at >= offset).count() as u32;
+            let (mut line, mut due) = (BlockedLine::default(), Vec::new());
+            for (slot, (replicas, offset, until)) in (0..).map(ConnSlot).zip(waits) {
+                if acknowledged(offset) >= u32::from(replicas) || until <= now {
+                    due.insert(0, slot);
+                }
+                let (tag, until) = (Tag::own(0), Time(until));
+                line.join(slot, Blocked::Wait { tag, replicas, offset, until });
+            }
+            prop_assert_eq!(line.due(Time(now), acknowledged), due);
+        }
     }
 }
