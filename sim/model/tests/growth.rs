@@ -152,13 +152,16 @@ const CROWDS: [Crowd; 6] = [
     },
 ];
 
-/// A run of two nodes and one group of clients. `more` are further fields of its scenario.
-fn run(name: &str, group: &str, timeline: &str, more: &str) -> RunReport {
+/// A run of two nodes and groups of clients. `more` are further fields of its scenario.
+fn run(name: &str, groups: &[String], timeline: &str, more: &str) -> RunReport {
+    let named = |(place, group)| format!(r#"{{"name": "app{place}", "start": "old", {group}}}"#);
+    let groups: Vec<String> = groups.iter().enumerate().map(named).collect();
+    let groups = groups.join(", ");
     let most = r#""config": {"maxclients": 100000}"#;
     let text = format!(
         r#"{{"name": "{name}", {more}
             "nodes": [{{"name": "old", {most}}}, {{"name": "new", "replica_of": "old", {most}}}],
-            "clients": [{{"name": "app", "start": "old", {group}}}],
+            "clients": [{groups}],
             "timeline": [{timeline}],
             "phases": {{"faults_until": "1s", "load_until": "1100ms"}}}}"#
     );
@@ -177,7 +180,9 @@ fn crowd(crowd: &Crowd, open: u64) -> u64 {
            "workload": {{"pace": {{"open": {{"every": "{every}us", "max_open": {open}}}}},
                         {workload}, "commands": {commands}}}"#
     );
-    run(crowd.name, &group, crowd.timeline, "").commands.issued
+    run(crowd.name, &[group], crowd.timeline, "")
+        .commands
+        .issued
 }
 
 /// All ask a Sentinel and listen to it, and then are cut off from it. Returns the number of events.
@@ -186,7 +191,7 @@ fn listeners(clients: u64) -> u64 {
         r#""count": {clients}, "policy": "go-redis-sentinel", "workload": {{"commands": 1}}"#
     );
     let reset = RESET.replace("old", "sentinel/0");
-    run("listeners", &group, &reset, r#""sentinel": {},"#).events
+    run("listeners", &[group], &reset, r#""sentinel": {},"#).events
 }
 
 /// All watch one key, and then all write it. No client of a scenario says `WATCH`. Returns the number of
@@ -219,11 +224,7 @@ fn channels(clients: u64) -> u64 {
                "workload": {{"mix": {{"{command}": 1}}, "keys": {half}, "commands": 5}}"#
         )
     };
-    let groups = format!(
-        r#"{}}}, {{"name": "publishers", "start": "old", {}"#,
-        group("subscribe", AT_ONCE),
-        group("publish", SPREAD)
-    );
+    let groups = [group("subscribe", AT_ONCE), group("publish", SPREAD)];
     run("channels", &groups, "", "").events
 }
 
@@ -243,7 +244,7 @@ impl Shape {
         let group = format!(
             r#""count": {clients}, "policy": "warm", "arrive": {arrive}, "workload": {{{pace}{workload}}}"#
         );
-        run(name, &group, timeline, "").events
+        run(name, &[group], timeline, "").events
     }
 }
 

@@ -48,7 +48,7 @@ impl State {
                 if let Some(conn) = port.latest_connection() {
                     self.net.prefetch_sending(conn, Side::Initiator, chooser);
                     self.net.prefetch_sending(conn, Side::Acceptor, chooser);
-                    self.prefetch_node(conn, Side::Acceptor);
+                    self.prefetch_acceptor(conn);
                 }
                 port.client.prefetch(Depth::Members);
             }
@@ -56,52 +56,53 @@ impl State {
         }
     }
 
+    #[inline(always)]
+    fn prefetch_arrival(&self, conn: ConnId, side: Side, stage: Stage, chooser: &Chooser) {
+        let receiver = || {
+            let client = self.net.host(conn, side).0.checked_sub(self.servers)?;
+            Some((ClientId(client), &self.clients[client as usize]))
+        };
+        match stage {
+            Stage::First => self.net.prefetch(conn),
+            Stage::Second => {
+                self.net.prefetch_arrival(conn, side);
+                if let Some((id, port)) = receiver() {
+                    port.prefetch();
+                    self.recorder.applications.prefetch(id);
+                }
+            }
+            Stage::Third => self.prefetch_redirect(receiver(), Depth::Own, chooser),
+            Stage::Fourth => self.prefetch_redirect(receiver(), Depth::Tables, chooser),
+            Stage::Fifth => self.prefetch_redirect(receiver(), Depth::Members, chooser),
+        }
+    }
+
     /// What arrives at a client that is out of its routine may well be a redirect. It then sends again,
     /// over another connection.
     #[inline(always)]
-    fn prefetch_arrival(&self, conn: ConnId, side: Side, stage: Stage, chooser: &Chooser) {
-        if stage == Stage::First {
-            return self.net.prefetch(conn);
-        }
-        if stage == Stage::Second {
-            self.net.prefetch_arrival(conn, side);
-        }
-        let host = self.net.host(conn, side);
-        let Some(client) = host.0.checked_sub(self.servers) else {
+    fn prefetch_redirect(
+        &self,
+        receiver: Option<(ClientId, &ClientPort)>,
+        depth: Depth,
+        chooser: &Chooser,
+    ) {
+        let Some((id, port)) = receiver.filter(|(_, port)| port.client.needs_tables()) else {
             return;
         };
-        let (id, port) = (ClientId(client), &self.clients[client as usize]);
-        match stage {
-            Stage::First | Stage::Second => {
-                port.prefetch();
-                self.recorder.applications.prefetch(id);
-            }
-            _ if !port.client.needs_tables() => {}
-            Stage::Third => {
-                port.client.prefetch(Depth::Own);
-                prefetch::first(&port.slots, 2);
-                self.recorder.checks.prefetch(id, Depth::Own);
-            }
-            Stage::Fourth => {
-                port.client.prefetch(Depth::Tables);
-                self.recorder.checks.prefetch(id, Depth::Tables);
-                for conn in port.slots.iter().take(2).flatten() {
-                    self.net.prefetch(*conn);
-                }
-            }
-            Stage::Fifth => {
-                port.client.prefetch(Depth::Members);
-                self.recorder.checks.prefetch(id, Depth::Members);
-                for conn in port.slots.iter().take(2).flatten() {
-                    self.net.prefetch_sending(*conn, Side::Initiator, chooser);
-                }
-            }
+        port.client.prefetch(depth);
+        self.recorder.checks.prefetch(id, depth);
+        let connections = port.slots.iter().take(2).flatten();
+        match depth {
+            Depth::Own => prefetch::first(&port.slots, 2),
+            Depth::Tables => connections.for_each(|conn| self.net.prefetch(*conn)),
+            Depth::Members => connections
+                .for_each(|conn| self.net.prefetch_sending(*conn, Side::Initiator, chooser)),
         }
     }
 
     #[inline(always)]
-    fn prefetch_node(&self, conn: ConnId, side: Side) {
-        let (_, host, cookie) = self.net.receiver(conn, side);
+    fn prefetch_acceptor(&self, conn: ConnId) {
+        let (_, host, cookie) = self.net.receiver(conn, Side::Acceptor);
         if let Some(node) = self.nodes.get(host.0 as usize) {
             node.server.prefetch(ConnSlot(cookie));
             prefetch::element(&node.slots, cookie as usize);
