@@ -297,26 +297,26 @@ const SHOWN: (usize, usize) = (6, 3);
 pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
     let node = hops
         .iter()
-        .map(|hop| hop.node.chars().count())
+        .map(|hop| hop.what.node.chars().count())
         .max()
         .unwrap_or(0);
     let to = hops
         .iter()
-        .map(|hop| hop.to.chars().count())
+        .map(|hop| hop.what.to.chars().count())
         .max()
         .unwrap_or(0);
     let line = |hop: &ChainHop| {
-        let mark = if hop.bounce {
+        let mark = if hop.what.bounce {
             out.paint(Style::Bad, "BOUNCE")
         } else {
             "      ".to_owned()
         };
-        let via = match &hop.via {
+        let via = match &hop.what.via {
             Some(via) => format!("{via:<11}  "),
             None => String::new(),
         };
-        let who = format!("{:<node$} → {:<to$}", hop.node, hop.to);
-        let (at, belief) = (instant(hop.at_ns), &hop.belief);
+        let who = format!("{:<node$} → {:<to$}", hop.what.node, hop.what.to);
+        let (at, belief) = (instant(hop.at_ns), &hop.what.belief);
         let used = 4 + 12 + 2 + who.chars().count() + 2 + via.len() + "BOUNCE".len() + 2;
         // What has no room stands below.
         let line = format!("    {at:>12}  {who}  {via}{mark}");

@@ -434,7 +434,7 @@ fn a_chain_in_a_cluster_names_its_slots() {
         .find(|finding| finding.chain.len() > 2)
         .expect("a loop");
     for hop in &bounce.chain {
-        assert_eq!(hop.via.as_deref(), Some("MOVED 13907"));
+        assert_eq!(hop.what.via.as_deref(), Some("MOVED 13907"));
     }
     assert!(
         bounce
@@ -445,7 +445,7 @@ fn a_chain_in_a_cluster_names_its_slots() {
     );
     for report in runs("handover-slow", "8.0.0-rc1") {
         let chains = report.findings.iter().flat_map(|finding| &finding.chain);
-        assert!(chains.into_iter().all(|hop| hop.via.is_none()));
+        assert!(chains.into_iter().all(|hop| hop.what.via.is_none()));
     }
 }
 

@@ -483,7 +483,7 @@ impl<M: Copy> Network<M> {
             assert!(index < NONE, "fewer than 2^32 connections");
             self.used += 1;
             if self.connections.len() < self.used as usize {
-                self.connections.push(Connection::default());
+                self.add_place();
             }
         }
         self.open += 1;
@@ -500,6 +500,17 @@ impl<M: Copy> Network<M> {
         connection.previous = previous;
         connection.next = NONE;
         index
+    }
+
+    /// The list is aligned, so each time it grows it is copied to new pages. Once it is long it gets
+    /// room for a storm, which takes no memory until it is used.
+    #[cold]
+    fn add_place(&mut self) {
+        const MANY: usize = 512;
+        if self.connections.len() == MANY {
+            self.connections.reserve_exact(31 * MANY);
+        }
+        self.connections.push(Connection::default());
     }
 
     /// Frees the place of a connection.

@@ -214,10 +214,10 @@ fn chain(hops: &[ChainHop]) -> Markup {
         }
         table.row(vec![
             Cell::number(&instant(hop.at_ns), hop.at_ns as f64),
-            Cell::text(&hop.node),
-            Cell::text(&hop.to),
-            Cell::text(if hop.bounce { "BOUNCE" } else { "" }),
-            Cell::text(&hop.belief),
+            Cell::text(&hop.what.node),
+            Cell::text(&hop.what.to),
+            Cell::text(if hop.what.bounce { "BOUNCE" } else { "" }),
+            Cell::text(&hop.what.belief),
         ]);
     }
     table.render()

@@ -7,7 +7,7 @@ use super::redirects::Redirects;
 use super::topic::{Topic, Topics};
 use super::{Check, Ending, Findings, Found, Known};
 use crate::client::{ClientId, Note as ClientNote};
-use crate::results::ChainHop;
+use crate::results::{ChainHop, Redirection};
 use crate::scenario::Plan;
 use crate::trace::Event;
 use rebound_engine::Time;
@@ -81,33 +81,30 @@ impl Bounce {
         });
     }
 
-    /// A chain in the form that reports use. It can have thousands of redirects, and nearly all say the
-    /// same as an earlier one: those share its words.
+    /// A chain in the form that reports use.
     fn in_words(&self, hops: &[Hop]) -> Vec<ChainHop> {
-        let mut different: Vec<(&Hop, ChainHop)> = Vec::new();
+        let mut different: Vec<(&Hop, Arc<Redirection>)> = Vec::new();
         let told = hops.iter().map(|hop| {
-            let alike = different.iter().position(|(other, _)| hop.says_as(other));
+            let alike = different.iter().position(|(other, _)| hop.is_like(other));
             let place = alike.unwrap_or_else(|| {
-                different.push((hop, self.hop_in_words(hop)));
+                different.push((hop, Arc::new(self.hop_in_words(hop))));
                 different.len() - 1
             });
             ChainHop {
                 at_ns: hop.at.0,
-                bounce: hop.bounce,
-                ..different[place].1.clone()
+                what: Arc::clone(&different[place].1),
             }
         });
         told.collect()
     }
 
-    fn hop_in_words(&self, hop: &Hop) -> ChainHop {
-        ChainHop {
-            at_ns: hop.at.0,
-            node: self.plan.node_name(hop.from).into(),
-            to: self.plan.addresses.text(hop.to).into(),
-            via: hop.via.slot().map(|_| hop.via.to_string().into()),
+    fn hop_in_words(&self, hop: &Hop) -> Redirection {
+        Redirection {
+            node: self.plan.node_name(hop.from).to_owned(),
+            to: self.plan.addresses.text(hop.to),
+            via: hop.via.slot().map(|_| hop.via.to_string()),
             bounce: hop.bounce,
-            belief: hop.belief.to_string().into(),
+            belief: hop.belief.to_string(),
         }
     }
 }

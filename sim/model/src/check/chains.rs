@@ -20,10 +20,10 @@ pub(super) struct Hop {
 }
 
 impl Hop {
-    /// Whether both are of the same node, which said the same.
-    pub(super) fn says_as(&self, other: &Hop) -> bool {
-        let said = |hop: &Hop| (hop.from, hop.to, hop.via, hop.belief);
-        said(self) == said(other)
+    /// Whether they differ only in their times.
+    pub(super) fn is_like(&self, other: &Hop) -> bool {
+        let what = |hop: &Hop| (hop.from, hop.to, hop.via, hop.bounce, hop.belief);
+        what(self) == what(other)
     }
 }
 

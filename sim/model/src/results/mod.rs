@@ -33,7 +33,8 @@ pub use detail::{
 pub use latencies::{Latencies, LatencyReport};
 pub use resyncs::Resyncs;
 pub use run::{
-    Alike, Bounces, ChainHop, Clients, Commands, Finding, Hops, MODEL, RunReport, Verdict, Writes,
+    Alike, Bounces, ChainHop, Clients, Commands, Finding, Hops, MODEL, Redirection, RunReport,
+    Verdict, Writes,
 };
 pub use same::Same;
 pub use service::{GroupReport, GroupTally, ServiceKind, ServiceReport, ServiceTally};

@@ -278,15 +278,23 @@ impl Finding {
 pub struct ChainHop {
     /// When the client met it, in nanoseconds of virtual time.
     pub at_ns: u64,
+    /// What it was. A chain can have thousands of redirects, and those that are alike share this.
+    #[serde(flatten)]
+    pub what: Arc<Redirection>,
+}
+
+/// Who sent a client where.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Redirection {
     /// The node that redirected.
-    pub node: Arc<str>,
+    pub node: String,
     /// The address to which it redirected.
-    pub to: Arc<str>,
+    pub to: String,
     /// In a cluster, the reply by which it did: `MOVED 7000` or `ASK 7000`, with the slot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub via: Option<Arc<str>>,
+    pub via: Option<String>,
     /// Whether that led back to a node which had already redirected the command.
     pub bounce: bool,
     /// What the node believed of itself, such as `replica, failover-in-progress, link down`.
-    pub belief: Arc<str>,
+    pub belief: String,
 }

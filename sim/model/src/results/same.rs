@@ -43,9 +43,9 @@ fn hops(finding: &Finding) -> Option<String> {
     let mut nodes: Vec<&str> = Vec::new();
     let mut letters: Vec<String> = Vec::new();
     for hop in &finding.chain {
-        let known = nodes.iter().position(|node| **node == *hop.node);
+        let known = nodes.iter().position(|node| *node == hop.what.node);
         let place = known.unwrap_or_else(|| {
-            nodes.push(&hop.node);
+            nodes.push(&hop.what.node);
             nodes.len() - 1
         });
         // 16 nodes at most.

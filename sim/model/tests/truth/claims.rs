@@ -42,7 +42,11 @@ impl Claim<'_> {
     }
 
     pub fn bounces(&self) -> u64 {
-        self.finding.chain.iter().filter(|hop| hop.bounce).count() as u64
+        self.finding
+            .chain
+            .iter()
+            .filter(|hop| hop.what.bounce)
+            .count() as u64
     }
 
     /// The node or host at an address.
@@ -53,7 +57,9 @@ impl Claim<'_> {
     /// Whether one node redirected to another, believing that of itself.
     pub fn sent(&self, from: &str, to: &str, belief: impl Fn(&str) -> bool) -> bool {
         let mut chain = self.finding.chain.iter();
-        chain.any(|hop| *hop.node == *from && self.host(&hop.to) == to && belief(&hop.belief))
+        chain.any(|hop| {
+            hop.what.node == from && self.host(&hop.what.to) == to && belief(&hop.what.belief)
+        })
     }
 
     /// When a command was issued, and how it ended.

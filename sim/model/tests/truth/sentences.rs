@@ -54,7 +54,8 @@ const SENTENCES: &[Sentence] = &[
             let names_no_node = c.seen.node(c.host(c.text("b"))).is_none();
             let mut pairs = c.finding.chain.windows(2);
             let came_back = pairs.any(|hops| {
-                hops.iter().all(|hop| *hop.node == *c.text("a")) && *hops[0].to == *c.text("b")
+                hops.iter().all(|hop| hop.what.node == c.text("a"))
+                    && hops[0].what.to == c.text("b")
             });
             Some(names_no_node && came_back && c.text("a") == c.text("c"))
         },
@@ -84,7 +85,7 @@ const SENTENCES: &[Sentence] = &[
                 c.finding
                     .chain
                     .iter()
-                    .all(|hop| hop.belief.starts_with("replica")),
+                    .all(|hop| hop.what.belief.starts_with("replica")),
             )
         },
     ),
@@ -94,10 +95,9 @@ const SENTENCES: &[Sentence] = &[
         |c| {
             let ask = format!("ASK {}", c.text("n"));
             Some(
-                c.finding
-                    .chain
-                    .iter()
-                    .any(|hop| *hop.node == *c.text("a") && hop.via.as_deref() == Some(&*ask)),
+                c.finding.chain.iter().any(|hop| {
+                    hop.what.node == c.text("a") && hop.what.via.as_deref() == Some(&*ask)
+                }),
             )
         },
     ),
@@ -115,7 +115,8 @@ const SENTENCES: &[Sentence] = &[
         r"Slots were being moved by hand \(CLUSTER SETSLOT\), {n} perhaps among them\.",
         |c| {
             Some(c.finding.chain.iter().any(|hop| {
-                hop.via
+                hop.what
+                    .via
                     .as_ref()
                     .is_some_and(|via| via.ends_with(c.text("n")))
             }))
@@ -126,11 +127,10 @@ const SENTENCES: &[Sentence] = &[
         r"{a} sent the client to {b}, though {o} had owned slot {n} since {t}( under epoch {e})?: it had not heard of that\.",
         |c| {
             let since = c.time("t")?;
-            let hop = c
-                .finding
-                .chain
-                .iter()
-                .find(|hop| *hop.node == *c.text("a") && c.host(&hop.to) == c.text("b"))?;
+            let hop =
+                c.finding.chain.iter().find(|hop| {
+                    hop.what.node == c.text("a") && c.host(&hop.what.to) == c.text("b")
+                })?;
             Some(c.text("b") != c.text("o") && since.0 < hop.at_ns && c.took_slots("o"))
         },
     ),
