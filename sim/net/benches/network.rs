@@ -33,11 +33,12 @@ impl Hosts {
     fn take(&mut self, agenda: &mut Agenda<Event>, conn: ConnId, side: Side) {
         while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
             match (arrival, side) {
-                (Arrival::Message { message, .. }, Side::Acceptor) => {
-                    let (now, message) = (agenda.now(), *message);
-                    self.network.send(agenda, now, conn, side, &message);
+                (Arrival::Message(parcel), Side::Acceptor) => {
+                    let (_, &message) = self.network.read(parcel);
+                    self.network
+                        .send(agenda, agenda.now(), conn, side, &message);
                 }
-                (Arrival::Message { .. }, Side::Initiator) => self.awaited -= 1,
+                (Arrival::Message(_), Side::Initiator) => self.awaited -= 1,
                 (Arrival::Closed(why), _) => panic!("a connection ended: {why:?}"),
             }
             if more == More::No {

@@ -37,11 +37,8 @@ impl World for Hosts {
             }
             Some(Notice::Arrivals(conn, side)) => {
                 while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
-                    if let Arrival::Message {
-                        sent_at,
-                        message: &message,
-                    } = arrival
-                    {
+                    if let Arrival::Message(parcel) = arrival {
+                        let (sent_at, &message) = self.network.read(parcel);
                         self.last = message;
                         self.late += u32::from(now.since(sent_at) > Duration::millis(100));
                         self.network.send(agenda, now, conn, side, &(message + 1));

@@ -33,6 +33,6 @@ mod types;
 pub use network::Network;
 pub use note::{Note, Sending};
 pub use types::{
-    Arrival, Closing, ConnId, ConnectFailure, Direction, HostId, More, NetEvent, Notice,
+    Arrival, Closing, ConnId, ConnectFailure, Direction, HostId, More, NetEvent, Notice, Parcel,
     PathProfile, Side, TcpTimers,
 };

@@ -14,10 +14,10 @@
 //! - The acceptor has a connection as soon as the SYN arrives whose answer gets through.
 //! - Acknowledgements matter only when a cut loses them: then retries may run out.
 
-use super::connection::{Connection, Content, Item, Items, Phase};
+use super::connection::{Connection, Content, Items, Phase};
 use super::path::{NONE, Paths};
 use super::types::{
-    Arrival, Closing, ConnId, Direction, HostId, More, NetEvent, Notice, PathProfile, Side,
+    Arrival, Closing, ConnId, Direction, HostId, More, NetEvent, Notice, Parcel, PathProfile, Side,
     TcpTimers,
 };
 use rebound_engine::{Agenda, Chooser, Time, memory};
@@ -324,15 +324,15 @@ impl<M: Copy> Network<M> {
     }
 
     /// [`handle`](Self::handle) of a [`NetEvent::Arrives`] and [`take`](Self::take) in one faster
-    /// step, if a single message is there and nothing is wrong. Returns when it was sent, and the
-    /// message. Otherwise nothing has changed, and the event is yet to be handled.
+    /// step, if a single message is there and nothing is wrong. Otherwise nothing has changed, and
+    /// the event is yet to be handled.
     #[inline(always)]
     pub fn take_single<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
         conn: ConnId,
         side: Side,
-    ) -> Option<(Time, &M)> {
+    ) -> Option<Parcel> {
         let now = agenda.now();
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
@@ -350,15 +350,20 @@ impl<M: Copy> Network<M> {
         if next_at != Time::NEVER {
             agenda.schedule(next_at, NetEvent::Arrives(conn, side).into());
         }
-        let Item {
-            timing,
-            content: Content::Message(message),
-            ..
-        } = &self.items[head].value
-        else {
-            unreachable!("it was a message a moment ago");
+        Some(Parcel(head))
+    }
+
+    /// When a message that was just taken was sent, and what it says.
+    ///
+    /// # Panics
+    /// Perhaps, if something was sent since.
+    #[inline(always)]
+    pub fn read(&self, parcel: Parcel) -> (Time, &M) {
+        let item = &self.items[parcel.0].value;
+        let Content::Message(message) = &item.content else {
+            panic!("a message is read before anything is sent");
         };
-        Some((timing.sent_at, message))
+        (item.timing.sent_at, message)
     }
 
     /// Takes what has arrived at an end, and says whether there may be more. After
@@ -370,7 +375,7 @@ impl<M: Copy> Network<M> {
         agenda: &mut Agenda<E>,
         conn: ConnId,
         side: Side,
-    ) -> Option<(Arrival<&M>, More)> {
+    ) -> Option<(Arrival, More)> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.place()];
@@ -401,16 +406,13 @@ impl<M: Copy> Network<M> {
         if self.connections[index].pipes[side.sends().place()].cut {
             self.lose_acknowledgement(agenda, index, side, sent_at);
         }
-        match self.items[head].value.content {
-            Content::Message(_) => {}
-            Content::Fin => self.finish(index, side, false),
-            Content::Rst => self.finish(index, side, true),
-        }
-        Some(match &self.items[head].value.content {
-            Content::Message(message) => (Arrival::Message { sent_at, message }, more),
-            Content::Fin => (Arrival::Closed(Closing::Fin), More::No),
-            Content::Rst => (Arrival::Closed(Closing::Reset), More::No),
-        })
+        let how = match self.items[head].value.content {
+            Content::Message(_) => return Some((Arrival::Message(Parcel(head)), more)),
+            Content::Fin => Closing::Fin,
+            Content::Rst => Closing::Reset,
+        };
+        self.finish(index, side, how == Closing::Reset);
+        Some((Arrival::Closed(how), More::No))
     }
 
     /// The place of a connection that is not gone.

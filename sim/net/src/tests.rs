@@ -58,9 +58,10 @@ impl World for Wire {
         let now = agenda.now();
         if self.short_paths
             && let Event::Net(NetEvent::Arrives(conn, side)) = event
-            && let Some((_, message)) = self.network.take_single(agenda, conn, side)
+            && let Some(parcel) = self.network.take_single(agenda, conn, side)
         {
-            return self.log.push((now, conn, Got(side, *message)));
+            let (_, &message) = self.network.read(parcel);
+            return self.log.push((now, conn, Got(side, message)));
         }
         match event {
             Event::Script(place) => {
@@ -75,7 +76,7 @@ impl World for Wire {
                 Some(Notice::Arrivals(conn, side)) => {
                     while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
                         let seen = match arrival {
-                            Arrival::Message { message, .. } => Got(side, *message),
+                            Arrival::Message(parcel) => Got(side, *self.network.read(parcel).1),
                             Arrival::Closed(closing) => Closed(side, closing),
                         };
                         self.log.push((now, conn, seen));

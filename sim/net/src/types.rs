@@ -1,6 +1,6 @@
 //! The types of the network's interface.
 
-use rebound_engine::{Distribution, Duration, Odds, Time, hashed};
+use rebound_engine::{Distribution, Duration, LinkId, Odds, hashed};
 
 /// A machine that opens or accepts connections. Servers come first, then one host per client.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -168,16 +168,16 @@ pub enum Notice {
     Arrivals(ConnId, Side),
 }
 
+/// A message that was taken. It can be [read](crate::Network::read) where it lies, until something is
+/// sent: a copy that is copied again at once stalls the processor.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct Parcel(pub(super) LinkId);
+
 /// What is taken at one end of a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Arrival<M> {
+pub enum Arrival {
     /// A message.
-    Message {
-        /// When it was sent.
-        sent_at: Time,
-        /// The message.
-        message: M,
-    },
+    Message(Parcel),
     /// The end of the connection: nothing more will come.
     Closed(Closing),
 }

@@ -1,6 +1,7 @@
 //! The trace's hash: XXH3-128 over the records' bytes, streamed.
 
 use rebound_engine::{Hashed, MOST_BYTES, Time};
+use rebound_net::{ConnId, HostId};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::event::Event;
@@ -45,6 +46,25 @@ impl TraceHash {
     #[inline(always)]
     pub(crate) fn absorb_net(&mut self, at: Time, note: &rebound_net::Note<Message>) {
         self.absorb_parts(at, &0_u8, &(), note);
+    }
+
+    /// The same as of an [`Event::Net`] that delivers this message, which is its last field.
+    #[inline(always)]
+    pub(crate) fn absorb_delivery(
+        &mut self,
+        at: Time,
+        (conn, from, to): (ConnId, HostId, HostId),
+        sent_at: Time,
+        message: &Message,
+    ) {
+        let rest = rebound_net::Note::Delivered {
+            conn,
+            from,
+            to,
+            sent_at,
+            message: (),
+        };
+        self.absorb_parts(at, &0_u8, &rest, message);
     }
 
     /// The same as of an [`Event::Node`] with this note.
@@ -158,6 +178,13 @@ mod tests {
             let event = Event::any(&mut |bound| chooser.below(stream, "value", bound));
             whole.absorb(at, &event);
             match &event {
+                &Event::Net(rebound_net::Note::Delivered {
+                    conn,
+                    from,
+                    to,
+                    ref message,
+                    sent_at,
+                }) => parts.absorb_delivery(at, (conn, from, to), sent_at, message),
                 Event::Net(note) => parts.absorb_net(at, note),
                 Event::Node(id, note) => parts.absorb_node(at, *id, note),
                 Event::Client(id, note) => parts.absorb_client(at, *id, note),

@@ -8,7 +8,8 @@ use crate::trace::Event as TraceEvent;
 use crate::valkey::{ConnSlot, ErrorKind, Input, LinkNo, Message, Reply, Tag};
 use crate::{client, sentinel};
 use rebound_net::{
-    Arrival, Closing, ConnId, ConnectFailure, HostId, More, NetEvent, Note as NetNote, Notice, Side,
+    Arrival, Closing, ConnId, ConnectFailure, HostId, More, NetEvent, Note as NetNote, Notice,
+    Parcel, Side,
 };
 
 impl Session<'_> {
@@ -119,15 +120,8 @@ impl Session<'_> {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         while let Some((arrival, more)) = self.state.net.take(agenda, conn, side) {
             match arrival {
-                Arrival::Message { sent_at, message } => {
-                    let delivered = NetNote::Delivered {
-                        conn,
-                        from,
-                        to,
-                        sent_at,
-                        message: *message,
-                    };
-                    self.deliver(&delivered, side, cookie, agenda);
+                Arrival::Message(parcel) => {
+                    self.deliver(parcel, (conn, side), (from, to, cookie), agenda);
                 }
                 Arrival::Closed(how) => {
                     self.emit(
@@ -146,7 +140,7 @@ impl Session<'_> {
                 break;
             }
         }
-        self.all_arrived(to, agenda);
+        self.all_arrived(self.party(to), agenda);
     }
 
     /// [`NetEvent::Arrives`], which most events are. It is compiled for each side, and mostly brings a
@@ -159,49 +153,37 @@ impl Session<'_> {
             Side::Initiator
         };
         let (from, to, cookie) = self.state.net.receiver(conn, side);
-        let Some((sent_at, message)) = self.state.net.take_single(agenda, conn, side) else {
+        let Some(parcel) = self.state.net.take_single(agenda, conn, side) else {
             return self.net_event(NetEvent::Arrives(conn, side), agenda);
         };
-        let delivered = NetNote::Delivered {
-            conn,
-            from,
-            to,
-            sent_at,
-            message: *message,
-        };
-        self.deliver(&delivered, side, cookie, agenda);
-        self.all_arrived(to, agenda);
+        let party = self.deliver(parcel, (conn, side), (from, to, cookie), agenda);
+        self.all_arrived(party, agenda);
     }
 
-    /// Notes a delivery, and hands its message to the receiver.
+    /// Notes a delivery, and hands its message to the receiver. Says who that is.
     #[inline(always)]
     fn deliver(
         &mut self,
-        delivered: &NetNote<Message>,
-        side: Side,
-        cookie: u32,
+        parcel: Parcel,
+        (conn, side): (ConnId, Side),
+        (from, to, cookie): (HostId, HostId, u32),
         agenda: &mut Pending,
-    ) {
-        let &NetNote::Delivered {
-            conn,
-            to,
-            ref message,
-            ..
-        } = delivered
-        else {
-            unreachable!("only a delivery has a message");
-        };
-        self.state
-            .recorder
-            .note_of_net(&mut self.sink, agenda.now(), delivered);
-        match (self.party(to), message) {
+    ) -> Party {
+        let state = &mut *self.state;
+        let (sent_at, message) = state.net.read(parcel);
+        let way = (conn, from, to);
+        (state.recorder).note_delivery(&mut self.sink, agenda.now(), way, sent_at, message);
+        let party = state.party(to);
+        match (party, message) {
             (Party::Node(id), _) => {
-                if let Some(awaited) = self.node(id).receive(side, cookie, message) {
+                let node = &mut state.nodes[usize::from(id.0)];
+                if let Some(awaited) = node.receive(side, cookie, message) {
                     self.trigger(Trigger::Receives(id, awaited), agenda);
                 }
             }
-            (Party::Client(id), Message::Reply { tag, reply }) => {
-                self.client_reply(id, client::ConnSlot(cookie), *tag, reply, agenda);
+            (Party::Client(id), &Message::Reply { tag, ref reply }) => {
+                let reply = *reply;
+                self.client_reply(id, client::ConnSlot(cookie), tag, &reply, agenda);
             }
             (Party::Bus(id), &Message::Bus(message)) => {
                 self.bus_hears(id, conn, side, BusNews::Message(message));
@@ -216,12 +198,13 @@ impl Session<'_> {
             }
             (Party::Client(_) | Party::Bus(_) | Party::Sentinel(_), _) => {}
         }
+        party
     }
 
     /// A server reads in one turn what has arrived together.
     #[inline(always)]
-    fn all_arrived(&mut self, to: HostId, agenda: &mut Pending) {
-        match self.party(to) {
+    fn all_arrived(&mut self, at: Party, agenda: &mut Pending) {
+        match at {
             Party::Node(id) | Party::Bus(id) => self.node_ready(id, agenda),
             Party::Client(_) | Party::Sentinel(_) => {}
         }

@@ -133,23 +133,26 @@ impl Session<'_> {
         transmit(net, sink, at, end, &message, agenda);
     }
 
-    /// How many hosts are servers.
-    fn servers(&self) -> u32 {
-        self.state.servers
-    }
-
     /// What is at a host.
     #[inline(always)]
     fn party(&self, host: HostId) -> Party {
-        let nodes = self.state.nodes.len() as u32;
+        self.state.party(host)
+    }
+}
+
+impl State {
+    /// What is at a host.
+    #[inline(always)]
+    fn party(&self, host: HostId) -> Party {
+        let nodes = self.nodes.len() as u32;
         if host.0 < nodes {
             return Party::Node(NodeId(host.0 as u16));
         }
-        if let Some(client) = host.0.checked_sub(self.servers()) {
+        if let Some(client) = host.0.checked_sub(self.servers) {
             return Party::Client(ClientId(client));
         }
-        let sentinels = self.state.sentinels.len() as u32;
-        match host.0.checked_sub(self.servers() - sentinels) {
+        let sentinels = self.sentinels.len() as u32;
+        match host.0.checked_sub(self.servers - sentinels) {
             Some(sentinel) => Party::Sentinel(SentinelId(sentinel as u8)),
             None => Party::Bus(NodeId((host.0 - nodes) as u16)),
         }

@@ -15,7 +15,7 @@ use crate::scenario::Plan;
 use crate::trace::{Event, Listener, TraceHash};
 use crate::valkey::{ElementLog, Message, NodeId, Note as NodeNote};
 use rebound_engine::Time;
-use rebound_net::Note as NetNote;
+use rebound_net::{ConnId, HostId, Note as NetNote};
 
 /// A run's recorder.
 pub(super) struct Recorder {
@@ -95,17 +95,36 @@ impl Recorder {
 
     /// Notes what happened in the network.
     #[inline(always)]
-    pub(super) fn note_of_net(
-        &mut self,
-        sink: &mut Listener<'_>,
-        now: Time,
-        note: &NetNote<Message>,
-    ) {
+    fn note_of_net(&mut self, sink: &mut Listener<'_>, now: Time, note: &NetNote<Message>) {
         self.hash.absorb_net(now, note);
         self.tally.observe_net(note);
         self.applications.observe_net(now, note);
         if sink.wants_records() || self.checks.wants(Topic::of_net(note)) {
             self.tell(sink, now, &Event::Net(*note));
+        }
+    }
+
+    /// The same as of a [`NetNote::Delivered`], which is put together only if somebody wants it. Neither
+    /// the tally nor the applications do.
+    #[inline(always)]
+    pub(super) fn note_delivery(
+        &mut self,
+        sink: &mut Listener<'_>,
+        now: Time,
+        way @ (conn, from, to): (ConnId, HostId, HostId),
+        sent_at: Time,
+        message: &Message,
+    ) {
+        self.hash.absorb_delivery(now, way, sent_at, message);
+        if sink.wants_records() || self.checks.wants(Topic::Delivered) {
+            let delivered = NetNote::Delivered {
+                conn,
+                from,
+                to,
+                sent_at,
+                message: *message,
+            };
+            self.tell(sink, now, &Event::Net(delivered));
         }
     }
 
