@@ -56,6 +56,12 @@ impl<T> Pool<T> {
         id
     }
 
+    /// Whether one more link needs more room.
+    #[inline(always)]
+    pub(crate) fn is_full(&self) -> bool {
+        self.get(self.free).is_none()
+    }
+
     #[cold]
     fn grow(&mut self, next: LinkId, value: T) -> LinkId {
         let id = LinkId(self.links.len() as u32);

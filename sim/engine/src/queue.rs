@@ -8,6 +8,7 @@
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
+use std::hint::select_unpredictable;
 
 use super::memory;
 use super::pool::{LinkId, Pool};
@@ -108,22 +109,27 @@ impl<E: Copy> Queue<E> {
     pub fn push(&mut self, at: Time, tie: u32, event: E) {
         self.pushed = (self.pushed.checked_add(1)).expect("fewer than 2^32 events in one run");
         let order = u64::from(tie) << 32 | u64::from(self.pushed);
-        if at < self.horizon {
-            return self.push_ahead(at, order, event);
+        if at >= self.horizon
+            && !self.entries.is_full()
+            && let Some(bucket) = self.bucket_of(at)
+        {
+            let first = &mut self.buckets[bucket];
+            *first = self.entries.insert(*first, || Entry { at, order, event });
+            return self.occupy(bucket);
         }
-        self.push_behind(Entry { at, order, event });
+        self.push_anywhere(at, order, event);
     }
 
     #[inline(always)]
     fn push_behind(&mut self, entry: Entry<E>) {
         let id = self.entries.insert(LinkId::END, || entry);
-        self.place(id, tick(entry.at));
+        self.place(id, entry.at);
     }
 
-    /// Adds an entry that may come before some that are lined up. The line stays short: its last
-    /// entry makes room.
+    /// Adds any entry, even one that comes before some that are lined up. The line stays short: its
+    /// last entry makes room.
     #[inline(never)]
-    fn push_ahead(&mut self, at: Time, order: u64, event: E) {
+    fn push_anywhere(&mut self, at: Time, order: u64, event: E) {
         let entry = Entry { at, order, event };
         let mut lined_up = self.ahead.iter();
         let Some(place) = lined_up.position(|other| (other.at, other.order) > (at, order)) else {
@@ -138,21 +144,37 @@ impl<E: Copy> Queue<E> {
     }
 
     #[inline(always)]
-    fn place(&mut self, id: LinkId, tick: u64) {
-        if tick <= self.present {
+    fn place(&mut self, id: LinkId, at: Time) {
+        let Some(bucket) = self.bucket_of(at) else {
             return self.make_due(id);
-        }
-        let differing = tick ^ self.present;
-        let bucket_by = |digit: u32| {
+        };
+        self.entries[id].next = std::mem::replace(&mut self.buckets[bucket], id);
+        self.occupy(bucket);
+    }
+
+    /// The bucket for a time; none up to the end of the present tick.
+    #[inline(always)]
+    fn bucket_of(&self, at: Time) -> Option<usize> {
+        let by_digit = |tick: u64, digit: u32| {
             let value = (tick >> (digit * DIGIT_BITS)) as usize % (1 << DIGIT_BITS);
             (digit as usize) << DIGIT_BITS | value
         };
-        let bucket = match differing >> DIGIT_BITS {
-            0 => bucket_by(0),
-            higher if higher >> DIGIT_BITS == 0 => bucket_by(1),
-            _ => bucket_by(differing.ilog2() / DIGIT_BITS) % BUCKETS,
-        };
-        self.entries[id].next = std::mem::replace(&mut self.buckets[bucket], id);
+        let ticks = at.0 >> TICK_BITS;
+        if ticks <= self.present {
+            return None;
+        }
+        let higher = (ticks ^ self.present) >> DIGIT_BITS;
+        if higher >> DIGIT_BITS == 0 {
+            // A draw decides which of the two it is, so the processor would guess wrong.
+            let (lowest, second) = (by_digit(ticks, 0), by_digit(ticks, 1));
+            return Some(select_unpredictable(higher == 0, lowest, second));
+        }
+        let digit = (tick(at) ^ self.present).checked_ilog2()? / DIGIT_BITS;
+        Some(by_digit(tick(at), digit) % BUCKETS)
+    }
+
+    #[inline(always)]
+    fn occupy(&mut self, bucket: usize) {
         self.occupied[bucket / 64] |= 1 << (bucket % 64);
         self.occupied_words |= 1 << (bucket / 64);
     }
@@ -176,7 +198,7 @@ impl<E: Copy> Queue<E> {
         let id = self.unlink_earliest()?;
         let Entry { at, event, .. } = self.entries[id].value;
         if at >= end {
-            self.place(id, tick(at));
+            self.place(id, at);
             return None;
         }
         self.entries.remove(id);
@@ -191,7 +213,7 @@ impl<E: Copy> Queue<E> {
         }
         self.unlink_earliest().map_or(Time::NEVER, |id| {
             let at = self.entries[id].value.at;
-            self.place(id, tick(at));
+            self.place(id, at);
             at
         })
     }
@@ -239,7 +261,7 @@ impl<E: Copy> Queue<E> {
         let mut id = first;
         while let Some(link) = self.entries.get(id) {
             let next = link.next;
-            self.place(id, tick(link.value.at));
+            self.place(id, link.value.at);
             id = next;
         }
         let following = self.buckets[(bucket + 1) % BUCKETS];
