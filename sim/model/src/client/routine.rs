@@ -12,7 +12,7 @@ use super::pool::{Class, Stage};
 use super::redirect::{answer_of, saw_in};
 use super::spec::ClientSpec;
 use super::state::{Client, Worker};
-use super::{CommandOutcome, ConnSlot, Context, Input, Note, Pending, Waits};
+use super::{CommandOutcome, ConnSlot, Context, Effect, Input, Note, Pending, Waits};
 use crate::valkey::{Addr, Reply, Request, Tag};
 use rebound_engine::{Duration, Time};
 
@@ -23,7 +23,7 @@ const WORKER: u16 = 0;
 #[derive(Copy, Clone, Debug, Hash)]
 pub(super) struct Routine {
     /// When the first of the client's other timers is due.
-    until: Time,
+    other_timers: Time,
     /// The earliest deadline that one of its commands has had.
     earliest_deadline: Time,
     /// When the worker issues its next command, or has issued the open one.
@@ -50,12 +50,18 @@ pub(crate) struct Step {
 }
 
 impl Routine {
+    /// When the first timer is due that is not the worker's.
+    #[inline(always)]
+    fn until(&self) -> Time {
+        self.other_timers.min(self.earliest_deadline)
+    }
+
     /// When the client has something to do, whatever comes.
     #[inline(always)]
     pub(super) fn next_due(&self) -> Time {
         match self.open {
-            Some(_) => self.until,
-            None => self.until.min(self.issue_at),
+            Some(_) => self.until(),
+            None => self.until().min(self.issue_at),
         }
     }
 
@@ -86,9 +92,10 @@ impl Client {
             && !self.must_ask(spec)
             && let Some((issue_at, _)) = self.thinking.pop_due(Time::NEVER)
         {
+            let earliest_deadline = std::mem::replace(&mut self.units.earliest, Time::NEVER);
             self.routine = Some(Routine {
-                until: self.next_due(),
-                earliest_deadline: Time::NEVER,
+                other_timers: self.next_due(),
+                earliest_deadline,
                 issue_at,
                 open: None,
                 over: None,
@@ -102,7 +109,7 @@ impl Client {
         let Some(routine) = self.routine.take() else {
             return;
         };
-        self.units.earliest = self.units.earliest.min(routine.earliest_deadline);
+        self.units.earliest = routine.earliest_deadline;
         let Some((made, over)) = routine.open.zip(routine.over) else {
             return self.thinking.push(routine.issue_at, WORKER);
         };
@@ -129,7 +136,7 @@ impl Client {
         ctx: &mut Context<'_>,
     ) -> Option<Step> {
         if let Some(routine) = &self.routine
-            && ctx.now < routine.until
+            && ctx.now < routine.until()
         {
             if let Input::Reply(slot, tag, reply) = &input {
                 if let Some(step) = self.served_in_routine(ctx.now, *slot, *tag, reply) {
@@ -149,8 +156,29 @@ impl Client {
                 return step;
             }
         }
-        self.follow_rules(spec, input, ctx);
+        if !(matches!(input, Input::Wake) && self.pass_deadline(ctx)) {
+            self.follow_rules(spec, input, ctx);
+        }
         None
+    }
+
+    /// Takes a wake-up while the worker thinks and no other timer is due: it was for the deadline of a
+    /// command that has long been served. Whether it is one.
+    #[inline(always)]
+    fn pass_deadline(&mut self, ctx: &mut Context<'_>) -> bool {
+        let Some(routine) = self.routine.as_mut().filter(|routine| {
+            routine.open.is_none()
+                && routine.earliest_deadline <= ctx.now
+                && ctx.now < routine.other_timers.min(routine.issue_at)
+        }) else {
+            return false;
+        };
+        routine.earliest_deadline = Time::NEVER;
+        self.wakes.passed(ctx.now);
+        let due = routine.next_due();
+        ctx.effects
+            .extend(self.wakes.want(due).then_some(Effect::WakeAt(due)));
+        true
     }
 
     #[inline(always)]
@@ -172,16 +200,15 @@ impl Client {
         let routine = self.routine.as_mut()?;
         let deadline = ctx.now + spec.policy.reply_limit();
         routine.earliest_deadline = routine.earliest_deadline.min(deadline);
-        routine.until = routine.until.min(deadline);
         routine.open = Some(*made);
         routine.over = Some(over);
         self.issued += 1;
         self.open += 1;
-        let tag = Tag::command(number);
+        let (tag, until) = (Tag::command(number), routine.until());
         Some(Step {
             note: routine.flight(number, made, self.primary).issued(spec),
             send: Some((over.slot, Request { tag, command })),
-            wake_at: self.wakes.want(routine.until).then_some(routine.until),
+            wake_at: self.wakes.want(until).then_some(until),
         })
     }
 
