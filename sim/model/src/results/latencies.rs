@@ -85,26 +85,13 @@ impl Latencies {
         };
         let count = counts.len();
         // Of a thousand equally many parts, how many lie below.
-        let ranks = [500, 990, 999].map(|part| {
+        let [p50_ns, p99_ns, p999_ns] = [500, 990, 999].map(|part| {
             let rank = (u128::from(count) * part).div_ceil(1_000);
-            u64::try_from(rank).unwrap_or(u64::MAX).max(1)
+            // The library rounds up to a rank. From half a rank below, rounding errors cannot lead to
+            // another, up to 2⁵⁰ commands.
+            let quantile = (rank as f64 - 0.5) / count.max(1) as f64;
+            counts.value_at_quantile(quantile).min(self.longest)
         });
-        let mut found = [0; 3];
-        let mut below = 0;
-        for step in counts.iter_recorded() {
-            let before = below;
-            below += step.count_at_value();
-            for (found, rank) in found.iter_mut().zip(ranks) {
-                if before < rank && rank <= below {
-                    *found = step.value_iterated_to().min(self.longest);
-                }
-            }
-            // The way on to a day is longer than many a run.
-            if below == count {
-                break;
-            }
-        }
-        let [p50_ns, p99_ns, p999_ns] = found;
         LatencyReport {
             count,
             p50_ns,
@@ -167,6 +154,17 @@ mod tests {
     }
 
     proptest! {
+        /// Where one rank more or less would give another answer, of any number of commands.
+        #[test]
+        fn a_percentile_is_at_exactly_its_rank(count in prop_oneof![1_u64..3_000, 1_u64..1 << 50]) {
+            let rank = (count * 990).div_ceil(1_000);
+            let is_fast = |fast: u64| {
+                let pairs = vec![(LOWEST, fast), (HIGHEST, count - fast), (HIGHEST, 0)];
+                Latencies::try_from(pairs).expect("within a day").report().p99_ns < HIGHEST
+            };
+            prop_assert!(is_fast(rank) && !is_fast(rank - 1));
+        }
+
         /// However they are dealt out, the whole is the same, and so is what is saved and read.
         #[test]
         fn the_whole_is_the_sum_of_its_parts(
