@@ -1,0 +1,184 @@
+//! The least that a model on this network can cost: clients that think and send, and a server that
+//! sends back what it gets. Nobody has any state or rule, and nothing is recorded.
+
+use criterion::{Criterion, Throughput, criterion_group, criterion_main};
+use rebound_engine::prefetch::{self, Stage};
+use rebound_engine::{
+    Agenda, Chooser, Distribution, Duration, Limits, Odds, Phase, StreamId, TieBreak, Time, World,
+};
+use rebound_net::{ConnId, HostId, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
+
+/// Commands a second, whatever the number of clients.
+const LOAD: u64 = 20_000;
+
+/// Events that are timed together.
+const EVENTS: u64 = 100_000;
+
+/// An event in two words, as the model has it.
+#[derive(Copy, Clone)]
+struct Event(What, u64);
+
+#[derive(Copy, Clone)]
+#[repr(u64)]
+enum What {
+    Thought,
+    Request,
+    Reply,
+    Syn,
+    SynAnswered,
+}
+
+impl From<NetEvent> for Event {
+    #[inline(always)]
+    fn from(event: NetEvent) -> Event {
+        let (what, conn) = match event {
+            NetEvent::Arrives(conn, Side::Acceptor) => (What::Request, conn),
+            NetEvent::Arrives(conn, Side::Initiator) => (What::Reply, conn),
+            NetEvent::SynArrives(conn) => (What::Syn, conn),
+            NetEvent::SynAnswered(conn) => (What::SynAnswered, conn),
+            NetEvent::SynGivenUp(_) | NetEvent::RetriesOver(..) => unreachable!("nothing is lost"),
+        };
+        Event(what, conn.index.into())
+    }
+}
+
+impl Event {
+    /// No connection ends, so each is the first in its place.
+    fn conn(self) -> ConnId {
+        ConnId {
+            index: self.1 as u32,
+            generation: 0,
+        }
+    }
+}
+
+struct Echo {
+    network: Network<u32>,
+    think: Distribution,
+    /// By connection.
+    thoughts: Vec<StreamId>,
+}
+
+impl Echo {
+    /// Clients that begin to connect.
+    fn new(clients: u32, agenda: &mut Agenda<Event>) -> Echo {
+        let latency = Distribution::log_normal(Duration::micros(120), Duration::micros(400));
+        let line = PathProfile {
+            latency: latency.expect("a median below its percentile"),
+            loss: Odds::NEVER,
+        };
+        let names: Vec<_> = (0..=clients).map(|host| format!("host/{host}")).collect();
+        let chooser = &mut agenda.chooser;
+        let mut echo = Echo {
+            network: Network::new(&names, 1, vec![line], TcpTimers::default(), chooser),
+            think: Distribution::exponential(Duration(Duration::secs(clients.into()).0 / LOAD)),
+            thoughts: names[1..].iter().map(|name| chooser.stream(name)).collect(),
+        };
+        agenda.reset(1);
+        for client in (1..=clients).map(HostId) {
+            (echo.network).connect(agenda, Time::ZERO, client, HostId(0), 0);
+        }
+        echo
+    }
+
+    #[inline(always)]
+    fn think(&self, event: Event, agenda: &mut Agenda<Event>) {
+        let stream = self.thoughts[event.1 as usize];
+        let pause = agenda.chooser.sample(stream, "think", &self.think);
+        agenda.schedule(agenda.now() + pause, Event(What::Thought, event.1));
+    }
+
+    /// Lets [`EVENTS`] events happen.
+    fn go_on(&mut self, agenda: &mut Agenda<Event>) {
+        let limits = Limits {
+            heal_at: Time::NEVER,
+            load_until: Time::NEVER,
+            deadline: Time::NEVER,
+            max_events: agenda.events() + EVENTS,
+            max_backlog: u64::MAX,
+            max_memory: u64::MAX,
+        };
+        agenda.run(self, &limits);
+        assert_eq!(agenda.events(), limits.max_events);
+    }
+}
+
+impl World for Echo {
+    type Event = Event;
+
+    #[inline]
+    fn handle(&mut self, event: Event, agenda: &mut Agenda<Event>) {
+        let (network, conn, now) = (&mut self.network, event.conn(), agenda.now());
+        match event.0 {
+            What::Thought => network.send(agenda, now, conn, Side::Initiator, &1),
+            What::Request => {
+                let request = network.take_single(agenda, conn, Side::Acceptor);
+                let (_, &message) = network.read(request.expect("a request"));
+                network.send(agenda, now, conn, Side::Acceptor, &message);
+            }
+            What::Reply => {
+                (network.take_single(agenda, conn, Side::Initiator)).expect("a reply");
+                self.think(event, agenda);
+            }
+            What::Syn => _ = network.handle(agenda, NetEvent::SynArrives(conn)),
+            What::SynAnswered => {
+                let notice = network.handle(agenda, NetEvent::SynAnswered(conn));
+                assert_eq!(notice, Some(Notice::Connected(conn)));
+                self.think(event, agenda);
+            }
+        }
+    }
+
+    fn enter(&mut self, _: Phase, _: &mut Agenda<Event>) {}
+
+    fn settled(&self) -> bool {
+        false
+    }
+
+    fn backlog(&self) -> u64 {
+        0
+    }
+
+    fn is_large(&self) -> bool {
+        self.thoughts.len() >= 1_000
+    }
+
+    #[inline(always)]
+    fn prefetch(&self, event: Event, stage: Stage, chooser: &Chooser) {
+        let (What::Thought, conn) = (event.0, event.conn()) else {
+            return;
+        };
+        let thoughts = &self.thoughts[event.1 as usize];
+        match stage {
+            Stage::First => {
+                self.network.prefetch(conn);
+                prefetch::whole(thoughts);
+            }
+            Stage::Third => {
+                self.network
+                    .prefetch_sending(conn, Side::Initiator, chooser);
+                self.network.prefetch_sending(conn, Side::Acceptor, chooser);
+                chooser.prefetch(*thoughts);
+            }
+            Stage::Second | Stage::Fourth | Stage::Fifth => {}
+        }
+    }
+}
+
+/// The throughput is events.
+fn echo(criterion: &mut Criterion) {
+    let mut group = criterion.benchmark_group("echo");
+    group.throughput(Throughput::Elements(EVENTS));
+    for clients in [200, 10_000] {
+        group.bench_function(format!("{clients} clients"), |bench| {
+            let mut agenda = Agenda::new(TieBreak::Fifo);
+            let mut echo = Echo::new(clients, &mut agenda);
+            echo.go_on(&mut agenda);
+            bench.iter(|| echo.go_on(&mut agenda));
+        });
+    }
+    group.finish();
+}
+
+criterion_group!(benches, echo);
+criterion_main!(benches);
