@@ -424,6 +424,15 @@ fn a_node_that_names_its_own_address_keeps_whoever_stays() {
     }
 }
 
+#[test]
+fn a_mistake_in_a_saved_hop_is_told_with_its_place_and_the_fields() {
+    let text = "{\"at_ns\": 1,\n\"nodee\": \"a\",\n\"to\": \"b\"\n}";
+    let read = serde_json::from_str::<rebound_sim::results::ChainHop>(text);
+    let error = read.expect_err("no such field");
+    assert_eq!(error.line(), 2);
+    assert!(error.to_string().contains("`node`"), "{error}");
+}
+
 /// A finding in a cluster says by which reply and for which slot a client was sent on.
 #[test]
 fn a_chain_in_a_cluster_names_its_slots() {

@@ -273,7 +273,7 @@ impl Finding {
 }
 
 /// One redirect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChainHop {
     /// When the client met it, in nanoseconds of virtual time.
@@ -283,8 +283,35 @@ pub struct ChainHop {
     pub what: Arc<Redirection>,
 }
 
+// Read through `flatten`, a mistake would lose its place and the names that were expected.
+impl<'de> Deserialize<'de> for ChainHop {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields, expecting = "struct ChainHop")]
+        struct Flat {
+            at_ns: u64,
+            node: String,
+            to: String,
+            via: Option<String>,
+            bounce: bool,
+            belief: String,
+        }
+        let flat = Flat::deserialize(deserializer)?;
+        Ok(ChainHop {
+            at_ns: flat.at_ns,
+            what: Arc::new(Redirection {
+                node: flat.node,
+                to: flat.to,
+                via: flat.via,
+                bounce: flat.bounce,
+                belief: flat.belief,
+            }),
+        })
+    }
+}
+
 /// Who sent a client where.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Redirection {
     /// The node that redirected.
     pub node: String,
