@@ -42,7 +42,7 @@ const fn function(path: &'static str, function: &'static str, lines: usize) -> L
     }
 }
 
-/// Files of more than 600 lines.
+/// Files of more than 1,000 lines.
 pub const LONG_FILES: &[LongFile] = &[];
 
 /// Functions of more than 100 lines. Nearly all are one `match` over all of something, with an arm

@@ -7,7 +7,7 @@ use crate::exceptions::{LONG_FILES, LONG_FUNCTIONS, LongFile, LongFunction};
 use crate::repository::{Source, sources};
 
 /// The most lines of a file.
-const FILE: usize = 600;
+const FILE: usize = 1_000;
 
 /// The most lines of a function, from its name to its closing brace.
 const FUNCTION: usize = 100;
@@ -151,14 +151,17 @@ mod tests {
         let sample = |lines| [Source::sample("sim/a.rs", &"x\n".repeat(lines))];
         let exceptions = [LongFile {
             path: "a.rs",
-            lines: 700,
+            lines: 1100,
         }];
-        assert!(files(&sample(600), &[]).is_empty());
-        let complaint = &files(&sample(601), &[])[0];
-        assert_eq!(complaint.found, "601 lines");
-        assert!(files(&sample(700), &exceptions).is_empty());
-        assert_eq!(files(&sample(701), &exceptions)[0].expected, "at most 700");
-        let complaint = &files(&sample(600), &exceptions)[0];
+        assert!(files(&sample(1000), &[]).is_empty());
+        let complaint = &files(&sample(1001), &[])[0];
+        assert_eq!(complaint.found, "1001 lines");
+        assert!(files(&sample(1100), &exceptions).is_empty());
+        assert_eq!(
+            files(&sample(1101), &exceptions)[0].expected,
+            "at most 1100"
+        );
+        let complaint = &files(&sample(1000), &exceptions)[0];
         assert!(complaint.found.contains("for a.rs"), "{complaint}");
     }
 

@@ -1,5 +1,7 @@
 //! A module begins with what it is for, and its name says what it is.
 
+use std::collections::BTreeSet;
+
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, sources};
 
@@ -16,6 +18,36 @@ fn modules_say_what_they_are_for() {
 #[test]
 fn modules_have_names_that_say_what_they_are() {
     assert_none(names(&sources("rs")));
+}
+
+#[test]
+fn every_integration_test_file_is_compiled() {
+    assert_none(undeclared_tests(&sources("rs")));
+}
+
+/// Finds the modules beside a `tests/main.rs` that it does not declare. Such a package sets
+/// `autotests = false`, so Cargo would skip their tests without a warning.
+fn undeclared_tests(sources: &[Source]) -> Vec<Complaint> {
+    let mut complaints = Vec::new();
+    for main in sources
+        .iter()
+        .filter(|s| s.path.ends_with("/tests/main.rs"))
+    {
+        let folder = main.path.trim_end_matches("main.rs");
+        let modules: BTreeSet<&str> = sources
+            .iter()
+            .filter_map(|source| source.path.strip_prefix(folder)?.split(['/', '.']).next())
+            .filter(|module| *module != "main")
+            .collect();
+        for module in modules {
+            let declaration = format!("mod {module};");
+            if !main.text.lines().any(|line| line == declaration) {
+                let found = format!("tests in `{module}` that are never compiled");
+                complaints.push(Complaint::new(&main.path, 1, found, declaration));
+            }
+        }
+    }
+    complaints
 }
 
 fn prefaces(sources: &[Source]) -> Vec<Complaint> {
@@ -70,4 +102,16 @@ fn a_module_without_a_name_is_seen() {
         assert_eq!(names(&[Source::sample(path, "")]).len(), 1, "{path}");
     }
     assert!(names(&[Source::sample("src/utility_function.rs", "")]).is_empty());
+}
+
+#[test]
+fn an_undeclared_test_file_is_reported() {
+    let sources = [
+        Source::sample("sim/a/tests/main.rs", "mod declared;\n"),
+        Source::sample("sim/a/tests/declared/mod.rs", ""),
+        Source::sample("sim/a/tests/forgotten.rs", ""),
+    ];
+    let complaints = undeclared_tests(&sources);
+    assert_eq!(complaints.len(), 1, "{complaints:?}");
+    assert_eq!(complaints[0].expected, "mod forgotten;");
 }

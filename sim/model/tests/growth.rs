@@ -257,7 +257,12 @@ fn counted(name: &str, clients: u64) -> (u64, u64) {
             "--cachegrind-out-file=/dev/null",
         ])
         .arg(std::env::current_exe().expect("this program has a path"))
-        .args(["--exact", "a_counted_run", "--ignored", "--nocapture"])
+        .args([
+            "--exact",
+            "growth::a_counted_run",
+            "--ignored",
+            "--nocapture",
+        ])
         .env(ASKED, format!("{name} {clients}"))
         .output()
         .expect("valgrind starts");

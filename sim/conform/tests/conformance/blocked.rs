@@ -7,7 +7,7 @@ use rebound_sim::valkey::{
 
 use rebound_conform::bench::{A, B, Bench, Client};
 
-use crate::versions::{ALL, REDIRECTING, UNBLOCKING};
+use crate::conformance::versions::{ALL, REDIRECTING, UNBLOCKING};
 
 const BLPOP: Command = Command::BlPop {
     key: 7,

@@ -9,7 +9,7 @@ use rebound_sim::valkey::{
 
 use rebound_conform::bench::{A, B, Bench, C};
 
-use crate::versions::CLUSTERS;
+use crate::conformance::versions::CLUSTERS;
 
 mod by_version;
 mod elections;

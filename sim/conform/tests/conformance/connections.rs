@@ -8,7 +8,7 @@ use rebound_sim::valkey::{
 
 use rebound_conform::bench::{A, B, Bench};
 
-use crate::versions::{ALL, CAPABLE, FIXED};
+use crate::conformance::versions::{ALL, CAPABLE, FIXED};
 
 const GET: Command = Command::Get(1);
 const BLPOP: Command = Command::BlPop {

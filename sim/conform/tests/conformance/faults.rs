@@ -7,7 +7,7 @@ use rebound_sim::valkey::{
 
 use rebound_conform::bench::{A, B, Bench, C};
 
-use crate::versions::{ALL as VERSIONS, FIXED};
+use crate::conformance::versions::{ALL as VERSIONS, FIXED};
 
 pub fn psync_failover_sent(bench: &Bench) -> usize {
     bench

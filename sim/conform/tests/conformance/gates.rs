@@ -8,7 +8,7 @@ use rebound_sim::valkey::{
 
 use rebound_conform::bench::{A, B, Bench, C};
 
-use crate::versions::{ALL as VERSIONS, CAPABLE, FIXED};
+use crate::conformance::versions::{ALL as VERSIONS, CAPABLE, FIXED};
 
 /// Versions, and remedies for issue 821.
 const ALL: [&str; 10] = [

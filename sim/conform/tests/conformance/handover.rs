@@ -5,8 +5,8 @@ use rebound_sim::valkey::{Command, FailoverState, Reply};
 
 use rebound_conform::bench::{A, B, Bench};
 
-use crate::faults::{psync_failover_sent, until_psync_is_sent};
-use crate::versions::ALL;
+use crate::conformance::faults::{psync_failover_sent, until_psync_is_sent};
+use crate::conformance::versions::ALL;
 
 /// C44: the reply never comes; after `repl-timeout` the target is asked again, and refuses, for
 /// it is a primary.

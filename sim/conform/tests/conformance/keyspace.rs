@@ -5,7 +5,7 @@ use rebound_sim::valkey::{Command, Encoding, ErrorKind, FailoverState, Reply, Wr
 
 use rebound_conform::bench::{A, B, Bench};
 
-use crate::versions::ALL;
+use crate::conformance::versions::ALL;
 
 const GONE: u32 = 5;
 

@@ -9,7 +9,8 @@ use rebound_sim::valkey::{
 
 use rebound_conform::bench::{A, B, Bench, C};
 
-use crate::versions::ALL as VERSIONS;
+use crate::conformance::versions::ALL as VERSIONS;
+use crate::conformance::wait::wait_until;
 
 /// A full resynchronization begins at once, and is needed after a crash.
 fn at_once(config: &mut Config) {
@@ -120,9 +121,9 @@ fn a_node_keeps_its_replicas_until_it_loads_another_history() {
         );
         // A has loaded by then, and C has come back to it at once, and not with its own cron.
         bench.events.clear();
-        while link(&bench, A) != LinkState::Up {
-            bench.advance(Duration::millis(1));
-        }
+        wait_until(&mut bench, Duration::millis(1), |bench| {
+            link(bench, A) == LinkState::Up
+        });
         bench.advance(Duration::millis(2));
         assert_eq!(link(&bench, C), LinkState::Sync, "{version}");
     }

@@ -5,7 +5,7 @@ use rebound_sim::valkey::{AddressBook, Command, ErrorKind, Redirect, Reply, Scri
 
 use rebound_conform::bench::{A, B, Bench};
 
-use crate::versions::{ALL, CAPABLE, FIXED};
+use crate::conformance::versions::{ALL, CAPABLE, FIXED};
 
 const KEY: u32 = 5;
 const WRITE: WriteId = WriteId(400);

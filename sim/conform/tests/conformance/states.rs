@@ -5,7 +5,7 @@ use rebound_sim::valkey::{AddressBook, Command, ErrorKind, FailoverState, Reply}
 
 use rebound_conform::bench::{A, B, Bench};
 
-use crate::versions::ALL as VERSIONS;
+use crate::conformance::versions::ALL as VERSIONS;
 
 fn error(kind: ErrorKind) -> Option<Reply> {
     Some(Reply::Error(kind))

@@ -6,8 +6,9 @@ use rebound_sim::valkey::{
     Addr, AddressBook, Command, ErrorKind, FailoverState, NodeId, Redirect, Reply, Script, WriteId,
 };
 
-use crate::faults::{psync_failover_sent, until_psync_is_sent};
-use crate::versions::{ALL, CAPABLE, FIXED, REDIRECTING, UNBLOCKING};
+use crate::conformance::faults::{psync_failover_sent, until_psync_is_sent};
+use crate::conformance::versions::{ALL, CAPABLE, FIXED, REDIRECTING, UNBLOCKING};
+use crate::conformance::wait::wait_until;
 
 const GET: Command = Command::Get(1);
 const BLPOP: Command = Command::BlPop {
@@ -41,9 +42,9 @@ fn surprise_01_the_wait_for_the_acknowledgement_dominates() {
             bench.ask(client, set);
             bench.failover(false, Some(10_000));
             let begun = bench.now;
-            while bench.state(A) == FailoverState::WaitForSync {
-                bench.advance(Duration::millis(1));
-            }
+            wait_until(&mut bench, Duration::millis(1), |bench| {
+                bench.state(A) != FailoverState::WaitForSync
+            });
             waits.push(bench.now.since(begun));
             assert!(bench.is_primary(B), "{version}");
         }

@@ -2,7 +2,7 @@
 
 use rebound_sim::valkey::{Behaviour, Defect};
 
-use crate::recordings;
+use crate::recorded::recordings;
 
 /// A defect, and the label and the script of recordings that show it.
 const CAUGHT: &[(Defect, &str, &str)] = &[

@@ -1,18 +1,16 @@
 //! Recordings of any clusters, from a folder that is not the project's: each agrees with the model of
 //! its version.
 
-#[path = "../folder/mod.rs"]
-mod files;
-
-use files::{all_agree, read};
 use rebound_conform::against_model;
 use rebound_conform::recording::Event;
 use rebound_sim::valkey::Behaviour;
 
+use crate::folder::{all_agree, files, read};
+
 /// `REBOUND_RECORDINGS` is the folder; without it there is nothing to compare.
 #[test]
 fn recordings_of_a_folder_agree() {
-    let Some(files) = files::files() else { return };
+    let Some(files) = files() else { return };
     all_agree(&files, |path| {
         let lines = read(path);
         if !lines

@@ -6,8 +6,8 @@ use rebound_sim::results::CheckId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, MessageId, NodeId, Note as NodeNote, WriteId};
 
-use crate::claims::Claim;
-use crate::sentences::Sentence;
+use crate::truth::claims::Claim;
+use crate::truth::sentences::Sentence;
 
 pub const SENTENCES: &[Sentence] = &[
     (

@@ -6,7 +6,7 @@ use rebound_sim::trace::Event;
 use rebound_sim::valkey::{ClusterEvent, NodeId, Note as NodeNote, Role};
 use regex::Captures;
 
-use crate::seen::{Life, Seen};
+use crate::truth::seen::{Life, Seen};
 
 /// What a sentence claims, with the finding that it is part of.
 pub struct Claim<'a> {

@@ -5,8 +5,8 @@ use rebound_sim::results::CheckId;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 
-use crate::claims::Claim;
-use crate::sentences::Sentence;
+use crate::truth::claims::Claim;
+use crate::truth::sentences::Sentence;
 
 impl Claim<'_> {
     /// Whether this happened to a node just when the finding says so.

@@ -13,10 +13,10 @@ use rebound_sim::valkey::{
 };
 use regex::Regex;
 
-use crate::applications;
-use crate::claims::Claim;
-use crate::elections;
-use crate::seen::{Seen, Standing};
+use crate::truth::applications;
+use crate::truth::claims::Claim;
+use crate::truth::elections;
+use crate::truth::seen::{Seen, Standing};
 
 /// A sentence of some checks: a pattern with words in braces, and whether it holds. None means that
 /// something it names is not there at all.

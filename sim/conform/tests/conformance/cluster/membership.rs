@@ -2,6 +2,7 @@
 
 use super::by_version::{planned, write};
 use super::*;
+use crate::conformance::wait::wait_until;
 use rebound_sim::valkey::CannotFailOver;
 
 /// Longer than it takes until everybody has been pinged.
@@ -139,9 +140,9 @@ fn joined(bench: &Bench, node: NodeId) -> bool {
 fn a_replica_moves_to_a_primary_that_has_lost_its_own() {
     let mut bench = with_an_orphan("8.0.1", |_| {});
     let failed = |what| what == ClusterEvent::Failed { peer: B };
-    while saw(&bench, D, failed) == 0 {
-        bench.advance(Duration::millis(10));
-    }
+    wait_until(&mut bench, Duration::millis(10), |bench| {
+        saw(bench, D, failed) > 0
+    });
     bench.advance(Duration::millis(4_900));
     assert!(!joined(&bench, D));
     bench.advance(Duration::millis(400));
@@ -175,9 +176,7 @@ fn a_replica_without_its_shards_data_is_elected() {
         let mut bench = with_an_orphan(version, |config| {
             config.repl_diskless_sync_delay = Duration::secs(60);
         });
-        while !joined(&bench, D) {
-            bench.advance(Duration::millis(100));
-        }
+        wait_until(&mut bench, Duration::millis(100), |bench| joined(bench, D));
         bench.kill(A);
         bench.advance(Duration::secs(10));
         assert_eq!(bench.is_primary(D), wins, "{version}");
@@ -198,9 +197,7 @@ fn a_replica_that_has_moved_ranks_last_from_8_0_1_on() {
             config.repl_diskless_sync_delay = Duration::secs(60);
         });
         write(&mut bench, C);
-        while !joined(&bench, D) {
-            bench.advance(Duration::millis(100));
-        }
+        wait_until(&mut bench, Duration::millis(100), |bench| joined(bench, D));
         bench.kill(A);
         bench.advance(Duration::secs(10));
         let (_, rank, _) = planned(&bench, D)[0];

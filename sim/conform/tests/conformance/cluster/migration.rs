@@ -1,6 +1,7 @@
 //! Atomic slot migration (`CLUSTER MIGRATESLOTS`, 9.0).
 
 use super::*;
+use crate::conformance::wait::wait_until;
 use rebound_sim::valkey::{MigrationFailure, MigrationStep, SlotRange};
 
 /// How long the snapshot takes, which begins within a tenth of a second.
@@ -80,9 +81,9 @@ fn slots_move_with_their_keys_and_with_what_is_written_meanwhile() {
 fn nobody_hears_that_slots_have_moved_before_the_next_cron() {
     for (version, late) in [("9.0", true), ("9.0+slots-told-at-once", false)] {
         let (mut bench, _, slots) = migrating(version);
-        while bench.server(C).slot_owner(slots.first) != Some(C) {
-            bench.advance(Duration::micros(100));
-        }
+        wait_until(&mut bench, Duration::micros(100), |bench| {
+            bench.server(C).slot_owner(slots.first) == Some(C)
+        });
         bench.advance(Duration::micros(100));
         let told = bench.server(D).slot_owner(slots.first) == Some(C);
         assert_eq!(told, !late, "{version}");
@@ -109,9 +110,9 @@ fn a_migration_that_breaks_off_leaves_nothing_at_its_target() {
 #[test]
 fn writes_stay_paused_while_nobody_knows_who_has_the_slots() {
     let (mut bench, key, _) = migrating("9.0");
-    while steps(&bench, A).last() != Some(&MigrationStep::Grants) {
-        bench.advance(Duration::micros(100));
-    }
+    wait_until(&mut bench, Duration::micros(100), |bench| {
+        steps(bench, A).last() == Some(&MigrationStep::Grants)
+    });
     bench.kill(C);
     let client = bench.connect(A);
     let set = bench.set_key(key);
@@ -160,9 +161,9 @@ fn what_cannot_be_moved_is_refused() {
 fn a_manual_failover_waits_for_the_slots_or_does_not() {
     for (version, waits) in [("9.0", false), ("9.0+failover-after-slots", true)] {
         let (mut bench, _, slots) = migrating(version);
-        while bench.server(C).slot_owner(slots.first) != Some(C) {
-            bench.advance(Duration::micros(100));
-        }
+        wait_until(&mut bench, Duration::micros(100), |bench| {
+            bench.server(C).slot_owner(slots.first) == Some(C)
+        });
         let ok = Some(Reply::Ok);
         assert_eq!(fail_over(&mut bench, B, ClusterFailover::Agreed), ok);
         bench.settle();
@@ -181,9 +182,9 @@ fn a_manual_failover_waits_for_the_slots_or_does_not() {
 #[test]
 fn a_manual_failover_does_not_wait_for_a_migration_that_is_cancelled() {
     let (mut bench, ..) = migrating("9.0+failover-after-slots");
-    while steps(&bench, A).last() != Some(&MigrationStep::Grants) {
-        bench.advance(Duration::micros(100));
-    }
+    wait_until(&mut bench, Duration::micros(100), |bench| {
+        steps(bench, A).last() == Some(&MigrationStep::Grants)
+    });
     bench.kill(C);
     let ok = Some(Reply::Ok);
     assert_eq!(fail_over(&mut bench, B, ClusterFailover::Agreed), ok);

@@ -20,3 +20,4 @@ mod states;
 mod surprises;
 mod unblocking;
 mod versions;
+mod wait;

@@ -2,19 +2,18 @@
 //! its version.
 
 mod broken;
-#[path = "../folder/mod.rs"]
-mod folder;
 mod scripts;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
-use folder::{all_agree, for_each, read};
 use rebound_conform::recording::{Event, Line};
 use rebound_conform::sentinels::{Client, LIBRARIES, Story, TimeOf, stories};
 use rebound_conform::{Observation, against_model};
 use rebound_sim::valkey::Behaviour;
+
+use crate::folder::{self, all_agree, for_each, read};
 
 /// All recordings with Sentinels.
 fn recordings() -> Option<Vec<PathBuf>> {

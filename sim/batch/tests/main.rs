@@ -1,0 +1,8 @@
+//! Integration tests of sweeps, comparisons, searches and shrinking.
+
+mod compare;
+mod mutate;
+mod shrink;
+mod states;
+mod stopped;
+mod worlds;

@@ -1,0 +1,7 @@
+//! Integration tests of the model against observations and recordings of real servers.
+
+mod conformance;
+mod folder;
+mod recorded;
+mod recorded_cluster;
+mod recorded_sentinels;

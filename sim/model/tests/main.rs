@@ -1,0 +1,10 @@
+//! Integration tests of the model: whole runs of scenarios.
+
+mod allocations;
+mod defects;
+mod determinism;
+mod growth;
+mod scenarios;
+mod sentinels;
+mod truth;
+mod world;

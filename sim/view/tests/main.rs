@@ -1,0 +1,4 @@
+//! Integration tests of stories.
+
+mod lent;
+mod sentences;
