@@ -8,6 +8,7 @@
 // Syntax trees and documents are enums of other crates, which grow; this looks at parts of them.
 #![allow(clippy::wildcard_enum_match_arm)]
 
+mod api;
 mod complaint;
 mod exceptions;
 mod lengths;

@@ -9,6 +9,8 @@
 //! defines is not seen, nor a use within a format string (`"{LIMIT}"`). A type that a public
 //! signature, field or constant names is used, unless only its own `impl` names it. So what is
 //! reported is not used for certain, and what is not reported may still be unused.
+//!
+//! An item that a release had counts as used, because programs outside this repository may use it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +18,7 @@ use proc_macro2::{TokenStream, TokenTree};
 use syn::visit::{self, Visit};
 use syn::{Attribute, File, ImplItem, Item, Visibility};
 
+use crate::api;
 use crate::complaint::{Complaint, assert_none};
 use crate::exceptions::{KEPT_PUBLIC, Kept};
 use crate::repository::{Package, Source, packages, sources};
@@ -25,9 +28,15 @@ fn public_items_are_used_outside_their_crate() {
     let sources = sources("rs");
     let packages = packages();
     let named: Vec<BTreeSet<String>> = sources.iter().map(named_in).collect();
+    let released = api::released();
+    let released = released
+        .iter()
+        .flat_map(|line| api::parts(line).0.split("::"));
+    let released: BTreeSet<String> = released.map(str::to_owned).collect();
     let mut complaints = Vec::new();
     for package in &packages {
-        let library = Library::read(package, &sources, &named);
+        let mut library = Library::read(package, &sources, &named);
+        library.used.extend(released.iter().cloned());
         let kept = KEPT_PUBLIC
             .iter()
             .filter(|kept| kept.package == package.name);
