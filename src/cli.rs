@@ -11,7 +11,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::{complain, complain_at_length, unless_left};
 use crate::{
     behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, man,
-    merge, mutate, policies, replay, report, run, schema, serve, shrink, sweep, tui,
+    merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep, tui,
 };
 
 /// Simulates Valkey failovers, deterministically: finds bounced clients, reproduces them, and
@@ -69,6 +69,8 @@ pub enum Command {
     Conform(conform::Arguments),
     /// Put a real client library through a scenario, whose servers listen on loopback
     Serve(serve::Arguments),
+    /// List the built-in scenarios by topic, or print one to edit
+    Scenarios(scenarios::Arguments),
     /// Show the behaviours that a node can have, side by side
     Behaviours(behaviours::Arguments),
     /// Show the client libraries that can be simulated, and where their parameters come from
@@ -101,6 +103,7 @@ impl Command {
             Command::CheckHistory(_) => "check-history",
             Command::Conform(_) => "conform",
             Command::Serve(_) => "serve",
+            Command::Scenarios(_) => "scenarios",
             Command::Behaviours(_) => "behaviours",
             Command::Policies(_) => "policies",
             Command::Schema(_) => "schema",
@@ -137,6 +140,7 @@ impl Command {
             | Command::CheckHistory(_)
             | Command::Conform(_)
             | Command::Serve(_)
+            | Command::Scenarios(_)
             | Command::Behaviours(_)
             | Command::Policies(_)
             | Command::Schema(_)

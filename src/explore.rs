@@ -8,7 +8,7 @@ use rebound_explore::{
     Asked, Bounds, Counterexample, ExploreOptions, ExploreReport, Explored, Limit, Stopped, browse,
 };
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::shell_word;
+use rebound_sim::scenario::shell_path;
 
 use crate::arguments::{BehaviourArgument, Jobs, checks, load};
 use crate::exit::{Exit, Failure};
@@ -231,7 +231,7 @@ fn told(
         (Some(_), None) => "  a run shows it: --out FOLDER keeps it as a scenario\n".to_owned(),
         (Some(_), Some(folder)) => {
             let path = folder.join(file_name(report, check));
-            format!("  rebound run {}\n", shell_word(&path.to_string_lossy()))
+            format!("  rebound run {}\n", shell_path(&path.to_string_lossy()))
         }
     });
     text

@@ -18,6 +18,7 @@ mod figures;
 mod html;
 mod internal;
 mod interrupts;
+mod library;
 mod man;
 mod merge;
 mod mutate;
@@ -27,6 +28,7 @@ mod progress;
 mod replay;
 mod report;
 mod run;
+mod scenarios;
 mod schema;
 mod serve;
 mod service;
@@ -96,6 +98,7 @@ fn dispatch(command: Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Report(arguments) => report::run(&arguments, out),
         Command::Check(arguments) => check::run(&arguments, out),
         Command::CheckHistory(arguments) => check_history::run(&arguments, out),
+        Command::Scenarios(arguments) => scenarios::run(&arguments, out),
         Command::Behaviours(arguments) => behaviours::run(&arguments, out),
         Command::Policies(arguments) => policies::run(&arguments, out),
         Command::Schema(arguments) => schema::run(&arguments, out),

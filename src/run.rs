@@ -7,7 +7,7 @@ use rebound_batch::verify::Case;
 use rebound_engine::Duration;
 use rebound_sim::check::RunHistory;
 use rebound_sim::results::{Finding, RunReport, Verdict};
-use rebound_sim::scenario::{ExpectedVerdict, shell_word};
+use rebound_sim::scenario::{ExpectedVerdict, shell_path};
 use rebound_sim::trace::{NoTrace, Sink};
 
 use crate::arguments::{OneRun, session};
@@ -109,7 +109,7 @@ fn recorded(arguments: &Arguments, case: &Case, sink: &mut dyn Sink) -> Result<R
 
 fn replay_line(case: &Case, schedule: Option<&Path>) -> String {
     let schedule = schedule.map_or(String::new(), |path| {
-        format!(" --schedule {}", shell_word(&path.to_string_lossy()))
+        format!(" --schedule {}", shell_path(&path.to_string_lossy()))
     });
     format!("{}{schedule}", case.replay())
 }

@@ -16,6 +16,7 @@ use crate::conform::{ConformList, ConformReport};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::policies::PolicyList;
+use crate::scenarios::ScenarioList;
 use crate::serve::ServeReport;
 
 /// Arguments of `rebound schema`.
@@ -54,6 +55,8 @@ enum Subject {
     Behaviours,
     /// The output of `policies --format json`
     Policies,
+    /// The output of `scenarios --format json`
+    Scenarios,
     /// `bisect --format json`
     Bisect,
     /// `mutate --format json`
@@ -92,6 +95,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Subject::ConformList => out.json(&schema_for!(ConformList)),
         Subject::Behaviours => out.json(&schema_for!(BehaviourList)),
         Subject::Policies => out.json(&schema_for!(PolicyList)),
+        Subject::Scenarios => out.json(&schema_for!(ScenarioList)),
         Subject::Regressions => out.json(&schema_for!(Regressions)),
         Subject::Bisect => out.json(&schema_for!(BisectReport)),
         Subject::Explore => out.json(&schema_for!(ExploreReport)),

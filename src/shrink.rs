@@ -8,7 +8,7 @@ use rebound_batch::shrink::Size;
 use rebound_batch::{ShrinkOptions, ShrinkReport, files};
 use rebound_engine::Duration;
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::shell_word;
+use rebound_sim::scenario::shell_path;
 
 use crate::arguments::{Jobs, SeededRun, checks, session};
 use crate::exit::{Exit, Failure};
@@ -88,7 +88,7 @@ fn text(arguments: &Arguments, report: &ShrinkReport, quiet: bool) -> String {
     }
     match &arguments.out {
         Some(path) => {
-            let path = shell_word(&path.to_string_lossy());
+            let path = shell_path(&path.to_string_lossy());
             text.push_str(&format!("rebound replay {path} --seed 1\n"));
         }
         None => text.push_str(&report.text()),

@@ -1,6 +1,9 @@
 # Holds scenarios to what they expect, in a repository of your own: copy this file to
 # .github/workflows/rebound.yml. The scenarios are in the folder `scenarios`, with regression
 # seeds in `scenarios/regressions.json` if there are some. docs/ci.md of Rebound explains it.
+#
+# Set two repository variables first: REBOUND_URL, the Git URL from which you got Rebound, and
+# REBOUND_COMMIT, the full hash of the commit to build.
 name: Rebound
 
 on:
@@ -25,23 +28,32 @@ jobs:
         with:
           persist-credentials: false
 
-      # The program and its action. Name a commit instead of main, so that a result changes only
-      # when you say so.
-      - name: Fetch Rebound
-        uses: actions/checkout@v4
-        with:
-          repository: rebound-sim/rebound
-          ref: main
-          path: .rebound
-          persist-credentials: false
+      # The job builds and runs this code, so it accepts only a full commit hash, never a branch.
+      - name: Check the source settings
+        env:
+          REBOUND_URL: ${{ vars.REBOUND_URL }}
+          REBOUND_COMMIT: ${{ vars.REBOUND_COMMIT }}
+        run: |
+          if [[ -z $REBOUND_URL || ! $REBOUND_COMMIT =~ ^[0-9a-f]{40}$ ]]; then
+            echo "::error::Set the repository variables REBOUND_URL (the Git URL of your copy of Rebound) and REBOUND_COMMIT (a full commit hash)."
+            exit 2
+          fi
 
-      # The key covers all that the program is made of, so that what is kept is never an old one.
+      - name: Fetch Rebound
+        env:
+          REBOUND_URL: ${{ vars.REBOUND_URL }}
+          REBOUND_COMMIT: ${{ vars.REBOUND_COMMIT }}
+        run: |
+          git init --quiet .rebound
+          git -C .rebound fetch --quiet --depth 1 -- "$REBOUND_URL" "$REBOUND_COMMIT"
+          git -C .rebound checkout --quiet --detach FETCH_HEAD
+
       - name: Fetch the built program
         id: cache
         uses: actions/cache@v4
         with:
           path: .rebound/target/release/rebound
-          key: rebound-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('.rebound/Cargo.lock', '.rebound/**/Cargo.toml', '.rebound/src/**', '.rebound/sim/model/src/**') }}
+          key: rebound-${{ runner.os }}-${{ runner.arch }}-${{ vars.REBOUND_COMMIT }}
 
       - name: Build the program
         if: ${{ steps.cache.outputs.cache-hit != 'true' }}

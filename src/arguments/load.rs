@@ -1,13 +1,17 @@
-//! Scenarios and behaviours, as they are named on the command line.
+//! Resolution of scenario and behaviour names given on the command line.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::scenario::{Plan, nearest};
+use rebound_sim::scenario::{self, Plan, ScenarioError, nearest};
 use rebound_sim::valkey::Behaviour;
 
 use super::session;
 use crate::exit::Failure;
+use crate::library::BuiltIn;
+
+/// The directory that is searched first for a scenario given by its bare name.
+pub const SCENARIO_DIRECTORY: &str = "scenarios";
 
 /// Loads a scenario, and the behaviour to run it under: the one named, or the scenario's own.
 ///
@@ -18,65 +22,115 @@ pub fn load(
     behaviour: Option<&str>,
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
     let behaviour = behaviour.map(behaviour_named).transpose()?;
-    let scenario = only_scenario_file(scenario)?;
-    let plan = rebound_sim::scenario::load(&scenario)
+    let plan = Source::resolve_scenario(scenario)?
+        .load()
         .map_err(|error| Failure::usage(error.to_string()))?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     Ok((Arc::new(plan), behaviour))
 }
 
-/// As [`scenario_file`], for commands that make several runs.
-///
-/// # Errors
-/// Also if the file is a session.
-pub fn only_scenario_file(path: &Path) -> Result<PathBuf, Failure> {
-    let file = scenario_file(path)?;
-    match session::is_one(&file) {
-        true => Err(session::is_fixed(&file.to_string_lossy(), "this")),
-        false => Ok(file),
+/// The input that a scenario argument refers to.
+#[derive(Debug)]
+pub enum Source {
+    /// A path that exists.
+    File(PathBuf),
+    /// A scenario of the built-in library.
+    BuiltIn(BuiltIn),
+}
+
+impl Source {
+    /// Resolves an argument. A bare `NAME` is the first that exists of `NAME`,
+    /// `scenarios/NAME.json`, `NAME.json` and the built-in scenario.
+    ///
+    /// An argument with a directory or a `.json` suffix never resolves to a built-in scenario. Its
+    /// author means a file, and running another scenario would hide a wrong working directory.
+    ///
+    /// # Errors
+    /// If nothing matches: a message with the nearest name.
+    pub fn resolve(argument: &Path) -> Result<Source, Failure> {
+        // A directory, such as one with the results of a scenario, must not shadow the scenario.
+        if argument.exists() && !argument.is_dir() {
+            return Ok(Source::File(argument.to_owned()));
+        }
+        let (Some(name), Some(parent)) = (argument.file_name(), argument.parent()) else {
+            return Ok(Source::File(argument.to_owned()));
+        };
+        let name = name.to_string_lossy();
+        let stem = name.strip_suffix(".json").unwrap_or(&name);
+        let directories = if parent.as_os_str().is_empty() {
+            vec![Path::new(SCENARIO_DIRECTORY), parent]
+        } else {
+            vec![parent]
+        };
+        let mut files = directories.iter().map(|directory| json_in(directory, stem));
+        if let Some(file) = files.find(|file| file.exists()) {
+            return Ok(Source::File(file));
+        }
+        if let Some(built_in) = argument.to_str().and_then(BuiltIn::find) {
+            return Ok(Source::BuiltIn(built_in));
+        }
+        if argument.exists() {
+            return Ok(Source::File(argument.to_owned()));
+        }
+        Err(Failure::usage(format!(
+            "{}: there is no such file{}",
+            argument.display(),
+            suggest(stem, &directories)
+        )))
+    }
+
+    /// Like [`Source::resolve`], for commands that cannot run a recorded session.
+    ///
+    /// # Errors
+    /// Also if the file is a session.
+    pub fn resolve_scenario(argument: &Path) -> Result<Source, Failure> {
+        match Source::resolve(argument)? {
+            Source::File(file) if session::is_one(&file) => {
+                Err(session::is_fixed(&file.to_string_lossy(), "this"))
+            }
+            source @ (Source::File(_) | Source::BuiltIn(_)) => Ok(source),
+        }
+    }
+
+    /// Reads and validates the scenario.
+    ///
+    /// # Errors
+    /// If the file cannot be read or is invalid.
+    pub fn load(&self) -> Result<Plan, ScenarioError> {
+        match self {
+            Source::File(file) => scenario::load(file),
+            Source::BuiltIn(built_in) => built_in.load(),
+        }
     }
 }
 
-/// Where scenarios are that have no folder in front of their names.
-const LIBRARY: &str = "scenarios";
+fn json_in(directory: &Path, stem: &str) -> PathBuf {
+    directory.join(format!("{stem}.json"))
+}
 
-/// The file that is meant by a path, or by the name of a scenario in `scenarios/`.
-///
-/// # Errors
-/// If there is no such file: a message that names the most similar one.
-pub fn scenario_file(path: &Path) -> Result<PathBuf, Failure> {
-    if path.exists() {
-        return Ok(path.to_owned());
+/// Returns the end of a "no such file" message: the nearest file or built-in scenario, if any.
+fn suggest(stem: &str, directories: &[&Path]) -> String {
+    let mut files = Vec::new();
+    for directory in directories {
+        let entries = Path::new(".").join(directory).read_dir();
+        let entries = entries.into_iter().flatten().flatten();
+        let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+        let mut stems: Vec<String> = names
+            .filter_map(|name| Some(name.strip_suffix(".json")?.to_owned()))
+            .collect();
+        // Directory order is arbitrary, and ties go to the first candidate.
+        stems.sort_unstable();
+        files.extend(stems.into_iter().map(|stem| (stem, *directory)));
     }
-    let (Some(name), Some(folder)) = (path.file_name(), path.parent()) else {
-        return Ok(path.to_owned());
+    let mut candidates: Vec<&str> = files.iter().map(|(stem, _)| stem.as_str()).collect();
+    candidates.extend(BuiltIn::names());
+    let Some(near) = nearest(stem, &candidates) else {
+        return "; `rebound scenarios` lists the built-in scenarios".to_owned();
     };
-    let name = name.to_string_lossy();
-    let name = name.strip_suffix(".json").unwrap_or(&name);
-    let folder = match folder.as_os_str().is_empty() {
-        true => Path::new(LIBRARY),
-        false => folder,
-    };
-    let meant = folder.join(format!("{name}.json"));
-    if meant.exists() {
-        return Ok(meant);
+    match files.iter().find(|(stem, _)| stem == near) {
+        Some((_, directory)) => format!(" (nearest: {})", json_in(directory, near).display()),
+        None => format!(" (nearest: the built-in scenario {near})"),
     }
-    let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let files = files.filter_map(|entry| entry.file_name().into_string().ok());
-    let mut names: Vec<String> = files
-        .filter_map(|file| Some(file.strip_suffix(".json")?.to_owned()))
-        .collect();
-    // A folder lists its files in any order.
-    names.sort_unstable();
-    let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let near = nearest(name, &names).map_or(String::new(), |near| {
-        let near = folder.join(format!("{near}.json"));
-        format!(" (nearest: {})", near.display())
-    });
-    Err(Failure::usage(format!(
-        "{}: there is no such file{near}",
-        path.display()
-    )))
 }
 
 /// The behaviour of that name, alias or combination.
@@ -84,5 +138,5 @@ pub fn scenario_file(path: &Path) -> Result<PathBuf, Failure> {
 /// # Errors
 /// A message with the part that is wrong, the nearest name and all names.
 pub fn behaviour_named(name: &str) -> Result<&'static Behaviour, Failure> {
-    rebound_sim::scenario::behaviour_named(name).map_err(Failure::usage)
+    scenario::behaviour_named(name).map_err(Failure::usage)
 }

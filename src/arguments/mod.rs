@@ -12,7 +12,7 @@ mod window;
 pub use checks::checks;
 pub use global::{Color, Format, Global};
 pub use jobs::Jobs;
-pub use load::{behaviour_named, load, only_scenario_file, scenario_file};
+pub use load::{SCENARIO_DIRECTORY, Source, behaviour_named, load};
 pub use one_run::{BehaviourArgument, OneRun, SeededRun};
 pub use seeds::{SeedArguments, SeedRange, seed_range};
 pub use window::WindowArguments;

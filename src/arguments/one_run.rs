@@ -32,7 +32,7 @@ impl BehaviourArgument {
 /// A run, all but for its seed.
 #[derive(Args)]
 pub struct OneRun {
-    /// The scenario file
+    /// A scenario file, or the name of a built-in scenario
     pub scenario: PathBuf,
     /// The behaviour.
     #[command(flatten)]

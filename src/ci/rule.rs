@@ -30,8 +30,8 @@ pub enum Level {
     Warning,
 }
 
-/// The repository that holds the documentation.
-const REPOSITORY: &str = env!("CARGO_PKG_REPOSITORY");
+/// The manual page of each check, by the check's name.
+const CHECK_PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/check_pages.rs"));
 
 impl Rule {
     /// Every rule.
@@ -108,21 +108,66 @@ impl Rule {
         }
     }
 
-    /// The page about it, from the repository's root.
-    fn page(self) -> String {
-        match self {
-            Rule::Check(check) => format!("docs/checks/{}.md", check.name()),
-            Rule::Regression | Rule::Drift => "docs/cli.md#check".to_owned(),
-            Rule::Expectation => "docs/scenarios.md#expectations".to_owned(),
-            Rule::File => "docs/scenarios.md".to_owned(),
-            Rule::Inconclusive | Rule::Command => "docs/cli.md#exit-codes".to_owned(),
-        }
-    }
-
-    /// The address of the page about it.
+    /// Returns self-contained Markdown that explains a violation and what to do about it.
     pub fn help(self) -> String {
-        format!("{REPOSITORY}/blob/main/{}", self.page())
+        let advice = match self {
+            Rule::Check(check) => return check_help(check).unwrap_or_else(|| self.short().into()),
+            Rule::Regression => {
+                "The verdict or the set of findings differs from the entry in `regressions.json`. \
+                 Run the replay command to see why. If the new result is correct, record it with \
+                 `rebound check --bless`."
+            }
+            Rule::Drift => {
+                "The verdict and the findings match the entry in `regressions.json`, but the trace \
+                 hash does not. This is expected after a change to the scenario or to the model \
+                 version. Record the new hash with `rebound check --bless`."
+            }
+            Rule::Expectation => {
+                "At least one seed contradicts an entry of the scenario's `expect` list. Run the \
+                 replay command to see that seed, then correct the configuration or the \
+                 expectation."
+            }
+            Rule::Inconclusive => {
+                "A time limit or an interrupt ended the command early. Raise `--max-time`, or use \
+                 `--resume FILE` to continue a sweep where it stopped."
+            }
+            Rule::File => {
+                "The message names the invalid value and its position. `rebound schema scenario` \
+                 and `rebound schema regressions` print the file formats."
+            }
+            Rule::Command => {
+                "The message gives the error that ended the command. `rebound --help` lists the \
+                 exit codes."
+            }
+        };
+        format!("{} {advice}", self.short())
     }
+}
+
+/// Returns a check's manual page without its title.
+fn check_help(check: CheckId) -> Option<String> {
+    let (_, page) = CHECK_PAGES.iter().find(|(name, _)| *name == check.name())?;
+    let (_title, body) = page.split_once('\n')?;
+    Some(strip_relative_links(body.trim()))
+}
+
+/// Replaces each link into the manual with its text, because the target does not exist where the
+/// help is displayed.
+fn strip_relative_links(markdown: &str) -> String {
+    let mut stripped = String::new();
+    let mut rest = markdown;
+    while let Some((before, after)) = rest.split_once("](")
+        && let Some((prefix, text)) = before.rsplit_once('[')
+        && let Some((target, tail)) = after.split_once(')')
+    {
+        if target.contains("://") {
+            stripped.push_str(&rest[..rest.len() - tail.len()]);
+        } else {
+            stripped.extend([prefix, text]);
+        }
+        rest = tail;
+    }
+    stripped + rest
 }
 
 #[cfg(test)]
@@ -153,22 +198,23 @@ mod tests {
     }
 
     #[test]
-    fn every_rule_has_a_name_of_its_own_and_a_page_that_exists() {
+    fn every_rule_has_a_unique_id_and_help_beyond_its_summary() {
         let mut ids: Vec<_> = Rule::all().map(Rule::id).collect();
         ids.sort_unstable();
         let many = ids.len();
         ids.dedup();
         assert_eq!(ids.len(), many);
         for rule in Rule::all() {
-            let page = rule.page();
-            let (file, anchor) = page.split_once('#').unwrap_or((&page, ""));
-            let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
-            let text = std::fs::read_to_string(&path).expect("a page");
-            let heading = format!("## {}", anchor.replace('-', " "));
-            assert!(
-                anchor.is_empty() || text.to_lowercase().contains(&heading),
-                "{page}"
-            );
+            let help = rule.help();
+            assert!(help.len() > rule.short().len() + 50, "{help}");
+            assert!(!help.contains(".md)"), "{help}");
         }
+    }
+
+    #[test]
+    fn only_relative_links_are_stripped() {
+        let markdown = "See [`a`](a.md#b), x[0] and [c](https://c.example/d) (or [e](../e.md)).";
+        let stripped = "See `a`, x[0] and [c](https://c.example/d) (or e).";
+        assert_eq!(strip_relative_links(markdown), stripped);
     }
 }

@@ -56,7 +56,7 @@ struct Tool {
 struct Driver {
     name: &'static str,
     version: &'static str,
-    information_uri: &'static str,
+    information_uri: String,
     rules: Vec<Descriptor>,
 }
 
@@ -77,7 +77,7 @@ struct Configuration {
     level: &'static str,
 }
 
-/// What is said beside a result; GitHub makes a link only of Markdown.
+/// The help shown beside a result. GitHub prefers the Markdown.
 #[derive(Serialize)]
 struct Help {
     text: String,
@@ -140,7 +140,7 @@ pub fn log(checked: &Checked) -> Log {
                 driver: Driver {
                     name: "Rebound",
                     version: env!("CARGO_PKG_VERSION"),
-                    information_uri: env!("CARGO_PKG_REPOSITORY"),
+                    information_uri: data_uri(env!("CARGO_PKG_DESCRIPTION")),
                     rules: rules.iter().copied().map(descriptor).collect(),
                 },
             },
@@ -157,6 +157,13 @@ pub fn log(checked: &Checked) -> Log {
     }
 }
 
+/// Encodes `text` as a `data:` URI (RFC 2397). Rebound has no website, and consumers of the log
+/// rely on `helpUri` and `informationUri` being present.
+fn data_uri(text: &str) -> String {
+    let encoded = utf8_percent_encode(text, ESCAPED);
+    format!("data:text/plain;charset=utf-8,{encoded}")
+}
+
 fn descriptor(rule: Rule) -> Descriptor {
     let short = || text(rule.short().to_owned());
     Descriptor {
@@ -164,10 +171,10 @@ fn descriptor(rule: Rule) -> Descriptor {
         short_description: short(),
         full_description: short(),
         help: Help {
-            text: format!("{} See {}", rule.short(), rule.help()),
-            markdown: format!("{} [What it means]({})", rule.short(), rule.help()),
+            text: rule.help(),
+            markdown: rule.help(),
         },
-        help_uri: rule.help(),
+        help_uri: data_uri(rule.short()),
         default_configuration: Configuration {
             level: level(rule.level()),
         },

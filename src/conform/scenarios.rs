@@ -6,18 +6,22 @@ use std::sync::Arc;
 use rebound_batch::check::scenario_files;
 use rebound_sim::scenario::Plan;
 
-use crate::arguments::load;
+use crate::arguments::{SCENARIO_DIRECTORY, load};
 use crate::exit::Failure;
+use crate::library::BuiltIn;
 
-/// The plans of the scenarios that are named; if none is, of all in the folder.
+/// The plans of the scenarios that are named; if none is, of all in the folder. The built-in
+/// library stands in for the default folder if that does not exist.
 ///
 /// # Errors
 /// If one cannot be read.
 pub fn named_or_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
-    let files = if named.is_empty() {
-        scenario_files(folder)?
-    } else {
+    let files = if !named.is_empty() {
         named.to_vec()
+    } else if folder == Path::new(SCENARIO_DIRECTORY) && !folder.exists() {
+        BuiltIn::names().into_iter().map(PathBuf::from).collect()
+    } else {
+        scenario_files(folder)?
     };
     files.iter().map(|file| Ok(load(file, None)?.0)).collect()
 }

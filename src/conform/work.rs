@@ -12,7 +12,7 @@ use rebound_conform::live::{Binary, fixed, judge};
 use rebound_conform::recording::Line;
 use rebound_conform::{Envelope, judged_live};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Drivability, Plan, undrivable};
+use rebound_sim::scenario::{Drivability, Plan, shell_path, undrivable};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
@@ -201,7 +201,10 @@ fn can_be_driven(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
     };
     Err(Failure::usage(format!(
         "{}: {}: cannot be driven on real servers: {}{more} (rebound conform --list {} lists all)",
-        plan.path, step.place, step.why, plan.path
+        plan.path,
+        step.place,
+        step.why,
+        shell_path(&plan.path)
     )))
 }
 

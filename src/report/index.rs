@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use rebound_batch::check::regression_file;
 use rebound_batch::files;
-use rebound_sim::scenario::shell_word;
+use rebound_sim::scenario::shell_path;
 
 use super::about::{About, title};
 use super::{Arguments, look};
@@ -56,7 +56,7 @@ pub fn of(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, Strin
             (None, Some(report)) => Err(Failure::usage(format!(
                 "{shown} has reports and no pages: `rebound report {}` makes a page of one, and pages \
                  can be listed",
-                shell_word(&report.display().to_string())
+                shell_path(&report.display().to_string())
             ))),
             (_, _) => Ok(None),
         };

@@ -24,9 +24,7 @@ use rebound_sim::results::Same;
 use rebound_sim::scenario::plain;
 use serde::Serialize;
 
-use crate::arguments::{
-    BehaviourArgument, Jobs, SeedRange, WindowArguments, scenario_file, seed_range,
-};
+use crate::arguments::{BehaviourArgument, Jobs, SeedRange, Source, WindowArguments, seed_range};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::{progress, since, visible};
@@ -220,9 +218,16 @@ fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<Followed>)
     let mut scenarios = Vec::new();
     let mut documents = Vec::new();
     for path in &arguments.inputs {
-        let path = match path == Path::new("-") {
-            true => path.clone(),
-            false => scenario_file(path)?,
+        let path = if path == Path::new("-") || path.is_dir() {
+            path.clone()
+        } else {
+            match Source::resolve(path)? {
+                Source::File(file) => file,
+                Source::BuiltIn(_) => {
+                    scenarios.push(path.clone());
+                    continue;
+                }
+            }
         };
         match find(&path)? {
             Found::Scenario => scenarios.push(path),

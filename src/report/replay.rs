@@ -1,6 +1,6 @@
 //! Commands about a seed, as a page shows them.
 
-use rebound_sim::scenario::shell_word;
+use rebound_sim::scenario::{shell_path, shell_word};
 
 /// `rebound replay …`, which tells its story.
 pub fn line(path: &str, scenario: &str, seed: &str, behaviour: &str) -> String {
@@ -16,7 +16,7 @@ pub fn about(command: &str, (path, scenario): (&str, &str), seed: &str, behaviou
     };
     format!(
         "rebound {command} {} --seed {} --behaviour {}",
-        shell_word(&file),
+        shell_path(&file),
         shell_word(seed),
         shell_word(behaviour)
     )

@@ -17,7 +17,7 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::{BehaviourArgument, Jobs, SeedArguments, only_scenario_file};
+use crate::arguments::{BehaviourArgument, Jobs, SeedArguments, Source};
 use crate::ci::{self, Case, Checked, Place, Subject};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -28,7 +28,7 @@ use swarm::SwarmArguments;
 /// Arguments of `rebound sweep`.
 #[derive(Args)]
 pub struct Arguments {
-    /// The scenario file
+    /// A scenario file, or the name of a built-in scenario
     scenario: PathBuf,
     #[command(flatten)]
     seeds: SeedArguments,
@@ -105,9 +105,10 @@ fn load(
         checked.cases.push(case);
         Failure::usage(message)
     };
-    let file = only_scenario_file(&arguments.scenario)
+    let source = Source::resolve_scenario(&arguments.scenario)
         .map_err(|failure| broken(Place::of(&arguments.scenario), failure.message))?;
-    let plan = rebound_sim::scenario::load(&file)
+    let plan = source
+        .load()
         .map_err(|error| broken(Place::of_error(&error), error.to_string()))?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
     Ok((Arc::new(plan), behaviour))

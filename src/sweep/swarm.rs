@@ -6,7 +6,7 @@ use std::time;
 use clap::Args;
 use rebound_batch::swarm::{CoverageReport, Find, Guide, SwarmReport, Way};
 use rebound_batch::{Seeds, SwarmOptions, SweepOptions, files};
-use rebound_sim::scenario::shell_word;
+use rebound_sim::scenario::{shell_path, shell_word};
 
 use super::Arguments;
 use super::over::Over;
@@ -172,12 +172,12 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
                 .filter_map(|find| Some((find, find.ways.first()?)))
             {
                 let path = folder.join(find.path(way));
-                let path = shell_word(&path.to_string_lossy());
+                let path = shell_path(&path.to_string_lossy());
                 text.push_str(&format!("rebound run {path} --seed {}\n", way.run_seed));
             }
         }
         None => {
-            let path = shell_word(&over.plan.path);
+            let path = shell_path(&over.plan.path);
             let (behaviour, budget) = (shell_word(over.behaviour.name), arguments.swarm.budget);
             text.push_str(&format!(
                 "rebound sweep {path} --behaviour {behaviour} --swarm --budget {budget} --seeds {} \

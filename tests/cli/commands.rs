@@ -43,6 +43,7 @@ fn help_names_every_command_and_exit_code() {
         "check-history",
         "behaviours",
         "policies",
+        "scenarios",
         "schema",
         "completions",
     ] {
@@ -446,6 +447,7 @@ fn every_schema_is_one() {
         "check-history",
         "behaviours",
         "policies",
+        "scenarios",
         "regressions",
         "schedule",
         "shrink",

@@ -12,6 +12,7 @@ mod formats;
 mod histories;
 mod hostile;
 mod inputs;
+mod library;
 mod listed;
 mod mistakes;
 mod mutants;

@@ -33,6 +33,12 @@ impl Lab {
         Lab { folder }
     }
 
+    /// An empty folder, like the one in which a user runs an installed binary.
+    pub fn empty() -> Lab {
+        let folder = tempfile::tempdir().expect("a temporary folder");
+        Lab { folder }
+    }
+
     /// A path in the folder.
     pub fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)

@@ -50,6 +50,7 @@ fn no_line_is_longer_than_the_terminal() {
         &format!("explore {CLEAN} --behaviour 8.0.0-rc1 --clients 1 --commands 1"),
         "behaviours",
         "policies",
+        "scenarios",
     ] {
         for columns in COLUMNS {
             let text = printed(&lab, columns, line);

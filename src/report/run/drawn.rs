@@ -2,6 +2,7 @@
 //! it again.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use rebound_batch::CauseReport;
 use rebound_engine::Duration;
@@ -13,6 +14,7 @@ use rebound_view::{Painter, Picture, Window};
 use crate::arguments::{WindowArguments, behaviour_named, load};
 use crate::diagram::{self, FirstTroubled};
 use crate::exit::Failure;
+use crate::library::BuiltIn;
 use rebound_batch::verify::Case;
 
 /// A run's report, and what can be shown of it.
@@ -120,7 +122,7 @@ impl Sink for Both<'_> {
 }
 
 /// Draws a run that was reported before, if its scenario can be found: the one named, or the one of
-/// that name next to the report or in `scenarios/` with the same contents.
+/// that name next to the report, in `scenarios/` or in the built-in library with the same contents.
 ///
 /// # Errors
 /// If a scenario is named and is another one, or the model panics.
@@ -130,6 +132,7 @@ pub fn again(
     named: Option<&Path>,
     window: Window,
 ) -> Result<Drawn, Failure> {
+    let built_in = BuiltIn::find(&report.scenario).and_then(|scenario| scenario.load().ok());
     let plan = match named {
         Some(path) => {
             let (plan, _) = load(path, None)?;
@@ -147,6 +150,7 @@ pub fn again(
             .iter()
             .filter_map(|path| load(path, None).ok())
             .map(|(plan, _)| plan)
+            .chain(built_in.map(Arc::new))
             .find(|plan| format!("{:032x}", plan.hash) == report.scenario_hash),
     };
     let Some(plan) = plan else {

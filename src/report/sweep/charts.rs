@@ -1,7 +1,7 @@
 //! The charts of a sweep: verdicts, chains and bounces, outages, redirects by seed and time.
 
 use rebound_sim::results::{Bucket, DetailReport, HeatMap, HeatRow, SweepReport};
-use rebound_sim::scenario::shell_word;
+use rebound_sim::scenario::{shell_path, shell_word};
 use serde::Serialize;
 
 use super::summary::told;
@@ -194,7 +194,7 @@ pub fn without_detail(report: &SweepReport) -> Markup {
          <code>--detail</code> do.</p>\n</section>\n",
         command(&format!(
             "rebound report {} --seeds {} --behaviour {}",
-            shell_word(&path),
+            shell_path(&path),
             shell_word(&format!("{}..{}", report.seeds.from, report.seeds.to)),
             shell_word(&report.behaviour)
         ))

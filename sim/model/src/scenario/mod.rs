@@ -42,7 +42,7 @@ pub use plan::{
     TimelineItem, Trigger, TriggerMessage, WhichSentinel,
 };
 
-pub use shell::{replay_command, shell_word};
+pub use shell::{replay_command, shell_path, shell_word};
 
 #[cfg(test)]
 mod tests;

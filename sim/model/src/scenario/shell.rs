@@ -8,9 +8,18 @@ use crate::valkey::Behaviour;
 pub fn replay_command(plan: &Plan, behaviour: &Behaviour, seed: u64) -> String {
     format!(
         "rebound replay {} --seed {seed} --behaviour {}",
-        shell_word(plan.visit.as_ref().map_or(&plan.path, |visit| visit.file())),
+        shell_path(plan.visit.as_ref().map_or(&plan.path, |visit| visit.file())),
         shell_word(behaviour.name)
     )
+}
+
+/// Quotes `path` as one shell word that no command mistakes for an option.
+pub fn shell_path(path: &str) -> String {
+    if path.starts_with('-') {
+        shell_word(&format!("./{path}"))
+    } else {
+        shell_word(path)
+    }
 }
 
 /// `text` as one word of a shell's command line.
@@ -51,5 +60,12 @@ mod tests {
         assert_eq!(shell_word("my file.json"), "'my file.json'");
         assert_eq!(shell_word("it's"), r"'it'\''s'");
         assert_eq!(shell_word(""), "''");
+    }
+
+    #[test]
+    fn a_path_never_looks_like_an_option() {
+        assert_eq!(shell_path("-a.json"), "./-a.json");
+        assert_eq!(shell_path("--my file"), "'./--my file'");
+        assert_eq!(shell_path("a/-b.json"), "a/-b.json");
     }
 }

@@ -1,0 +1,40 @@
+//! The built-in scenario library: the files of `scenarios/`, embedded at build time.
+
+use rebound_sim::scenario::{Plan, ScenarioError, parse};
+
+/// Name and JSON text of each scenario, sorted by name.
+const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
+
+/// A scenario of the built-in library.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct BuiltIn {
+    /// The name by which commands accept it.
+    pub name: &'static str,
+    /// The contents of its file, byte for byte, so both have the same scenario hash.
+    pub json: &'static str,
+}
+
+impl BuiltIn {
+    /// Returns every built-in scenario, sorted by name.
+    pub fn all() -> impl Iterator<Item = BuiltIn> {
+        SCENARIOS.iter().map(|&(name, json)| BuiltIn { name, json })
+    }
+
+    /// Returns the names of all built-in scenarios, sorted.
+    pub fn names() -> Vec<&'static str> {
+        BuiltIn::all().map(|scenario| scenario.name).collect()
+    }
+
+    /// Looks up a scenario by its exact name.
+    pub fn find(name: &str) -> Option<BuiltIn> {
+        BuiltIn::all().find(|scenario| scenario.name == name)
+    }
+
+    /// Parses the scenario. The plan's path is the name, so printed commands work in any directory.
+    ///
+    /// # Errors
+    /// If the binary was built from an invalid scenario file.
+    pub fn load(self) -> Result<Plan, ScenarioError> {
+        parse(self.json, self.name)
+    }
+}
