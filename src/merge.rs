@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use rebound_batch::Merged;
 use rebound_batch::compare::CompareReport;
+use rebound_batch::stored::{Stored, combine};
 
+use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::ci::{self, Checked};
 use crate::compare::TableArgument;
 use crate::exit::{Exit, Failure};
@@ -37,17 +38,19 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     formats.probe()?;
     arguments.table.check(out)?;
     let mut checked = Checked::new("rebound merge", &arguments.files[0]);
-    let ended = match rebound_batch::merge(&arguments.files, arguments.out.as_deref()) {
+    let ended = match combine(&arguments.files, arguments.out.as_deref(), &find_scenario) {
         Err(error) => Err(error.into()),
-        Ok(Merged::Comparison(report)) => return compared(arguments, &report, out),
-        Ok(Merged::Sweep(options, report)) => {
-            let earlier = arguments.since.earlier(&report.scenario);
+        Ok(Stored::Comparison(report)) => return compared(arguments, &report, out),
+        Ok(Stored::Sweep(sweep)) => {
+            warn_if_other_model("the result", &sweep.report.model);
+            let earlier = arguments.since.earlier(&sweep.report.scenario);
             earlier.and_then(|earlier| {
-                let over = Over::new(&options, &report, None, &earlier);
+                let over = Over::stored(&sweep, &earlier);
                 over.print(&mut checked, out)?;
                 Ok(over.exit(&arguments.since))
             })
         }
+        Ok(_) => Err(unsupported()),
     };
     formats.finish(checked, ended, out)
 }
@@ -62,6 +65,7 @@ fn compared(
             "--since and --exit-zero-on-findings are about findings, and a comparison has none",
         ));
     }
+    warn_if_other_model("the result", &report.model);
     let summary = arguments.formats.summary_alone()?;
     arguments.table.print(report, summary, out)
 }

@@ -1,12 +1,13 @@
 //! `rebound schema`: the JSON Schema of what is read and printed.
 
 use clap::{Args, ValueEnum};
+use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::swarm::SwarmReport;
 use rebound_batch::{BisectReport, CauseReport, MutateReport, ShrinkReport};
 use rebound_explore::ExploreReport;
 use rebound_serve::{Addresses, SessionFile};
-use rebound_sim::results::{CheckReport, RecordedChoices, Regressions, RunReport, SweepReport};
+use rebound_sim::results::{CheckReport, RecordedChoices, RunReport};
 use rebound_view::{StateReport, StoryLine};
 use schemars::schema_for;
 
@@ -18,6 +19,7 @@ use crate::output::Output;
 use crate::policies::PolicyList;
 use crate::scenarios::ScenarioList;
 use crate::serve::ServeReport;
+use crate::sweep::TimedReport;
 
 /// Arguments of `rebound schema`.
 #[derive(Args)]
@@ -84,7 +86,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     match arguments.of {
         Subject::Scenario => out.json(&rebound_sim::scenario::schema()),
         Subject::Run => out.json(&schema_for!(RunReport)),
-        Subject::Sweep => out.json(&schema_for!(SweepReport)),
+        Subject::Sweep => out.json(&schema_for!(TimedReport)),
         Subject::Swarm => out.json(&schema_for!(SwarmReport)),
         Subject::Compare => out.json(&schema_for!(CompareReport)),
         Subject::Replay => out.json(&schema_for!(StoryLine)),
@@ -96,7 +98,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Subject::Behaviours => out.json(&schema_for!(BehaviourList)),
         Subject::Policies => out.json(&schema_for!(PolicyList)),
         Subject::Scenarios => out.json(&schema_for!(ScenarioList)),
-        Subject::Regressions => out.json(&schema_for!(Regressions)),
+        Subject::Regressions => out.json(&schema_for!(RegressionFile)),
         Subject::Bisect => out.json(&schema_for!(BisectReport)),
         Subject::Explore => out.json(&schema_for!(ExploreReport)),
         Subject::Mutate => out.json(&schema_for!(MutateReport)),

@@ -7,6 +7,7 @@ mod load;
 mod one_run;
 mod seeds;
 pub mod session;
+pub mod stored;
 mod window;
 
 pub use checks::checks;

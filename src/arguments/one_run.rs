@@ -10,6 +10,7 @@ use rebound_sim::valkey::Behaviour;
 use super::load::{behaviour_named, load};
 use super::session;
 use crate::exit::Failure;
+use crate::output::complain;
 
 /// Which behaviour nodes have.
 #[derive(Args, Clone)]
@@ -37,7 +38,7 @@ pub struct OneRun {
     /// The behaviour.
     #[command(flatten)]
     pub behaviour: BehaviourArgument,
-    /// Replay the random choices that run --record wrote
+    /// Replay the random choices that run --record wrote, or those of an entry of regressions.json
     #[arg(long, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
 }
@@ -75,13 +76,16 @@ impl OneRun {
             return self.session(seed);
         }
         let (plan, behaviour) = load(&self.scenario, self.behaviour.behaviour.as_deref())?;
-        let schedule = self.schedule.as_deref().map(read_schedule).transpose()?;
-        Ok(Case {
+        let mut case = Case {
             plan,
             behaviour,
             seed: seed.unwrap_or(OneRun::SEED),
-            schedule,
-        })
+            schedule: None,
+        };
+        if let Some(path) = &self.schedule {
+            case.schedule = Some(read_schedule(path, &case)?);
+        }
+        Ok(case)
     }
 
     /// A session has its own seed and behaviour. They may be named, as its findings do.
@@ -103,6 +107,13 @@ impl OneRun {
     }
 }
 
-fn read_schedule(path: &Path) -> Result<RecordedChoices, Failure> {
-    Ok(rebound_batch::files::read_json(path, "a schedule")?)
+fn read_schedule(path: &Path, case: &Case) -> Result<RecordedChoices, Failure> {
+    let loaded = rebound_batch::schedule::read(path, case)?;
+    for stream in &loaded.unconverted {
+        complain(&format!(
+            "{}: no counterpart in this model version for stream {stream}",
+            path.display()
+        ));
+    }
+    Ok(loaded.choices)
 }

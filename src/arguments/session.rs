@@ -7,8 +7,11 @@ use std::path::Path;
 use rebound_batch::files;
 use rebound_batch::verify::Case;
 use rebound_serve::{Session, SessionFile, WireReport};
+use rebound_sim::results::MODEL;
+use rebound_sim::scenario::quoted;
 
 use crate::exit::Failure;
+use crate::output::complain;
 
 /// Whether a file begins as a session of any version does. A pipe is not looked into: that would take
 /// its bytes.
@@ -44,11 +47,19 @@ pub fn read(path: &Path) -> Result<Case, Failure> {
     let shown = path.display().to_string();
     let wrong = |why: &str| Failure::usage(format!("{shown}: {why}"));
     let file: SessionFile = files::read_json(path, "a session")?;
-    let session = file.session(&shown).map_err(|why| wrong(&why))?;
+    let model = quoted(file.model());
+    let is_current = file.model() == MODEL;
+    let mut session = file.session(&shown).map_err(|why| wrong(&why))?;
+    if !is_current && session.accept_current_replies() {
+        complain(&format!(
+            "{shown} was recorded with model version {model}, and version {MODEL} replies \
+             differently: this run has the recorded requests and the current replies"
+        ));
+    }
     let (case, _) = judged(session, &shown).ok_or_else(|| {
         wrong(
-            "the servers do not answer as they did when it was recorded: it has been edited, or is \
-             of another version of Rebound; record it again",
+            "the servers do not answer as they did when it was recorded: it has been edited; \
+             record it again",
         )
     })?;
     Ok(case)

@@ -14,5 +14,5 @@ pub use anchors::anchor;
 pub use elements::{command, facts, heading};
 pub(crate) use markup::markup;
 pub use markup::{InMarkup, Markup};
-pub use page::Page;
+pub use page::{Page, with_notice};
 pub use table::{Cell, Table};

@@ -67,6 +67,13 @@ impl Page<'_> {
     }
 }
 
+/// Returns a rendered page with `notice` above its content.
+pub fn with_notice(page: &str, notice: &str) -> String {
+    const MAIN: &str = "<main id=\"main\">\n";
+    let notice = markup!("<p class=\"note\" role=\"note\">{}</p>\n", notice).into_text();
+    page.replacen(MAIN, &format!("{MAIN}{notice}"), 1)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,13 +4,15 @@ use std::io::Read;
 use std::path::Path;
 
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{CheckReport, RunReport, SweepReport};
+use rebound_batch::stored::{Stored, inspect, is_checkpoint};
+use rebound_sim::results::{CheckReport, MODEL, RunReport, SweepReport};
 use rebound_sim::scenario::{nearest, phrase};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::run::{Beside, Drawn};
 use crate::arguments::session;
+use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
 
 /// A report that can be made a page of.
@@ -36,6 +38,17 @@ impl Document {
             | Document::Sweep(_)
             | Document::Compare(_)
             | Document::Check(_) => None,
+        }
+    }
+
+    /// Returns the model version that produced it.
+    pub fn model(&self) -> &str {
+        match self {
+            Document::Run(run) => &run.report.model,
+            Document::Beside(_) => MODEL,
+            Document::Sweep(report) => &report.model,
+            Document::Compare(report) => &report.model,
+            Document::Check(report) => &report.model,
         }
     }
 
@@ -140,6 +153,22 @@ pub fn find(path: &Path) -> Result<Found, Failure> {
     } else {
         path.display().to_string()
     };
+    let found = if is_checkpoint(path) {
+        Found::Document(match inspect(path, &find_scenario)? {
+            Stored::Sweep(sweep) => Document::Sweep(Box::new(sweep.report)),
+            Stored::Comparison(report) => Document::Compare(report),
+            _ => return Err(unsupported()),
+        })
+    } else {
+        read_and_recognise(path, piped, &name)?
+    };
+    if let Found::Document(document) = &found {
+        warn_if_other_model(&name, document.model());
+    }
+    Ok(found)
+}
+
+fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<Found, Failure> {
     let bytes = read(path, piped)
         .map_err(|error| Failure::usage(format!("cannot read {name}: {error}")))?;
     if bytes.len() as u64 > LARGEST {
@@ -234,8 +263,9 @@ fn by_schema(bytes: &[u8], schema: &str) -> Result<Found, String> {
                 "; `rebound run SCENARIO --schedule FILE --format json` makes one of it"
             }
             "rebound.regressions" => "; `rebound check --format json` makes one of it",
-            "rebound.sweep-state" => "; the same sweep with --format json makes one of it",
-            "rebound.compare-state" => "; the same comparison with --format json makes one of it",
+            "rebound.sweep-state" | "rebound.compare-state" => {
+                "; name its file instead of piping it"
+            }
             _ => "",
         };
         return Err(format!("is {what}, schema {shown:?}: {EXPECTED}{hint}"));
@@ -262,7 +292,7 @@ fn parse(bytes: &[u8], kind: Kind) -> Result<Document, String> {
     })
 }
 
-/// The report of an earlier build, which said how long the sweep had taken, without that.
+/// Returns a sweep's report without the fields of `--timing`, if it has them.
 fn without_clock(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut report: Value = serde_json::from_slice(bytes).ok()?;
     let fields = report.as_object_mut()?;

@@ -24,10 +24,11 @@ use rebound_sim::results::Same;
 use rebound_sim::scenario::plain;
 use serde::Serialize;
 
+use crate::arguments::stored::model_notice;
 use crate::arguments::{BehaviourArgument, Jobs, SeedRange, Source, WindowArguments, seed_range};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::{progress, since, visible};
+use crate::{html, progress, since, visible};
 use about::About;
 pub use document::{Document, Found, find};
 use rebound_batch::files;
@@ -317,6 +318,10 @@ pub fn page(document: &Document, followed: &[Followed]) -> String {
         Document::Sweep(report) => sweep::page(report, followed),
         Document::Compare(report) => compare::page(report),
         Document::Check(report) => check::page(report),
+    };
+    let page = match model_notice(document.model()) {
+        Some(notice) => html::with_notice(&page, &format!("This result {notice}.")),
+        None => page,
     };
     About::of(document).put(&page)
 }

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use rebound_batch::across::Followed;
-use rebound_sim::results::CheckId;
+use rebound_sim::results::{CheckId, MODEL};
 
 use super::over::Over;
 use super::text::{seeds_done, story_worth, verdicts, worst};
+use crate::arguments::stored::model_notice;
 use crate::ci::{Case, Checked, Ending, Place, Shown, Subject};
 use crate::figures::{bounced_clients, commands, count, counts, grouped, redirects, share, writes};
 use crate::report::Document;
@@ -25,7 +26,7 @@ pub fn add(checked: &mut Checked, over: &Over<'_>) {
     let report = Document::Sweep(Box::new(over.report.clone()));
     checked.page = Some((report, over.followed.clone()));
     let checks = CheckId::ALL.into_iter();
-    let checks = checks.filter(|check| over.plan.checks.enabled(*check));
+    let checks = checks.filter(|check| over.plan.is_none_or(|plan| plan.checks.enabled(*check)));
     checked.cases.extend(checks.map(|check| over.check(check)));
     checked.cases.push(over.verdict());
 }
@@ -49,6 +50,9 @@ fn figures(over: &Over<'_>) -> Vec<(&'static str, String)> {
     ]);
     if let Some(worst) = worst(report) {
         figures.push(("worst", worst));
+    }
+    if let Some(notice) = model_notice(&report.model) {
+        figures.push(("model", format!("this result {notice}")));
     }
     figures.push(("scenario", report.scenario_hash.clone()));
     figures.push(("digest", report.digest.clone()));
@@ -113,7 +117,9 @@ impl Over<'_> {
             ),
             details: self.worst(check).into_iter().chain(since).collect(),
             course,
-            shown_by: longest.or(first).map(|seed| self.shown(seed, vec![check])),
+            shown_by: longest
+                .or(first)
+                .and_then(|seed| self.shown(seed, vec![check])),
             ..blank
         }
     }
@@ -130,7 +136,7 @@ impl Over<'_> {
                 verdicts(self.report)
             ),
             details: worst(self.report).map(worst_line).into_iter().collect(),
-            shown_by: seed.map(|seed| self.shown(seed, CheckId::ALL.to_vec())),
+            shown_by: seed.and_then(|seed| self.shown(seed, CheckId::ALL.to_vec())),
             ..self.blank(Subject::Verdict)
         }
     }
@@ -166,20 +172,22 @@ impl Over<'_> {
         }
     }
 
-    fn shown(&self, seed: u64, checks: Vec<CheckId>) -> Shown {
-        Shown {
+    /// Returns the run to show, unless this program cannot repeat it.
+    fn shown(&self, seed: u64, checks: Vec<CheckId>) -> Option<Shown> {
+        let plan = self.plan.filter(|_| self.report.model == MODEL)?;
+        Some(Shown {
             seed,
-            plan: Arc::clone(self.plan),
+            plan: Arc::clone(plan),
             behaviour: self.behaviour,
             checks,
-        }
+        })
     }
 
     fn blank(&self, subject: Subject) -> Case {
         Case {
             behaviour: Some(self.behaviour.name.to_owned()),
             seeds: Some(format!("seeds {}", self.seeds)),
-            ..Case::broken(subject, Place::of(&self.plan.path), String::new())
+            ..Case::broken(subject, Place::of(self.path()), String::new())
         }
     }
 }

@@ -4,8 +4,10 @@ mod cases;
 mod over;
 mod swarm;
 mod text;
+mod timing;
 
 pub use over::Over;
+pub use timing::TimedReport;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -42,6 +44,9 @@ pub struct Arguments {
     /// Keep the distributions of chains, outages and redirects, for `rebound report`
     #[arg(long)]
     detail: bool,
+    /// Add wall_ns, events_per_s and seeds_per_s to the JSON report, which then varies between runs
+    #[arg(long, conflicts_with = "swarm")]
+    timing: bool,
     /// Stop after this much wall time, such as 10m, as if interrupted
     #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
     max_time: Option<Duration>,
@@ -88,7 +93,10 @@ fn printed(
             .map(|span| time::Duration::from_nanos(span.as_nanos())),
     };
     let swept = progress::sweep(&options, out)?;
-    let over = Over::new(&options, &swept.report, Some(&swept.progress), &earlier);
+    let over = Over {
+        timing: arguments.timing,
+        ..Over::new(&options, &swept.report, Some(&swept.progress), &earlier)
+    };
     over.print(checked, out)?;
     swept.saved?;
     Ok(over.exit(&arguments.since))

@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use rebound_batch::across::{Followed, Sightings};
+use rebound_batch::stored::StoredSweep;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
 use rebound_sim::results::{SweepReport, Verdict};
-use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::{Plan, replay_command};
 use rebound_sim::valkey::Behaviour;
 
-use super::{cases, text};
+use super::{TimedReport, cases, text};
+use crate::arguments::stored::model_notice;
 use crate::ci::Checked;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -16,8 +18,8 @@ use crate::since::{self, Since};
 
 /// A sweep that is over, with what it was of.
 pub struct Over<'a> {
-    /// The scenario.
-    pub plan: &'a Arc<Plan>,
+    /// The scenario. A merged sweep lacks it if the file is missing or has changed.
+    pub plan: Option<&'a Arc<Plan>>,
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
     /// The seeds that were wanted.
@@ -28,6 +30,8 @@ pub struct Over<'a> {
     pub progress: Option<&'a SweepProgress>,
     /// What has become of the findings since earlier reports.
     pub followed: Vec<Followed>,
+    /// Whether the JSON report includes wall-clock figures.
+    pub timing: bool,
 }
 
 impl<'a> Over<'a> {
@@ -39,12 +43,43 @@ impl<'a> Over<'a> {
         earlier: &[Sightings],
     ) -> Over<'a> {
         Over {
-            plan: &options.plan,
+            plan: Some(&options.plan),
             behaviour: options.behaviour,
             seeds: &options.seeds,
             report,
             progress,
             followed: since::followed(earlier, report),
+            timing: false,
+        }
+    }
+
+    /// A sweep that was merged from checkpoints, after earlier ones.
+    pub fn stored(sweep: &'a StoredSweep, earlier: &[Sightings]) -> Over<'a> {
+        Over {
+            plan: sweep.plan.as_ref(),
+            behaviour: sweep.behaviour,
+            seeds: &sweep.seeds,
+            report: &sweep.report,
+            progress: None,
+            followed: since::followed(earlier, &sweep.report),
+            timing: false,
+        }
+    }
+
+    /// Returns the scenario's path, or its likely file name if the checkpoint has no path.
+    pub fn path(&self) -> String {
+        match self.report.scenario_path.as_str() {
+            "" => format!("{}.json", self.report.scenario),
+            path => path.to_owned(),
+        }
+    }
+
+    /// Returns the command that replays `seed`, or the reason why there is none.
+    pub fn replay(&self, seed: u64) -> String {
+        match (model_notice(&self.report.model), self.plan) {
+            (None, Some(plan)) => replay_command(plan, self.behaviour, seed),
+            (None, None) => format!("Replaying seed {seed} needs the original scenario file."),
+            (Some(notice), _) => format!("Seed {seed} is flagged. This result {notice}."),
         }
     }
 
@@ -55,11 +90,14 @@ impl<'a> Over<'a> {
     pub fn print(&self, checked: &mut Checked, out: &mut Output) -> Result<(), Failure> {
         checked.series = format!(
             "{} {} under {}",
-            checked.command, self.plan.path, self.behaviour.name
+            checked.command,
+            self.path(),
+            self.behaviour.name
         );
         cases::add(checked, self);
         if out.json_wanted() {
-            out.json(self.report)?;
+            let timing = self.progress.filter(|_| self.timing);
+            out.json(&TimedReport::new(self.report, timing))?;
         } else {
             let text = text::text(out, self);
             out.text(&text)?;

@@ -177,7 +177,7 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
             }
         }
         None => {
-            let path = shell_path(&over.plan.path);
+            let path = shell_path(&over.path());
             let (behaviour, budget) = (shell_word(over.behaviour.name), arguments.swarm.budget);
             text.push_str(&format!(
                 "rebound sweep {path} --behaviour {behaviour} --swarm --budget {budget} --seeds {} \

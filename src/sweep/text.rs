@@ -3,7 +3,6 @@
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_engine::Duration;
 use rebound_sim::results::{ChainLengths, SeedList, SweepReport};
-use rebound_sim::scenario::replay_command;
 
 use super::over::Over;
 use crate::figures::{
@@ -36,7 +35,7 @@ pub fn text(out: &Output, over: &Over<'_>) -> String {
         if !out.quiet() {
             text.push('\n');
         }
-        text.push_str(&replay_command(over.plan, over.behaviour, seed));
+        text.push_str(&over.replay(seed));
         text.push('\n');
     }
     text

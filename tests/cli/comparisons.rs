@@ -204,8 +204,8 @@ fn a_state_of_another_comparison_is_refused() {
         change(&mut other);
         lab.write("state.json", &other.to_string());
     };
-    changed(&|state| state["build"] = Value::from("0.0.9"));
-    refused(&with("0..3"), "it is of build 0.0.9");
+    changed(&|state| state["origin"]["model"] = Value::from("0"));
+    refused(&with("0..3"), "its checksum is not that of its content");
     let verdicts = "/content/scenarios/0/figures/columns/1/verdicts/clean";
     changed(&|state| *state.pointer_mut(verdicts).expect("there") = Value::from(7));
     refused(&with("0..3"), "its checksum is not that of its content");

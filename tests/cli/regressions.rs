@@ -103,6 +103,63 @@ fn blessing_makes_a_drifted_regression_pass() {
     assert_eq!(lab.read("kept/regressions.json"), before);
 }
 
+#[test]
+fn an_entry_of_another_model_version_says_so() {
+    let lab = Lab::new();
+    with_regression(&lab, |entry| {
+        entry["trace_hash"] = json!("0".repeat(32));
+        entry["model"] = json!("1");
+    });
+    let ended = lab.run(&["check", "--scenarios", "kept"]);
+    assert_eq!(ended.code, 6);
+    let note = "in model version 1 (now ";
+    assert!(ended.stdout.contains(note), "{}", ended.stdout);
+}
+
+#[test]
+fn a_blessed_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
+    let lab = Lab::empty();
+    // Only seeds that draw the crash have a finding.
+    let scenario = json!({
+        "name": "rare", "nodes": [{"name": "a"}],
+        "faults": {"may": [{"chance_ppm": 500_000, "between": ["1s", "2s"], "do": {"crash": {"node": "a"}}}]}
+    });
+    lab.write("scenarios/rare.json", &scenario.to_string());
+    let first_seed_with = |code| {
+        let mut seeds = (0..20).map(|seed| seed.to_string());
+        let seed = seeds.find(|seed| lab.run(&["run", "rare", "--seed", seed]).code == code);
+        seed.unwrap_or_else(|| panic!("{}", lab.run(&["run", "rare"]).stderr))
+    };
+    let mut file = json!({"schema": "rebound.regressions/1", "regressions": [{
+        "scenario": "rare.json", "behaviour": "8.0.1", "seed": first_seed_with(1),
+        "verdict": "flagged", "findings": [], "trace_hash": "", "note": ""
+    }]});
+    lab.write("scenarios/regressions.json", &file.to_string());
+    assert_eq!(lab.run(&["check", "--bless"]).code, 0);
+    file = serde_json::from_str(&lab.read("scenarios/regressions.json")).expect("JSON");
+    assert_valid(&lab, "regressions", &file);
+
+    // A new model version gives a seed another run, as a change of seed does here.
+    file["regressions"][0]["seed"] = json!(first_seed_with(0));
+    file["regressions"][0]["trace_hash"] = json!("0".repeat(32));
+    lab.write("scenarios/regressions.json", &file.to_string());
+    let (code, report) = lab.json(&["check"]);
+    assert_eq!(code, 6, "{report}");
+    let replayed = lab.shell(report["items"][0]["replay"].as_str().expect("a command"));
+    assert_eq!((replayed.code, &*replayed.stderr), (1, ""));
+    assert_eq!(lab.run(&["check", "--bless"]).code, 0);
+    assert!(
+        lab.read("scenarios/regressions.json")
+            .contains("no-primary")
+    );
+    assert_eq!(lab.run(&["check"]).code, 0);
+
+    let entry = file["regressions"][0].as_object_mut().expect("an entry");
+    entry.remove("schedule");
+    lab.write("scenarios/regressions.json", &file.to_string());
+    assert_eq!(lab.run(&["check"]).code, 1);
+}
+
 /// An expectation that does not hold is a failure that names the seed to look at.
 #[test]
 fn a_broken_expectation_is_shown() {

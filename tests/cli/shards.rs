@@ -71,7 +71,6 @@ fn what_does_not_fit_together_is_named() {
     other(&["sweep", CLEAN, "--seeds", "2..4"], "overlap");
     other(&["compare", CLEAN, "--seeds", "3..6"], "comparison");
     lab.write("cut", &lab.read(two)[..400]);
-    lab.write("build", &lab.read(two).replace("0.1.0 (", "0.0.9 ("));
     lab.write(
         "changed",
         &lab.read(two).replacen("\"clean\": 3", "\"clean\": 4", 1),
@@ -105,7 +104,6 @@ fn what_does_not_fit_together_is_named() {
             &[one, &"cut".to_owned()],
             "cut is not the state of a sweep: ",
         ),
-        (&[one, &"build".to_owned()], "it is of build 0.0.9 ("),
         (&[one, &"changed".to_owned()], "checksum"),
         (&[&"half".to_owned()], "half is not the result of a sweep"),
         (&[&CLEAN.to_owned()], "is not the result of a sweep"),

@@ -205,10 +205,6 @@ fn a_state_of_another_sweep_is_refused() {
     );
     refused(CANARY, "2..90", &[], "of seeds");
     refused(CANARY, "0..4", &["--behaviour", "7.2.7"], "of behaviour");
-    let mut other: Value = serde_json::from_str(&state).expect("JSON");
-    other["build"] = Value::from("0.0.9");
-    lab.write("state.json", &other.to_string());
-    refused(CANARY, "0..4", &[], "it is of build 0.0.9, not 0.1.0");
     // Once, such a change was taken for a seed that gives two results.
     let mut other: Value = serde_json::from_str(&state).expect("JSON");
     let hash = &mut other["content"]["tally"]["flagged"][0]["trace_hash"];

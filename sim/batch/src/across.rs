@@ -2,13 +2,19 @@
 //!
 //! Nightly jobs run other seeds each time. So a finding is known by its check, its cause and how its
 //! command was sent about ([`Same`]), and not by a seed.
+//!
+//! A report from an earlier model version may have no causes, or causes that no longer exist. Such
+//! findings are compared by their check alone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use rebound_sim::results::{CheckId, RunReport, Same, SweepReport, SweptCause};
+use rebound_sim::results::{Cause, CheckId, MODEL, RunReport, Same, SweepReport, SweptCause};
 use rebound_sim::scenario::quoted;
 
 use crate::error::Error;
+
+/// Stands for the cause in reports that have none.
+const UNRECORDED: &str = "an unrecorded cause";
 
 /// What a report has of each finding.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -17,6 +23,8 @@ pub struct Sightings {
     scenario: String,
     runs: u64,
     found: BTreeMap<Same, Sighting>,
+    /// Findings whose cause cannot be compared with a current one.
+    unclassified: BTreeSet<Same>,
 }
 
 /// How often a finding was there.
@@ -31,6 +39,31 @@ pub struct Sighting {
 }
 
 impl Sightings {
+    fn new(scenario: &str, model: &str, runs: u64, found: BTreeMap<Same, Sighting>) -> Sightings {
+        let is_current = |same: &Same| {
+            model == MODEL
+                || Cause::all()
+                    .any(|cause| cause.check() == same.check && cause.name() == same.cause)
+        };
+        let unclassified = found.keys();
+        let unclassified =
+            unclassified.filter(|same| same.cause == UNRECORDED || !is_current(same));
+        Sightings {
+            scenario: scenario.to_owned(),
+            runs,
+            unclassified: unclassified.cloned().collect(),
+            found,
+        }
+    }
+
+    /// Returns whether this report has the finding `same` of the report `source`.
+    fn has(&self, same: &Same, source: &Sightings) -> bool {
+        let is_of_check = |other: &Same| other.check == same.check;
+        self.found.contains_key(same)
+            || self.unclassified.iter().any(is_of_check)
+            || (source.unclassified.contains(same) && self.found.keys().any(is_of_check))
+    }
+
     /// The scenario's name.
     pub fn scenario(&self) -> &str {
         &self.scenario
@@ -44,12 +77,15 @@ impl From<&RunReport> for Sightings {
             of: 1,
             seed: report.seed.clone(),
         };
-        let findings = report.findings.iter();
-        Sightings {
-            scenario: report.scenario.clone(),
-            runs: 1,
-            found: findings.map(|f| (Same::of(f), sighting())).collect(),
-        }
+        let found = report.findings.iter().map(|finding| {
+            let same = if finding.cause.is_empty() {
+                unrecorded(finding.check)
+            } else {
+                Same::of(finding)
+            };
+            (same, sighting())
+        });
+        Sightings::new(&report.scenario, &report.model, 1, found.collect())
     }
 }
 
@@ -69,11 +105,23 @@ impl From<&SweepReport> for Sightings {
                 }
             }
         }
-        Sightings {
-            scenario: report.scenario.clone(),
-            runs: of,
-            found,
+        for (name, &runs) in &report.finding_seeds {
+            if let Some(check) = CheckId::named(name)
+                && !report.causes.contains_key(name)
+            {
+                let seed = report.finding_first.get(name).cloned().unwrap_or_default();
+                found.insert(unrecorded(check), Sighting { runs, of, seed });
+            }
         }
+        Sightings::new(&report.scenario, &report.model, of, found)
+    }
+}
+
+fn unrecorded(check: CheckId) -> Same {
+    Same {
+        check,
+        cause: UNRECORDED.to_owned(),
+        hops: None,
     }
 }
 
@@ -154,8 +202,8 @@ pub fn are_of(reports: &[Sightings], scenario: &str) -> Result<(), Error> {
 /// What has become of each finding since `earlier` reports, the oldest first.
 pub fn follow(earlier: &[Sightings], now: &Sightings) -> Vec<Followed> {
     let last = earlier.last();
-    let was_last = |same: &Same| last.is_some_and(|last| last.found.contains_key(same));
-    let was_ever = |same: &Same| earlier.iter().any(|one| one.found.contains_key(same));
+    let was_last = |same: &Same| last.is_some_and(|last| last.has(same, now));
+    let was_ever = |same: &Same| earlier.iter().any(|one| one.has(same, now));
     let followed = |course, (same, seen): (&Same, &Sighting)| Followed {
         course,
         same: same.clone(),
@@ -170,8 +218,10 @@ pub fn follow(earlier: &[Sightings], now: &Sightings) -> Vec<Followed> {
         };
         followed(course, found)
     });
-    let gone = last.into_iter().flat_map(|last| &last.found);
-    let gone = gone.filter(|(same, _)| !now.found.contains_key(same));
+    let gone = last.into_iter().flat_map(|last| {
+        let found = last.found.iter();
+        found.filter(move |(same, _)| !now.has(same, last))
+    });
     let gone = gone.map(|found| followed(Course::Resolved, found));
     let mut all: Vec<Followed> = there.chain(gone).collect();
     all.sort_by(|one, other| (one.course, &one.same).cmp(&(other.course, &other.same)));
@@ -183,6 +233,10 @@ mod tests {
     use super::*;
 
     fn report(causes: &[&str]) -> Sightings {
+        report_of_model(MODEL, causes)
+    }
+
+    fn report_of_model(model: &str, causes: &[&str]) -> Sightings {
         let same = |cause: &&str| Same {
             check: CheckId::Bounce,
             cause: (*cause).to_owned(),
@@ -193,11 +247,23 @@ mod tests {
             of: 100,
             seed: "7".to_owned(),
         };
-        Sightings {
-            scenario: "s".to_owned(),
-            runs: 100,
-            found: causes.iter().map(|c| (same(c), seen.clone())).collect(),
+        let found = causes.iter().map(|c| (same(c), seen.clone()));
+        Sightings::new("s", model, 100, found.collect())
+    }
+
+    #[test]
+    fn findings_without_a_current_cause_are_compared_by_check() {
+        let mut causes = Cause::all().filter(|cause| cause.check() == CheckId::Bounce);
+        let [one, other] = [(); 2].map(|()| causes.next().expect("two causes").name());
+        let courses = |earlier: &str, now: &[&str]| -> Vec<Course> {
+            let followed = follow(&[report_of_model("1", &[earlier])], &report(now));
+            followed.iter().map(|one| one.course).collect()
+        };
+        for earlier in [UNRECORDED, "since-renamed"] {
+            assert_eq!(courses(earlier, &[one]), [Course::Ongoing]);
+            assert_eq!(courses(earlier, &[]), [Course::Resolved]);
         }
+        assert_eq!(courses(other, &[one]), [Course::New, Course::Resolved]);
     }
 
     #[test]

@@ -16,7 +16,7 @@ pub enum Error {
     Input(String),
     /// A file cannot be read or written.
     File(FileError),
-    /// The saved state belongs to other work, or to another build.
+    /// The saved state belongs to other work, or to another model version.
     Resume(String),
     /// The same run gave two different results: a defect of the model.
     Nondeterminism(String),

@@ -3,18 +3,14 @@
 //! A part's result is the state that a sweep or a comparison keeps of itself when it is over.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use rebound_sim::results::SweepReport;
-use rebound_sim::scenario::{self, Plan, quoted};
 
-use crate::compare::{self, CompareReport};
+use crate::compare::CompareReport;
 use crate::error::Error;
-use crate::files;
-use crate::kept::Kept;
-use crate::seal::Label;
 use crate::seeds::Seeds;
-use crate::sweep::{self, SweepOptions};
+use crate::stored::{Stored, combine};
+use crate::sweep::SweepOptions;
 
 /// What came of putting results together.
 #[derive(Debug)]
@@ -26,30 +22,24 @@ pub enum Merged {
 }
 
 /// Puts the results in `files` together, in any order, and keeps that in `out`, if it is given.
+/// [`combine`] does the same without needing the scenario files.
 ///
 /// # Errors
 /// If a file is no result, or of something else than the first; if a seed is in none of them or in
 /// two; if a scenario is not there any more as it was.
 pub fn merge(files: &[PathBuf], out: Option<&Path>) -> Result<Merged, Error> {
-    const EXPECTED: &str = "the result of a sweep or a comparison (--resume)";
-    let Some(first) = files.first() else {
-        return Err(Error::Input("expected results to merge".to_owned()));
-    };
-    if let Some(out) = out {
-        files::probe(out)?;
-    }
-    let label: Label = files::read_json(first, EXPECTED)?;
-    match label.kind() {
-        "rebound.sweep-state" => {
-            let (options, report) = sweep::merge(files, out)?;
-            Ok(Merged::Sweep(Box::new(options), Box::new(report)))
+    match combine(files, out, &|scenario| scenario.load().map(Some))? {
+        Stored::Comparison(report) => Ok(Merged::Comparison(report)),
+        Stored::Sweep(sweep) => {
+            let plan = sweep.plan.expect("the lookup gives a plan or fails");
+            let options = SweepOptions {
+                behaviour: sweep.behaviour,
+                verify: sweep.verify,
+                detail: sweep.detail,
+                ..SweepOptions::new(plan, sweep.seeds)
+            };
+            Ok(Merged::Sweep(Box::new(options), Box::new(sweep.report)))
         }
-        "rebound.compare-state" => Ok(Merged::Comparison(Box::new(compare::merge(files, out)?))),
-        other => Err(Error::Input(format!(
-            "{} is not {EXPECTED}: its schema is {}",
-            first.display(),
-            quoted(other)
-        ))),
     }
 }
 
@@ -115,25 +105,6 @@ fn missing(seeds: std::ops::Range<u64>) -> Result<(), Error> {
         false => Err(Error::Input(format!(
             "cannot merge: seeds {} are in none of the files",
             Seeds(seeds)
-        ))),
-    }
-}
-
-/// The scenario in the file at `path`, which must still be the one with this hash.
-///
-/// # Errors
-/// If it is not.
-pub(crate) fn plan(path: &str, hash: &str, kept: &Kept) -> Result<Arc<Plan>, Error> {
-    let plan = scenario::load(Path::new(path)).map_err(|error| {
-        kept.refusal(&format!(
-            "its scenario is needed: {error} (paths are those of the folder where it was run)"
-        ))
-    })?;
-    let now = format!("{:032x}", plan.hash);
-    match now == hash {
-        true => Ok(Arc::new(plan)),
-        false => Err(kept.refusal(&format!(
-            "{path} has changed: its hash was {hash} and is {now}"
         ))),
     }
 }

@@ -3,12 +3,9 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
+use crate::checkpoint::{self, CheckpointFile, Origin, State};
 use crate::error::Error;
 use crate::files::{self, FileError};
-use crate::kept::Kept;
 
 /// How often a state is written at most.
 const SAVE_EVERY: Duration = Duration::from_secs(2);
@@ -19,7 +16,9 @@ const SAVE_SHARE: u32 = 20;
 
 /// Where a state is kept, if it is kept.
 pub(crate) struct Store {
-    kept: Option<Kept>,
+    kept: Option<CheckpointFile>,
+    /// The origin of the runs that are added to the state.
+    origin: Origin,
     /// What the state is of: `sweep` or `comparison`.
     what: &'static str,
     failure: Option<FileError>,
@@ -28,23 +27,15 @@ pub(crate) struct Store {
 }
 
 impl Store {
-    /// For a state of a `what` at `path`, in a format of this name and version.
+    /// For a state of a `what` at `path`, whose runs have this origin.
     ///
     /// # Errors
     /// If the file could never be written.
-    pub fn open(
-        path: Option<&Path>,
-        what: &'static str,
-        schema: &'static str,
-    ) -> Result<Store, Error> {
-        let kept = path
-            .map(|path| {
-                files::probe(path)?;
-                Kept::to_resume(path, what, schema)
-            })
-            .transpose()?;
+    pub fn open(path: Option<&Path>, what: &'static str, origin: Origin) -> Result<Store, Error> {
+        path.map(files::probe).transpose()?;
         Ok(Store {
-            kept,
+            kept: path.map(|path| CheckpointFile::to_resume(path, what)),
+            origin,
             what,
             failure: None,
             due: Instant::now() + SAVE_EVERY,
@@ -59,11 +50,15 @@ impl Store {
     /// The state on disk and its file, if there is one.
     ///
     /// # Errors
-    /// If the file holds something else, or is not as this build wrote it.
-    pub fn read<T: Serialize + DeserializeOwned>(&self) -> Result<Option<(&Kept, T)>, Error> {
+    /// If the file holds something else, is damaged, or has another origin.
+    pub fn read<T: State>(&self) -> Result<Option<(&CheckpointFile, T)>, Error> {
         // A device holds no state, whatever it gives to read.
-        let kept = self.kept.as_ref().filter(|kept| kept.path.is_file());
-        kept.map(|kept| Ok((kept, kept.read()?))).transpose()
+        let Some(file) = self.kept.as_ref().filter(|file| file.path.is_file()) else {
+            return Ok(None);
+        };
+        let (origin, state) = file.read()?;
+        file.check_origin(&origin, &self.origin)?;
+        Ok(Some((file, state)))
     }
 
     /// Whether it is time to write the state.
@@ -73,10 +68,10 @@ impl Store {
 
     /// Writes the state. If that fails, the old file stays, and the work goes on; the first
     /// failure in a row is returned as a warning.
-    pub(crate) fn save(&mut self, state: &impl Serialize) -> Option<String> {
+    pub(crate) fn save(&mut self, state: &impl State) -> Option<String> {
         let kept = self.kept.as_ref()?;
         let began = Instant::now();
-        let failure = kept.write(state).err();
+        let failure = checkpoint::write(&kept.path, &self.origin, state).err();
         let warning = match (&failure, &self.failure) {
             (Some(failure), None) => Some(format!("{failure}; the {} goes on", self.what)),
             (Some(_), Some(_)) | (None, _) => None,

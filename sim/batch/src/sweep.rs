@@ -22,8 +22,9 @@ use crate::pool::{Collector, Order, Pool, available_threads};
 use crate::room;
 use crate::seeds::Seeds;
 use chunks::Chunks;
-pub(crate) use merge::merge;
-use state::{Keeper, SavedSweep};
+pub(crate) use merge::{inspect, merge};
+use state::Keeper;
+pub(crate) use state::SavedSweep;
 use work::{Counters, Part, Work};
 
 /// What to sweep, and how.

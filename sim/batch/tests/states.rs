@@ -159,11 +159,5 @@ fn a_state_says_what_it_is_of() {
         resume: Some(path.clone()),
         ..CompareOptions::new(vec![own.plan.clone()], behaviours.to_vec(), seeds("2..5"))
     };
-    refused(compared(&comparison), "rebound.sweep-state/4");
-
-    let state = std::fs::read_to_string(&path).expect("a state");
-    let version = format!("\"build\": \"{}", env!("CARGO_PKG_VERSION"));
-    assert!(state.contains(&version), "{state}");
-    std::fs::write(&path, state.replace(&version, "\"build\": \"9.9.9")).expect("a state");
-    refused(swept(&own), "it is of build 9.9.9 (");
+    refused(compared(&comparison), "rebound.sweep-state/5");
 }

@@ -6,6 +6,8 @@
 //! answers on any other. Every question also says what it decides, so that a [`Schedule`] can
 //! answer it by [name](crate::ChoiceName) instead.
 
+use std::collections::BTreeMap;
+
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use xxhash_rust::xxh3::xxh3_64;
@@ -14,6 +16,7 @@ use super::choice::{ChoiceName, Decided, Schedule, Topic};
 use super::distribution::Distribution;
 use super::named::{Calm, Following, Question, Recording, Subject, Subjects, Unnamed};
 use super::odds::Odds;
+use super::positional::{Import, StreamValues};
 use super::prefetch;
 use super::time::{Duration, Time};
 
@@ -81,6 +84,8 @@ enum Mode {
     Recording(Recording),
     /// By a schedule.
     Following(Following),
+    /// By a positional schedule, and the answers are kept.
+    Importing(Import),
 }
 
 /// Draws that are made at a time: the four blocks that ChaCha works out side by side.
@@ -159,11 +164,32 @@ impl Chooser {
         self.mode = Mode::Following(Following::new(schedule, unnamed, &mut self.subjects));
     }
 
+    /// Like [`record`](Self::record), but `streams` supplies the values of each stream that it
+    /// names. Every other question gets its default answer. Call this before the first question.
+    pub fn import(&mut self, streams: BTreeMap<String, StreamValues>) {
+        let recording = Recording::default();
+        self.mode = Mode::Importing(Import { streams, recording });
+    }
+
+    /// Returns the number of draws taken from each stream since the last [`reset`](Self::reset).
+    pub fn draws_by_stream(&self) -> BTreeMap<String, usize> {
+        let names = self.names.iter().enumerate();
+        let draws = names.map(|(place, stream)| (stream.name.clone(), self.draws_taken(place)));
+        draws.collect()
+    }
+
+    fn draws_taken(&self, place: usize) -> usize {
+        let (_, batches) = self.sources[place];
+        batches as usize * usize::from(DRAWS) - usize::from(DRAWS - self.next[place])
+    }
+
     /// The answers kept since [`record`](Self::record), in the order in which they were given; none
     /// if nothing was recorded.
     pub fn take_recording(&mut self) -> Vec<Decided> {
         match std::mem::take(&mut self.mode) {
-            Mode::Recording(recording) => recording.choices(&self.subjects),
+            Mode::Recording(recording) | Mode::Importing(Import { recording, .. }) => {
+                recording.choices(&self.subjects)
+            }
             Mode::Seeded | Mode::Following(_) => Vec::new(),
         }
     }
@@ -172,7 +198,7 @@ impl Chooser {
     pub fn unmet(&self) -> Vec<ChoiceName> {
         match &self.mode {
             Mode::Following(following) => following.unmet(&self.subjects),
-            Mode::Seeded | Mode::Recording(_) => Vec::new(),
+            Mode::Seeded | Mode::Recording(_) | Mode::Importing(_) => Vec::new(),
         }
     }
 
@@ -295,7 +321,7 @@ impl Chooser {
     ) -> u64 {
         match self.mode {
             Mode::Seeded => drawn,
-            Mode::Recording(_) | Mode::Following(_) => {
+            Mode::Recording(_) | Mode::Following(_) | Mode::Importing(_) => {
                 self.by_name(stream, topic.into(), question(), drawn)
             }
         }
@@ -334,6 +360,14 @@ impl Chooser {
         generator.set_stream(*number);
         generator.set_word_pos(u128::from(*batches) * u128::from(DRAWS) * 2);
         generator.fill_bytes(self.batches[place].0.as_flattened_mut());
+        if let Mode::Importing(import) = &self.mode
+            && let Some(StreamValues::Draws(draws)) = import.streams.get(&self.names[place].name)
+        {
+            let draws = draws.iter().skip(*batches as usize * usize::from(DRAWS));
+            for (slot, draw) in self.batches[place].0.iter_mut().zip(draws) {
+                *slot = draw.to_le_bytes();
+            }
+        }
         *batches += 1;
         self.next[place] = 1;
         u64::from_le_bytes(self.batches[place].0[0])
@@ -347,6 +381,7 @@ impl Chooser {
         }
         let subject = *self.named[place]
             .get_or_insert_with(|| self.subjects.number(self.names[place].subject()));
+        let position = self.draws_taken(place) - 1;
         match &mut self.mode {
             Mode::Seeded => drawn,
             Mode::Recording(recording) => {
@@ -354,6 +389,16 @@ impl Chooser {
                 drawn
             }
             Mode::Following(following) => following.answer(subject, topic, question, drawn),
+            Mode::Importing(Import { streams, recording }) => {
+                let stream = streams.get(&self.names[place].name);
+                let answer = match stream.filter(|stream| position < stream.as_slice().len()) {
+                    None => return recording.note_default(subject, topic, question),
+                    Some(StreamValues::Draws(_)) => drawn,
+                    Some(StreamValues::Offsets(offsets)) => question.at_offset(offsets[position]),
+                };
+                recording.note((self.now, subject), topic, question, answer);
+                answer
+            }
         }
     }
 }
@@ -547,6 +592,35 @@ mod tests {
             [drawn[0], 999, drawn[2]],
             "an answer fits its question"
         );
+    }
+
+    #[test]
+    fn a_positional_schedule_becomes_named_choices() {
+        let (mut chooser, streams) = seeded(7, &["draws", "offsets", "absent"]);
+        // More than one batch.
+        let draws: Vec<u64> = (1..=40).collect();
+        chooser.import(BTreeMap::from([
+            ("draws".to_owned(), StreamValues::Draws(draws.clone())),
+            ("offsets".to_owned(), StreamValues::Offsets(vec![2, 99, 1])),
+        ]));
+        let ask = |chooser: &mut Chooser| {
+            let mut answers: Vec<u64> = (0..41).map(|_| raw(chooser, streams[0])).collect();
+            for stream in [streams[1], streams[1], streams[2]] {
+                answers.push(
+                    chooser
+                        .between(stream, "wait", Duration(10), Duration(20))
+                        .0,
+                );
+            }
+            answers
+        };
+        let expected = [draws, vec![0, 12, 20, 10]].concat();
+        assert_eq!(ask(&mut chooser), expected);
+        assert_eq!(chooser.draws_by_stream()["offsets"], 2);
+        let named: Schedule = chooser.take_recording().into_iter().collect();
+        chooser.reset(8);
+        chooser.follow(&named, Unnamed::Calm);
+        assert_eq!(ask(&mut chooser), expected);
     }
 
     #[test]

@@ -165,6 +165,11 @@ impl Recording {
         }
     }
 
+    /// Counts a question that gets its default answer, and returns that answer.
+    pub fn note_default(&mut self, subject: Subject, topic: Topic, question: Question) -> u64 {
+        question.calm_at(self.counts.place(subject, topic).number)
+    }
+
     pub fn choices(self, subjects: &Subjects) -> Vec<Decided> {
         let decided = |kept: Kept| Decided {
             at: kept.at,
@@ -297,6 +302,11 @@ impl Question {
             calm: Calm::Always(calm.0),
             range: (shortest.0, longest.0),
         }
+    }
+
+    /// Returns the answer `offset` above the lowest one, or the highest one if that is lower.
+    pub fn at_offset(&self, offset: u64) -> u64 {
+        self.range.0.saturating_add(offset).min(self.range.1)
     }
 
     /// The calmest answer to the question of this number.

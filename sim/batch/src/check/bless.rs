@@ -1,47 +1,142 @@
-//! Blessing: the regression file, rewritten by what is found now.
+//! `check --bless`: rewrites the regression file to expect the current results.
 
+use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 
-use rebound_sim::results::{CheckItem, CheckOutcome, Regression, Regressions};
+use rebound_engine::Schedule;
+use rebound_sim::results::{CheckItem, CheckOutcome, RunReport, Verdict};
+use rebound_sim::trace::NoTrace;
+use rebound_sim::world::Runner;
 
+use super::file::{RegressionEntry, RegressionFile};
+use super::items::{Item, What};
 use super::judge::Judged;
-use crate::files::{self, FileError};
+use crate::error::Error;
+use crate::guard::guard_seed;
+use crate::pool::{Order, Pool};
 
-/// Rewrites the regression file by what was found; the items then say that they passed. Returns
-/// those that did not pass, as they were judged before.
+/// The most runs spent on reducing one schedule. A schedule that is still large is stored as it is.
+const MAX_TRIALS: usize = 200;
+
+/// Rewrites the regression file and marks its items as passed. Returns the items that had not
+/// passed, as they were judged before.
+///
+/// `items` and `judged` begin with one element for each entry of `old`.
 ///
 /// # Errors
-/// If the file cannot be written.
-pub fn bless(
+/// If the model panics or the file cannot be written.
+pub(super) fn bless(
     file: &Path,
-    old: &[Regression],
+    old: &[RegressionEntry],
+    items: &[Item],
     judged: &mut [Judged],
-) -> Result<Vec<CheckItem>, FileError> {
+    threads: usize,
+) -> Result<Vec<CheckItem>, Error> {
     let runs = judged.iter().filter_map(|judged| judged.run.as_ref());
-    let new: Vec<_> = old
-        .iter()
-        .zip(runs)
-        .map(|(old, run)| old.blessed(run))
-        .collect();
+    let jobs: Vec<_> = old.iter().zip(items).zip(runs).collect();
+    let new = Pool::new(threads, Order::OfJobs).results(
+        jobs,
+        || (),
+        |(), ((entry, item), run)| bless_entry(entry, item, run),
+    )?;
     if new == old {
         return Ok(Vec::new());
     }
-    let contents = Regressions {
-        schema: Regressions::SCHEMA.to_owned(),
-        regressions: new,
-    };
-    files::write_json(file, &contents)?;
+    RegressionFile::write(file, new)?;
     let mut blessed = Vec::new();
     for Judged { item, .. } in judged.iter_mut().take(old.len()) {
-        match item.outcome {
-            CheckOutcome::Passed => {}
-            CheckOutcome::Drifted | CheckOutcome::Failed => {
-                blessed.push(item.clone());
-                item.outcome = CheckOutcome::Passed;
-                item.expected.clone_from(&item.found);
-                item.replay = None;
-            }
+        if item.outcome != CheckOutcome::Passed {
+            blessed.push(item.clone());
+            item.outcome = CheckOutcome::Passed;
+            item.expected.clone_from(&item.found);
+            item.replay = None;
         }
     }
     Ok(blessed)
+}
+
+/// Returns the entry that expects `run`, with a schedule that reproduces its findings.
+fn bless_entry(
+    old: &RegressionEntry,
+    item: &Item,
+    run: &RunReport,
+) -> Result<RegressionEntry, Error> {
+    let mut entry = old.blessed(run);
+    let stored = entry.schedule.take();
+    let (&What::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
+        return Ok(entry);
+    };
+    let expected = entry.regression();
+    entry.schedule = guard_seed(&item.plan, item.behaviour, seed, || {
+        let mut runner = Runner::new(Arc::clone(&item.plan), item.behaviour);
+        let reproduces = |runner: &mut Runner, schedule: &Schedule| {
+            expected.judge(&runner.follow(seed, schedule, &mut NoTrace)) != CheckOutcome::Failed
+        };
+        let mut candidates = stored.into_iter().chain([Schedule::default()]);
+        if let Some(schedule) = candidates.find(|schedule| reproduces(&mut runner, schedule)) {
+            return Some(schedule);
+        }
+        let complete = match &item.plan.choices {
+            Some(choices) => Schedule::clone(choices),
+            None => runner.record(seed, &mut NoTrace).1.into_iter().collect(),
+        };
+        reproduces(&mut runner, &complete)
+            .then(|| reduce(complete, |schedule| reproduces(&mut runner, schedule)))
+    })?;
+    Ok(entry)
+}
+
+/// Removes choices from `schedule` while `reproduces` holds: first whole kinds of choice, then ever
+/// smaller slices. A complete schedule has megabytes, and a finding rarely needs more than a few
+/// choices.
+fn reduce(mut schedule: Schedule, mut reproduces: impl FnMut(&Schedule) -> bool) -> Schedule {
+    let mut trials = 0;
+    let names = schedule.choices.keys();
+    let kinds: BTreeSet<String> = names.map(|name| name.what.clone()).collect();
+    for kind in kinds {
+        let mut candidate = schedule.clone();
+        candidate.choices.retain(|name, _| name.what != kind);
+        trials += 1;
+        if reproduces(&candidate) {
+            schedule = candidate;
+        }
+    }
+    let mut width = schedule.choices.len();
+    while width > 1 {
+        width = width.div_ceil(2);
+        let mut start = 0;
+        while start < schedule.choices.len() && trials < MAX_TRIALS {
+            let choices = || schedule.choices.iter();
+            let kept = choices().take(start).chain(choices().skip(start + width));
+            let candidate = kept.map(|(name, answer)| (name.clone(), *answer)).collect();
+            trials += 1;
+            if reproduces(&candidate) {
+                schedule = candidate;
+            } else {
+                start += width;
+            }
+        }
+    }
+    schedule
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_engine::{Answer, ChoiceName};
+
+    use super::*;
+
+    #[test]
+    fn reduction_keeps_exactly_the_choices_that_matter() {
+        let name = |text: &str| text.parse::<ChoiceName>().expect("a name");
+        let all = (1..=500).flat_map(|n| [format!("a think {n}"), format!("b delay {n}")]);
+        let all: Schedule = all.map(|text| (name(&text), Answer::Number(1))).collect();
+        let needed = [name("b delay 17"), name("b delay 403")];
+        let reduced = reduce(all, |schedule| {
+            let mut needed = needed.iter();
+            needed.all(|name| schedule.choices.contains_key(name))
+        });
+        assert!(reduced.choices.keys().eq(&needed), "{reduced:?}");
+    }
 }

@@ -4,14 +4,13 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::results::{Regression, Regressions};
+use rebound_sim::results::Regression;
 use rebound_sim::scenario::{Plan, behaviour_named, load, quoted};
 use rebound_sim::valkey::Behaviour;
 
 use super::CheckError;
 use super::location::Location;
 use crate::error::Error;
-use crate::files;
 
 /// One thing to check.
 #[derive(Clone, Debug)]
@@ -81,26 +80,6 @@ fn scenario(path: &Path) -> Result<Arc<Plan>, (Location, Error)> {
 /// The file of regression seeds in a folder of scenarios.
 pub fn regression_file(folder: &Path) -> PathBuf {
     folder.join("regressions.json")
-}
-
-/// The entries of the regression file; none if there is no such file.
-///
-/// # Errors
-/// A message that says what is wrong with the file.
-pub fn regressions(file: &Path) -> Result<Vec<Regression>, Error> {
-    if !file.exists() {
-        return Ok(Vec::new());
-    }
-    let read: Regressions = files::read_json(file, "a file of regression seeds")?;
-    if read.schema != Regressions::SCHEMA {
-        return Err(Error::Input(format!(
-            "{} has schema {}: expected \"{}\"",
-            file.display(),
-            quoted(&read.schema),
-            Regressions::SCHEMA
-        )));
-    }
-    Ok(read.regressions)
 }
 
 /// The scenario files of a folder, by name.

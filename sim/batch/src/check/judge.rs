@@ -1,16 +1,17 @@
 //! Whether a thing is as expected: by running it.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use crate::check::expectation::{ExpectationTally, judged_by};
-use rebound_sim::results::{
-    CheckItem, CheckKind, CheckOutcome, Regression, RunReport, found_words,
-};
-use rebound_sim::scenario::{Expectation, replay_command};
+use rebound_engine::Schedule;
+use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, MODEL, RunReport, found_words};
+use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::Runner;
 
-use super::items::{Item, What};
+use super::file::RegressionEntry;
+use super::items::Item;
 use crate::error::Error;
 use crate::guard::guard_seed;
 use crate::verify::mismatch;
@@ -27,19 +28,6 @@ pub struct Judged {
 }
 
 impl Item {
-    /// Runs what is to be run, and compares.
-    ///
-    /// # Errors
-    /// If a seed gave two different results or the model panicked.
-    pub(super) fn judge(&self) -> Result<Judged, Error> {
-        match &self.what {
-            What::Seed(seed, regression) => self.judge_seed(*seed, regression),
-            What::Expectation(index, seeds) => {
-                self.judge_expectation(&self.plan.expect[*index], *seeds)
-            }
-        }
-    }
-
     fn runner(&self) -> Runner {
         Runner::new(Arc::clone(&self.plan), self.behaviour)
     }
@@ -50,33 +38,85 @@ impl Item {
         })
     }
 
-    fn judge_seed(&self, seed: u64, regression: &Regression) -> Result<Judged, Error> {
-        let run = self.run(&mut self.runner(), seed)?;
-        let again = self.run(&mut self.runner(), seed)?;
-        if again != run {
-            let text = mismatch(seed, &run.trace_hash, &again.trace_hash);
+    /// Runs `seed`, or `schedule` in its place, in two fresh worlds and compares the reports.
+    fn run_twice(&self, seed: u64, schedule: Option<&Schedule>) -> Result<RunReport, Error> {
+        let run = || {
+            guard_seed(&self.plan, self.behaviour, seed, || match schedule {
+                Some(schedule) => self.runner().follow(seed, schedule, &mut NoTrace),
+                None => self.runner().run(seed, &mut NoTrace),
+            })
+        };
+        let (first, again) = (run()?, run()?);
+        if again != first {
+            let text = mismatch(seed, &first.trace_hash, &again.trace_hash);
             return Err(Error::Nondeterminism(format!("{}: {text}", self.plan.path)));
         }
+        Ok(first)
+    }
+
+    /// Judges an entry of the regression file `file` by its seed. If the seed no longer gives the
+    /// expected findings and the entry's schedule does, the schedule's run is judged instead.
+    ///
+    /// # Errors
+    /// If a run is not deterministic or the model panics.
+    pub(super) fn judge_entry(
+        &self,
+        seed: u64,
+        entry: &RegressionEntry,
+        file: &Path,
+    ) -> Result<Judged, Error> {
+        let regression = entry.regression();
+        let fails = |run: &RunReport| regression.judge(run) == CheckOutcome::Failed;
+        let mut run = self.run_twice(seed, None)?;
+        let mut by_schedule = false;
+        if let Some(schedule) = entry.schedule.as_ref().filter(|_| fails(&run)) {
+            let scheduled = self.run_twice(seed, Some(schedule))?;
+            if !fails(&scheduled) {
+                (run, by_schedule) = (scheduled, true);
+            }
+        }
         let outcome = regression.judge(&run);
+        let mut expected = regression.expected();
+        if let Some(model) = entry.other_model()
+            && outcome != CheckOutcome::Passed
+        {
+            expected.push_str(&format!(" in model version {model} (now {MODEL})"));
+        }
+        let mut found = found_words(&run);
+        let mut replay = self.replay(outcome, Some(seed));
+        if by_schedule {
+            found.push_str(", by the entry's schedule");
+            let file = shell_path(&file.to_string_lossy());
+            replay = replay.map(|command| format!("{command} --schedule {file}"));
+        }
         let item = CheckItem {
             kind: CheckKind::Regression,
             scenario: self.plan.path.clone(),
             behaviour: self.behaviour.name.to_owned(),
             seeds: seed.to_string(),
             outcome,
-            expected: regression.expected(),
-            found: found_words(&run),
+            expected,
+            found,
             note: Some(regression.note.clone()).filter(|note| !note.is_empty()),
-            replay: self.replay(outcome, Some(seed)),
+            replay,
         };
         Ok(Judged {
             item,
-            seed: Some(seed),
+            // The seed alone would show another run.
+            seed: (!by_schedule).then_some(seed),
             run: Some(run),
         })
     }
 
-    fn judge_expectation(&self, expectation: &Expectation, seeds: u64) -> Result<Judged, Error> {
+    /// Judges an expectation by the seeds below `seeds`.
+    ///
+    /// # Errors
+    /// If the model panics.
+    pub(super) fn judge_expectation(
+        &self,
+        expectation: &Expectation,
+        seeds: u64,
+    ) -> Result<Judged, Error> {
         let judged = judged_by(expectation.clone(), seeds);
         let mut tally = ExpectationTally::new(&judged);
         let mut runner = self.runner();

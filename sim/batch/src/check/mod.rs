@@ -2,13 +2,14 @@
 
 mod bless;
 mod expectation;
+mod file;
 mod items;
 mod judge;
 mod location;
 
 use std::fmt;
 use std::ops::ControlFlow;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use rebound_sim::results::{CheckItem, CheckOutcome, CheckReport, CheckTotals, MODEL};
 
@@ -16,8 +17,10 @@ use crate::error::Error;
 use crate::observer::Observer;
 use crate::pool::{Collector, Order, Outcome, Pool, available_threads};
 use crate::room;
+use file::RegressionEntry;
 
 pub(crate) use expectation::{ExpectationTally, judged_by};
+pub use file::RegressionFile;
 pub use items::{Item, Mistake, What, regression_file, scenario_files};
 pub use judge::Judged;
 pub use location::Location;
@@ -111,9 +114,12 @@ pub fn check(
     observer: &mut impl Observer<CheckProgress>,
 ) -> Result<Checks, CheckError> {
     let file = regression_file(&options.folder);
-    let regressions = items::regressions(&file)?;
+    let entries = RegressionFile::read(&file)?;
+    let regressions: Vec<_> = entries.iter().map(RegressionEntry::regression).collect();
     let items = items::all(&options.folder, options.seeds_per_scenario, &regressions)?;
-    let judged = judge_all(&items, options.threads, observer)?;
+    let rooms = items.iter().map(|item| room::worlds(&item.plan));
+    let threads = options.threads.min(rooms.min().unwrap_or(1));
+    let judged = judge_all(&items, &entries, &file, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(CheckError {
             error: error.clone(),
@@ -123,7 +129,7 @@ pub fn check(
     }
     let mut judged: Vec<Judged> = judged.into_iter().flatten().collect();
     let blessed = if options.bless {
-        bless::bless(&file, &regressions, &mut judged)?
+        bless::bless(&file, &entries, &items, &mut judged, threads)?
     } else {
         Vec::new()
     };
@@ -140,9 +146,12 @@ pub fn check(
     })
 }
 
-/// Judges items in parallel; the results are in the items' order.
+/// Judges items in parallel; the results are in the items' order. The first items belong to
+/// `entries`, which were read from `file`.
 fn judge_all(
     items: &[Item],
+    entries: &[RegressionEntry],
+    file: &Path,
     threads: usize,
     observer: &mut impl Observer<CheckProgress>,
 ) -> Result<Vec<Result<Judged, Error>>, Error> {
@@ -152,13 +161,18 @@ fn judge_all(
         failed: Vec::new(),
         observer,
     };
-    let rooms = items.iter().map(|item| room::worlds(&item.plan));
-    let threads = threads.min(rooms.min().unwrap_or(1));
     // An item that cannot be judged keeps no other from being judged.
     Pool::new(threads, Order::OfJobs).run(
-        items,
+        items.iter().enumerate(),
         || (),
-        |(), item, _| Outcome::<_, Error>::Done(item.judge()),
+        |(), (index, item), _| {
+            Outcome::<_, Error>::Done(match &item.what {
+                What::Seed(seed, _) => item.judge_entry(*seed, &entries[index], file),
+                What::Expectation(place, seeds) => {
+                    item.judge_expectation(&item.plan.expect[*place], *seeds)
+                }
+            })
+        },
         &mut judging,
     )?;
     if judging.judged.len() < items.len() {

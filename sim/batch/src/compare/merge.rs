@@ -1,68 +1,98 @@
-//! Comparisons on parts of a range of seeds, put together.
+//! Reports of comparisons from their checkpoints: one that may be unfinished, or a set of shards.
 
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::behaviour_named;
+use rebound_sim::results::SeedSpan;
 
-use super::CompareOptions;
-use super::report::CompareReport;
-use super::run::report;
-use super::state::{SCHEMA, SavedComparisons};
-use super::table::Comparison;
+use super::report::{CompareReport, IntervalMethod};
+use super::run::count_runs;
+use super::state::SavedComparisons;
+use crate::checkpoint::{self, CheckpointFile, Origin};
 use crate::error::Error;
-use crate::kept::Kept;
-use crate::merge::{Part, plan, whole};
+use crate::merge::{Part, whole};
+use crate::stored::FindScenario;
 
-/// The comparison on all seeds that the files have.
-///
-/// # Errors
-/// As [`crate::merge()`].
-pub(crate) fn merge(files: &[PathBuf], out: Option<&Path>) -> Result<CompareReport, Error> {
-    let open = |file: &PathBuf| {
-        let kept = Kept::to_merge(file, "comparison", SCHEMA, &files[0])?;
-        let saved = kept.read::<SavedComparisons>()?;
-        Ok((kept, saved))
-    };
-    let opened = files.iter().map(open).collect::<Result<Vec<_>, Error>>()?;
-    let (first, of) = &opened[0];
-    for (kept, saved) in &opened {
-        saved.is_alike(of, kept)?;
+/// See [`crate::stored::inspect`].
+pub(crate) fn inspect(path: &Path, find: FindScenario<'_>) -> Result<CompareReport, Error> {
+    let file = CheckpointFile::to_report(path);
+    let (origin, mut saved) = file.read::<SavedComparisons>()?;
+    saved.check_sums(&file)?;
+    // Scenarios run one after the other, so the last ones may not have begun.
+    saved.scenarios.retain(|one| one.figures.seeds() > 0);
+    if saved.scenarios.is_empty() {
+        return Err(file.refusal("it has no finished seed"));
     }
-    let names = of.behaviours.iter().map(|name| behaviour_named(name));
-    let behaviours = names.collect::<Result<Vec<_>, String>>();
-    let behaviours = behaviours.map_err(|why| first.refusal(&why))?;
-    let plans = (of.scenarios.iter())
-        .map(|one| plan(&one.scenario_path, &one.scenario_hash, first))
-        .collect::<Result<Vec<_>, Error>>()?;
-    let mut parts = Vec::new();
-    let mut figures = Vec::new();
-    for (file, (kept, saved)) in files.iter().zip(opened) {
-        let (seeds, part_of) = (saved.seeds.clone(), saved.part_of.clone());
-        let comparisons = saved.comparisons(&behaviours, &kept)?;
-        let done = comparisons.iter().map(Comparison::seeds).min();
-        figures.push((seeds.0.start, comparisons));
-        parts.push(Part {
-            file,
-            seeds,
-            part_of,
-            done: done.unwrap_or(0),
-        });
+    report(&file, &origin, &saved, find)
+}
+
+/// See [`crate::stored::combine`].
+pub(crate) fn merge(
+    files: &[PathBuf],
+    out: Option<&Path>,
+    find: FindScenario<'_>,
+) -> Result<CompareReport, Error> {
+    let first = CheckpointFile::to_merge(&files[0], &files[0]);
+    let (origin, saved) = first.read::<SavedComparisons>()?;
+    saved.check_sums(&first)?;
+    let mut shards = vec![saved];
+    for path in &files[1..] {
+        let file = CheckpointFile::to_merge(path, &files[0]);
+        let (theirs, saved) = file.read::<SavedComparisons>()?;
+        file.check_origin(&theirs, &origin)?;
+        saved.is_alike(&shards[0], &file)?;
+        saved.check_sums(&file)?;
+        shards.push(saved);
     }
-    let seeds = whole(&mut parts)?;
-    // Figures lie in the order of seeds.
-    figures.sort_by_key(|(from, _)| *from);
-    let mut figures = figures.into_iter().map(|(_, comparisons)| comparisons);
-    let mut comparisons = figures.next().unwrap_or_default();
-    for later in figures {
-        for (sum, more) in comparisons.iter_mut().zip(later) {
-            sum.append(more);
+    let parts = files.iter().zip(&shards).map(|(file, saved)| Part {
+        file,
+        seeds: saved.seeds.clone(),
+        part_of: saved.part_of.clone(),
+        done: saved.seeds_done().min().unwrap_or(0),
+    });
+    let seeds = whole(&mut parts.collect::<Vec<_>>())?;
+    // Figures are stored in the order of their seeds.
+    shards.sort_by_key(|shard| shard.seeds.0.start);
+    let mut sum = shards.remove(0);
+    for later in shards {
+        for (sum, more) in sum.scenarios.iter_mut().zip(later.scenarios) {
+            sum.figures.append(more.figures);
         }
     }
-    let options = CompareOptions::new(plans, behaviours, seeds);
-    options.runs()?;
+    count_runs(&seeds, sum.behaviours.len() * sum.scenarios.len())?;
+    (sum.seeds, sum.part_of) = (seeds, None);
+    let report = report(&first, &origin, &sum, find)?;
     if let Some(out) = out {
-        let whole = SavedComparisons::new(&options, &comparisons);
-        Kept::to_resume(out, "comparison", SCHEMA)?.write(&whole)?;
+        checkpoint::write(out, &origin, &sum)?;
     }
-    Ok(report(&options, &comparisons))
+    Ok(report)
+}
+
+fn report(
+    file: &CheckpointFile,
+    origin: &Origin,
+    saved: &SavedComparisons,
+    find: FindScenario<'_>,
+) -> Result<CompareReport, Error> {
+    let names = saved.behaviours.iter();
+    let behaviours = names.map(|name| rebound_sim::scenario::behaviour_named(name));
+    let behaviours = behaviours.collect::<Result<Vec<_>, String>>();
+    let behaviours = behaviours.map_err(|why| file.refusal(&why))?;
+    let mut scenarios = Vec::new();
+    for one in &saved.scenarios {
+        let scenario = one.reference();
+        let plan = find(scenario).map_err(|error| file.refusal(&error.to_string()))?;
+        scenarios.push(one.figures.report(&behaviours, scenario, plan.as_deref()));
+    }
+    Ok(CompareReport {
+        schema: CompareReport::SCHEMA.to_owned(),
+        model: origin.model.clone(),
+        seeds: SeedSpan {
+            from: saved.seeds.0.start.to_string(),
+            to: saved.seeds.0.end.to_string(),
+            // The scenario that was interrupted has fewer, as its verdicts show.
+            done: saved.seeds_done().max().unwrap_or(0),
+        },
+        intervals: IntervalMethod::default(),
+        scenarios,
+    })
 }

@@ -22,7 +22,7 @@ mod work;
 pub(crate) use bootstrap::RESAMPLES;
 pub use found::CheckFound;
 pub use measures::{Measures, Metric, RunMeasures, Unit};
-pub(crate) use merge::merge;
+pub(crate) use merge::{inspect, merge};
 pub use report::{
     BehaviourColumn, CompareReport, Difference, IntervalMethod, ScenarioComparison, Spread,
 };
@@ -30,4 +30,5 @@ pub use run::{
     CompareOptions, CompareOutcome, CompareProgress, Compared, check_behaviours, compare,
 };
 pub use series::{Course, Series};
+pub(crate) use state::SavedComparisons;
 pub use table::{Comparison, SavedComparison};

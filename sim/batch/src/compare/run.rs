@@ -61,14 +61,7 @@ impl CompareOptions {
     /// # Errors
     /// If they are more than a comparison may have.
     pub(super) fn runs(&self) -> Result<u64, Error> {
-        let each = (self.behaviours.len() * self.plans.len()) as u64;
-        let runs = self.seeds.count().saturating_mul(each);
-        if runs > MOST_RUNS {
-            return Err(Error::Input(format!(
-                "{runs} runs (seeds × behaviours × scenarios): expected at most {MOST_RUNS}"
-            )));
-        }
-        Ok(runs)
+        count_runs(&self.seeds, self.behaviours.len() * self.plans.len())
     }
 }
 
@@ -240,8 +233,22 @@ impl<O: Observer<CompareProgress>> Collector<Runs> for Course<'_, O> {
     }
 }
 
+/// Returns the number of runs of a comparison.
+///
+/// # Errors
+/// If there are too many.
+pub(super) fn count_runs(seeds: &Seeds, runs_per_seed: usize) -> Result<u64, Error> {
+    let runs = seeds.count().saturating_mul(runs_per_seed as u64);
+    if runs > MOST_RUNS {
+        return Err(Error::Input(format!(
+            "{runs} runs (seeds × behaviours × scenarios): expected at most {MOST_RUNS}"
+        )));
+    }
+    Ok(runs)
+}
+
 /// The report of a comparison that is over.
-pub(super) fn report(options: &CompareOptions, comparisons: &[Comparison]) -> CompareReport {
+fn report(options: &CompareOptions, comparisons: &[Comparison]) -> CompareReport {
     let scenarios = options.plans.iter().zip(comparisons);
     let seeds = &options.seeds;
     CompareReport {

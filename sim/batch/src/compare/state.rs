@@ -2,13 +2,15 @@
 
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use super::CompareOptions;
 use super::table::{Comparison, SavedComparison};
+use crate::checkpoint::{CheckpointFile, Origin, State};
 use crate::error::Error;
-use crate::kept::Kept;
 use crate::resume::Store;
 use crate::seeds::Seeds;
+use crate::stored::ScenarioRef;
 
 /// What a comparison has done so far, and of what.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -30,11 +32,32 @@ pub(crate) struct Scenario {
     /// The scenario's file, as the command line named it.
     pub scenario_path: String,
     pub scenario_hash: String,
-    figures: SavedComparison,
+    pub figures: SavedComparison,
 }
 
-/// The format of a comparison's state.
-pub(crate) const SCHEMA: &str = "rebound.compare-state/4";
+impl Scenario {
+    /// Returns the scenario that was compared.
+    pub fn reference(&self) -> ScenarioRef<'_> {
+        ScenarioRef {
+            name: &self.scenario,
+            path: &self.scenario_path,
+            hash: &self.scenario_hash,
+        }
+    }
+}
+
+impl State for SavedComparisons {
+    const KIND: &str = "rebound.compare-state";
+    const JOB: &str = "comparison";
+
+    fn migrate(fields: &mut Map<String, Value>) {
+        let scenarios = fields.get_mut("scenarios").and_then(Value::as_array_mut);
+        let scenarios = scenarios.into_iter().flatten();
+        for scenario in scenarios.filter_map(Value::as_object_mut) {
+            scenario.insert("scenario_path".to_owned(), Value::from(""));
+        }
+    }
+}
 
 impl SavedComparisons {
     /// What there is of a comparison.
@@ -59,7 +82,7 @@ impl SavedComparisons {
     ///
     /// # Errors
     /// What differs.
-    pub fn is_alike(&self, other: &SavedComparisons, kept: &Kept) -> Result<(), Error> {
+    pub fn is_alike(&self, other: &SavedComparisons, kept: &CheckpointFile) -> Result<(), Error> {
         let scenarios = |state: &SavedComparisons| {
             let all = state.scenarios.iter();
             let pairs = all.map(|one| (&*one.scenario, &*one.scenario_hash));
@@ -72,7 +95,27 @@ impl SavedComparisons {
             ("scenarios", &*theirs.0, &*ours.0),
             ("scenario hashes", &theirs.1, &ours.1),
             ("behaviours", &behaviours[0], &behaviours[1]),
-        ])
+        ])?;
+        let mut pairs = self.scenarios.iter().zip(&other.scenarios);
+        if pairs.any(|(theirs, ours)| !theirs.figures.has_figures_of(&ours.figures)) {
+            return Err(kept.refusal("it has other figures"));
+        }
+        Ok(())
+    }
+
+    /// Checks that every scenario has one value for each seed, figure and behaviour.
+    ///
+    /// # Errors
+    /// If one has not.
+    pub fn check_sums(&self, kept: &CheckpointFile) -> Result<(), Error> {
+        let mut scenarios = self.scenarios.iter();
+        let checked = scenarios.try_for_each(|one| one.figures.check(self.behaviours.len()));
+        checked.map_err(|why| kept.refusal(&why))
+    }
+
+    /// Returns the number of finished seeds of each scenario.
+    pub fn seeds_done(&self) -> impl Iterator<Item = u64> {
+        self.scenarios.iter().map(|one| one.figures.seeds())
     }
 
     /// What it has of each scenario.
@@ -82,7 +125,7 @@ impl SavedComparisons {
     pub(crate) fn comparisons(
         self,
         behaviours: &[&'static Behaviour],
-        kept: &Kept,
+        kept: &CheckpointFile,
     ) -> Result<Vec<Comparison>, Error> {
         let scenarios = self.scenarios.into_iter();
         let comparisons = scenarios.map(|one| Comparison::resumed(behaviours, one.figures));
@@ -106,7 +149,11 @@ impl Keeper<'_> {
     /// # Errors
     /// If the file is of another comparison, or could never be written.
     pub fn open(options: &CompareOptions) -> Result<Keeper<'_>, Error> {
-        let store = Store::open(options.resume.as_deref(), "comparison", SCHEMA)?;
+        let store = Store::open(
+            options.resume.as_deref(),
+            SavedComparisons::JOB,
+            Origin::current(),
+        )?;
         let begun = |_| Comparison::new(&options.behaviours);
         let mut comparisons: Vec<Comparison> = options.plans.iter().map(begun).collect();
         if let Some((kept, saved)) = store.read::<SavedComparisons>()? {

@@ -9,6 +9,7 @@ use super::found::FoundTally;
 use super::measures::{Metric, RunMeasures};
 use super::report::{BehaviourColumn, Difference, ScenarioComparison, Spread};
 use super::series::Series;
+use crate::stored::ScenarioRef;
 use rebound_sim::results::{GroupTally, RunReport, SeedList, Verdict, Verdicts};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -23,9 +24,15 @@ struct Column {
     read_outages: BTreeMap<u64, u64>,
     write_outages: BTreeMap<u64, u64>,
     verdicts: Verdicts,
+    /// Empty in format version 1, as is `groups`.
+    #[serde(default)]
     found: FoundTally,
     /// What each group felt.
+    #[serde(default)]
     groups: Vec<GroupTally>,
+    /// Errors by code in format version 1. Later versions count them in `groups`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    errors: BTreeMap<String, u64>,
     worst: Option<(u64, u64)>,
     /// The lowest flagged seeds.
     flagged: Vec<u64>,
@@ -42,6 +49,7 @@ impl Column {
             verdicts,
             found,
             groups,
+            errors,
             worst,
             flagged,
             series,
@@ -60,6 +68,9 @@ impl Column {
         verdicts.add(&later.verdicts);
         found.append(&later.found);
         GroupTally::merge_all(groups, &later.groups);
+        for (code, count) in later.errors {
+            *errors.entry(code).or_default() += count;
+        }
         // Of equally long chains the first one's seed is named.
         *worst = match (*worst, later.worst) {
             (Some(ours), Some(theirs)) if theirs.0 > ours.0 => Some(theirs),
@@ -86,7 +97,7 @@ pub struct SavedComparison {
 /// The runs of one scenario under several behaviours.
 pub struct Comparison {
     behaviours: Vec<&'static Behaviour>,
-    columns: Vec<Column>,
+    saved: SavedComparison,
 }
 
 impl Comparison {
@@ -98,7 +109,10 @@ impl Comparison {
         };
         Comparison {
             behaviours: behaviours.to_vec(),
-            columns: behaviours.iter().map(|_| column()).collect(),
+            saved: SavedComparison {
+                figures: Metric::ALL.map(|metric| metric.name().to_owned()).to_vec(),
+                columns: behaviours.iter().map(|_| column()).collect(),
+            },
         }
     }
 
@@ -114,44 +128,21 @@ impl Comparison {
         if saved.figures != names {
             return Err("it has other figures".to_owned());
         }
-        if saved.columns.len() != behaviours.len() {
-            return Err("its behaviours and its figures do not agree".to_owned());
-        }
-        let seeds = saved
-            .columns
-            .first()
-            .map_or(0, |column| column.verdicts.total());
-        let whole = |column: &Column| {
-            let values = column
-                .values
-                .iter()
-                .all(|values| values.len() as u64 == seeds);
-            values && column.values.len() == names.len() && column.verdicts.total() == seeds
-        };
-        if !saved.columns.iter().all(whole) {
-            return Err("its seeds and its figures do not agree".to_owned());
-        }
+        saved.check(behaviours.len())?;
         Ok(Comparison {
             behaviours: behaviours.to_vec(),
-            columns: saved.columns,
+            saved,
         })
     }
 
     /// What has to be kept to go on later.
     pub fn saved(&self) -> SavedComparison {
-        let names = Metric::ALL
-            .into_iter()
-            .map(|metric| metric.name().to_owned());
-        SavedComparison {
-            figures: names.collect(),
-            columns: self.columns.clone(),
-        }
+        self.saved.clone()
     }
 
     /// How many seeds were added.
     pub fn seeds(&self) -> u64 {
-        let first = self.columns.first();
-        first.map_or(0, |column| column.verdicts.total())
+        self.saved.seeds()
     }
 
     /// Adds the runs of one seed, in the order of the behaviours. Seeds have to come in order.
@@ -159,8 +150,9 @@ impl Comparison {
     /// # Panics
     /// If there is not one run for each behaviour.
     pub fn add(&mut self, seed: u64, runs: &[(RunReport, RunMeasures)]) {
-        assert_eq!(runs.len(), self.columns.len(), "one run for each behaviour");
-        for (column, (report, measures)) in self.columns.iter_mut().zip(runs) {
+        let columns = &mut self.saved.columns;
+        assert_eq!(runs.len(), columns.len(), "one run for each behaviour");
+        for (column, (report, measures)) in columns.iter_mut().zip(runs) {
             for (values, metric) in column.values.iter_mut().zip(Metric::ALL) {
                 values.push(measures.value(metric));
             }
@@ -190,40 +182,86 @@ impl Comparison {
         }
     }
 
+    /// The report.
+    pub fn report(&self, plan: &Plan) -> ScenarioComparison {
+        let scenario = ScenarioRef {
+            name: &plan.name,
+            path: &plan.path,
+            hash: &format!("{:032x}", plan.hash),
+        };
+        self.saved.report(&self.behaviours, scenario, Some(plan))
+    }
+}
+
+impl SavedComparison {
+    /// Returns the number of finished seeds.
+    pub(super) fn seeds(&self) -> u64 {
+        let first = self.columns.first();
+        first.map_or(0, |column| column.verdicts.total())
+    }
+
+    /// Returns whether both measure the same figures, which depends on the release.
+    pub(super) fn has_figures_of(&self, other: &SavedComparison) -> bool {
+        self.figures == other.figures
+    }
+
+    /// Checks that there is one value for each seed and figure under each of `behaviours`.
+    pub(super) fn check(&self, behaviours: usize) -> Result<(), String> {
+        if self.columns.len() != behaviours {
+            return Err("its behaviours and its figures do not agree".to_owned());
+        }
+        let seeds = self.seeds();
+        let is_complete = |column: &Column| {
+            column.verdicts.total() == seeds
+                && column.values.len() == self.figures.len()
+                && (column.values.iter()).all(|values| values.len() as u64 == seeds)
+        };
+        if !self.columns.iter().all(is_complete) {
+            return Err("its seeds and its figures do not agree".to_owned());
+        }
+        Ok(())
+    }
+
     /// Adds the runs of later seeds, under the same behaviours.
-    pub(super) fn append(&mut self, later: Comparison) {
+    pub(super) fn append(&mut self, later: SavedComparison) {
         for (column, later) in self.columns.iter_mut().zip(later.columns) {
             column.append(later);
         }
     }
 
-    /// The report.
-    pub fn report(&self, plan: &Plan) -> ScenarioComparison {
+    /// Returns the report. Without `plan` it cannot say which rules were never compared with a real
+    /// server.
+    pub(super) fn report(
+        &self,
+        behaviours: &[&'static Behaviour],
+        scenario: ScenarioRef<'_>,
+        plan: Option<&Plan>,
+    ) -> ScenarioComparison {
         // Behaviours can be held side by side only if their bins are equally wide.
         let widths = self.columns.iter().map(|column| column.series.exponent());
         let widest = widths.max().unwrap_or(0);
         let mut differences = self.differences().into_iter();
-        let columns = self.behaviours.iter().zip(&self.columns).enumerate();
+        let columns = behaviours.iter().zip(&self.columns).enumerate();
         let behaviours = columns.map(|(index, (behaviour, column))| {
             let against_first = (index > 0).then(|| {
-                Metric::ALL
-                    .into_iter()
-                    .filter_map(|metric| Some((metric.name().to_owned(), differences.next()?)))
-                    .collect()
+                let names = self.figures.iter().cloned();
+                names.zip(&mut differences).collect()
             });
-            let figures = Metric::ALL.into_iter().zip(&column.values);
+            let figures = self.figures.iter().zip(&column.values);
+            let mut errors = GroupTally::errors_of(&column.groups);
+            errors.extend(column.errors.clone());
             BehaviourColumn {
                 behaviour: behaviour.name.to_owned(),
-                not_compared: plan.not_compared(behaviour),
+                not_compared: plan.and_then(|plan| plan.not_compared(behaviour)),
                 verdicts: column.verdicts.clone(),
                 findings: column.found.report(),
                 figures: figures
-                    .map(|(metric, values)| (metric.name().to_owned(), Spread::of(values)))
+                    .map(|(name, values)| (name.clone(), Spread::of(values)))
                     .collect(),
                 client_read_outages: Spread::of_counts(&column.read_outages),
                 client_write_outages: Spread::of_counts(&column.write_outages),
                 groups: column.groups.iter().map(GroupTally::report).collect(),
-                errors: GroupTally::errors_of(&column.groups),
+                errors,
                 flagged_seeds: SeedList {
                     count: column.verdicts.flagged,
                     first: column.flagged.iter().map(u64::to_string).collect(),
@@ -234,9 +272,9 @@ impl Comparison {
             }
         });
         ScenarioComparison {
-            scenario: plan.name.clone(),
-            scenario_path: plan.path.clone(),
-            scenario_hash: format!("{:032x}", plan.hash),
+            scenario: scenario.name.to_owned(),
+            scenario_path: plan.map_or(scenario.path, |plan| &plan.path).to_owned(),
+            scenario_hash: scenario.hash.to_owned(),
             behaviours: behaviours.collect(),
         }
     }

@@ -1,14 +1,16 @@
 //! The state of a sweep on disk, from which it can go on.
 
-use rebound_sim::results::SweepTally;
+use rebound_sim::results::{Buckets, SweepTally};
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
 
 use super::SweepOptions;
+use crate::checkpoint::{CheckpointFile, Origin, State};
 use crate::error::Error;
-use crate::kept::Kept;
 use crate::ranges::Ranges;
 use crate::resume::Store;
 use crate::seeds::Seeds;
+use crate::stored::ScenarioRef;
 
 /// What a sweep has done so far, and of what.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -29,10 +31,31 @@ pub(crate) struct SavedSweep {
     pub finished: Ranges,
     /// Their sum.
     pub tally: SweepTally,
+    /// Read and write outages of `--detail` in format version 1, whose tally has no client groups
+    /// to derive them from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outages: Option<[Buckets; 2]>,
 }
 
-/// The format of a sweep's state.
-pub(crate) const SCHEMA: &str = "rebound.sweep-state/4";
+impl State for SavedSweep {
+    const KIND: &str = "rebound.sweep-state";
+    const JOB: &str = "sweep";
+
+    fn migrate(fields: &mut Map<String, Value>) {
+        let tally = fields.get_mut("tally");
+        let detail = tally.and_then(|tally| tally.get_mut("detail")?.as_object_mut());
+        let outages = detail.map(|detail| {
+            detail.insert("apart".to_owned(), json!({}));
+            ["read_outages", "write_outages"].map(|field| detail.remove(field))
+        });
+        fields.extend([
+            ("scenario_path".to_owned(), json!("")),
+            ("verify".to_owned(), json!(false)),
+            ("detail".to_owned(), json!(outages.is_some())),
+            ("outages".to_owned(), json!(outages)),
+        ]);
+    }
+}
 
 impl SavedSweep {
     /// A sweep that has not begun.
@@ -48,6 +71,16 @@ impl SavedSweep {
             detail: options.detail,
             finished: Ranges::default(),
             tally: SweepTally::default(),
+            outages: None,
+        }
+    }
+
+    /// Returns the scenario that was swept.
+    pub fn scenario(&self) -> ScenarioRef<'_> {
+        ScenarioRef {
+            name: &self.scenario,
+            path: &self.scenario_path,
+            hash: &self.scenario_hash,
         }
     }
 
@@ -77,16 +110,24 @@ impl SavedSweep {
     ///
     /// # Errors
     /// What differs.
-    pub fn is_alike(&self, other: &SavedSweep, kept: &Kept) -> Result<(), Error> {
+    pub fn is_alike(&self, other: &SavedSweep, kept: &CheckpointFile) -> Result<(), Error> {
         kept.agree([
             ("scenario", &*self.scenario, &*other.scenario),
             ("scenario hash", &self.scenario_hash, &other.scenario_hash),
             ("behaviour", &self.behaviour, &other.behaviour),
         ])?;
-        kept.begun_alike([
+        kept.check_flags([
             ("--verify", self.verify, other.verify),
             ("--detail", self.detail, other.detail),
         ])?;
+        self.check_sums(kept)
+    }
+
+    /// Checks that the tally counts as many runs as there are finished seeds.
+    ///
+    /// # Errors
+    /// If it does not.
+    pub fn check_sums(&self, kept: &CheckpointFile) -> Result<(), Error> {
         if !self.finished.in_order() || self.finished.count() != self.tally.verdicts().total() {
             return Err(kept.refusal("its seeds and its sums do not agree"));
         }
@@ -107,7 +148,11 @@ impl Keeper {
     /// # Errors
     /// If the file is of another sweep, or could never be written.
     pub fn open(options: &SweepOptions) -> Result<Keeper, Error> {
-        let store = Store::open(options.resume.as_deref(), "sweep", SCHEMA)?;
+        let store = Store::open(
+            options.resume.as_deref(),
+            SavedSweep::JOB,
+            Origin::current(),
+        )?;
         let state = SavedSweep::new(options).resumed(&store)?;
         Ok(Keeper { state, store })
     }

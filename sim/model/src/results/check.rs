@@ -114,9 +114,9 @@ impl Regressions {
     pub const SCHEMA: &str = "rebound.regressions/1";
 }
 
-/// A seed that is kept because of what it once showed.
+/// A seed that is kept because of what it once showed. An entry of the file may also have a model
+/// version and a schedule, which this type ignores.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub struct Regression {
     /// The scenario's path, relative to the regression file.
     pub scenario: String,

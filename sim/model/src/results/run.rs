@@ -11,9 +11,9 @@ use super::resyncs::Resyncs;
 use super::service::GroupReport;
 use strum::IntoStaticStr;
 
-/// The model's version, as reports and saved states carry it. Figures of different versions are
-/// not to be compared.
-pub const MODEL: &str = "1";
+/// The model version. One scenario, behaviour and seed give one trace and one set of findings within
+/// a version. `.ci/update-model --raise` raises it, and a test fails if a run changes without that.
+pub const MODEL: &str = "2";
 
 /// The verdict on a run.
 #[derive(

@@ -540,7 +540,7 @@ pub struct Phases {
     expecting = "the budget, which is an object"
 )]
 pub struct Budget {
-    /// Events. Default 5,000,000.
+    /// Events. Default 50,000,000.
     pub max_events: Option<u64>,
     /// Pending events, messages in flight and open connections at one time. Default 2,000,000.
     pub max_backlog: Option<u64>,

@@ -19,6 +19,8 @@ const COMMAND_OF_CLIENT: u64 = 288;
 const KEY_OF_NODE: u64 = 32;
 /// What the checks know of a key.
 const KEY_OF_CHECKS: u64 = 64;
+/// A key's slot in a node's table of values, which every run needs.
+const KEY_SLOT: u64 = 8;
 
 impl Plan {
     /// Bytes that the world of a run takes before anything has happened in it.
@@ -36,6 +38,17 @@ impl Plan {
     /// Bytes that a run may take at once, its history aside: with all clients at work, and all keys
     /// in use.
     pub fn memory_at_work(&self) -> u64 {
+        self.memory_with_keys_of(KEY_OF_CHECKS + KEY_OF_NODE * self.nodes.len() as u64)
+    }
+
+    /// Like [`Plan::memory_at_work`], without the snapshots, spare capacity and per-key check state
+    /// that many runs never have. A scenario is refused by this figure. A run that needs more is
+    /// stopped by its memory budget.
+    pub(crate) fn memory_required(&self) -> u64 {
+        self.memory_with_keys_of(KEY_SLOT * self.nodes.len() as u64)
+    }
+
+    fn memory_with_keys_of(&self, bytes_per_key: u64) -> u64 {
         let (mut connections, mut open, mut keys) = (0_u64, 0_u64, 0_u64);
         for group in &self.groups {
             let clients = u64::from(group.count);
@@ -45,10 +58,9 @@ impl Plan {
             let owners = if group.workload.own_keys { clients } else { 1 };
             keys += owners.saturating_mul(group.workload.keys.into());
         }
-        let key = KEY_OF_CHECKS + KEY_OF_NODE * self.nodes.len() as u64;
         self.memory_at_start()
             .saturating_add(connections.saturating_mul(CONNECTION))
             .saturating_add(open.saturating_mul(OPEN_COMMAND))
-            .saturating_add(keys.saturating_mul(key))
+            .saturating_add(keys.saturating_mul(bytes_per_key))
     }
 }

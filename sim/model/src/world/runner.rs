@@ -15,7 +15,7 @@ use crate::results::{
 use crate::scenario::{Plan, replay_command};
 use crate::trace::{Listener, Sink};
 use crate::valkey::Behaviour;
-use rebound_engine::{Agenda, Decided, Schedule, Stop, Time, Unnamed};
+use rebound_engine::{Agenda, Decided, Schedule, Stop, StreamValues, Time, Unnamed};
 use rebound_net::{HostId, Side};
 
 /// Runs one scenario under one behaviour, seed after seed.
@@ -56,6 +56,23 @@ impl Runner {
         self.agenda.chooser.record();
         let report = self.go(seed, sink);
         (report, self.agenda.chooser.take_recording())
+    }
+
+    /// Converts a positional schedule to named choices by running it. Also returns the number of
+    /// values that the run took from each stream.
+    pub fn import(
+        &mut self,
+        seed: u64,
+        streams: BTreeMap<String, StreamValues>,
+    ) -> (Schedule, BTreeMap<String, usize>) {
+        let imported: Vec<String> = streams.keys().cloned().collect();
+        self.agenda.reset(seed);
+        self.agenda.chooser.import(streams);
+        self.go(seed, &mut crate::trace::NoTrace);
+        let mut used = self.agenda.chooser.draws_by_stream();
+        used.retain(|stream, _| imported.binary_search(stream).is_ok());
+        let choices = self.agenda.chooser.take_recording();
+        (choices.into_iter().collect(), used)
     }
 
     /// Runs with a schedule's answers, and the calmest where it says nothing; `seed` only names the

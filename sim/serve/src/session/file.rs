@@ -44,6 +44,11 @@ impl SessionFile {
     /// What its `schema` says.
     pub const SCHEMA: &str = "rebound.session/1";
 
+    /// Returns the version of the model that served the session.
+    pub fn model(&self) -> &str {
+        &self.model
+    }
+
     /// The session. Messages call its scenario by `path`.
     ///
     /// # Errors

@@ -100,6 +100,16 @@ impl Session {
         };
         Some((setting.visited(&guests, recorded), wire))
     }
+
+    /// Accepts the replies that the current model gives to the recorded steps, so that
+    /// [`Session::judge`] succeeds. Returns whether they differ from the recorded replies.
+    pub fn accept_current_replies(&mut self) -> bool {
+        let steps = Replay::of(&self.steps);
+        let digest = Bridge::run(&self.setting, steps, &mut Climax::default()).digest();
+        let differ = digest != self.digest;
+        self.digest = digest;
+        differ
+    }
 }
 
 /// What clients must stay for: the last promotion or, without one, the first disturbance.

@@ -34,8 +34,9 @@ const MOST_BACKLOG: u64 = 100_000_000;
 
 /// Bytes of a run at most.
 const MOST_MEMORY: u64 = 1 << 40;
-/// Events of a run unless the scenario says otherwise: some seconds of work.
-const USUAL_EVENTS: u64 = 5_000_000;
+/// Events of a run unless the scenario says otherwise: about a minute of work. Lowering it
+/// would turn stored scenarios inconclusive.
+const USUAL_EVENTS: u64 = 50_000_000;
 /// Bytes of a run unless the scenario says otherwise.
 const USUAL_MEMORY: u64 = 900_000_000;
 
@@ -130,7 +131,7 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
 
 /// What a run may take is known before it runs.
 fn fits_memory(plan: &Plan) -> Result<()> {
-    let (needed, most) = (plan.memory_at_work(), plan.limits.max_memory);
+    let (needed, most) = (plan.memory_required(), plan.limits.max_memory);
     if needed <= most {
         return Ok(());
     }

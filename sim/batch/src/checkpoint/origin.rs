@@ -1,0 +1,48 @@
+//! The identity of the simulator that produced a checkpoint.
+
+use std::fmt;
+
+use rebound_sim::results::MODEL;
+use serde::{Deserialize, Serialize};
+
+/// Everything outside the scenario, the behaviour and the seed that determines a run.
+///
+/// Results are added up only if their origins are equal. A field that is added here must be
+/// skipped when it is absent, because checksums cover the serialized form.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Origin {
+    /// The model version.
+    pub model: String,
+    /// The release, for model version 1 only: two releases with different traces both used it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    release: Option<String>,
+}
+
+impl Origin {
+    /// Returns the origin of the runs that this program executes.
+    pub fn current() -> Origin {
+        Origin {
+            model: MODEL.to_owned(),
+            release: None,
+        }
+    }
+
+    /// Returns the origin of checkpoints from a release that did not record one.
+    pub(super) fn of_release(commit: &str) -> Origin {
+        Origin {
+            model: "1".to_owned(),
+            release: Some(commit.to_owned()),
+        }
+    }
+}
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "model version {}", self.model)?;
+        match &self.release {
+            Some(release) => write!(f, " (release {release})"),
+            None => Ok(()),
+        }
+    }
+}

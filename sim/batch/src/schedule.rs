@@ -1,0 +1,156 @@
+//! Reader for `--schedule`, which accepts three formats: the output of `run --record`, a regression
+//! file, and the positional schedules of release d236899.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use rebound_engine::{Schedule, StreamValues};
+use rebound_sim::results::{RecordedChoices, Regressions};
+use rebound_sim::scenario::quoted;
+use rebound_sim::world::Runner;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use crate::check::RegressionFile;
+use crate::error::Error;
+use crate::files;
+use crate::guard::guard_seed;
+use crate::verify::Case;
+
+const EXPECTED: &str = "a schedule";
+
+/// A schedule, ready to be followed.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct LoadedSchedule {
+    /// The named choices.
+    pub choices: RecordedChoices,
+    /// One line for each stream of a positional schedule with choices that have no counterpart in
+    /// the current model.
+    pub unconverted: Vec<String>,
+}
+
+/// The fields that identify a file's format.
+#[derive(Deserialize)]
+struct Format {
+    schema: Option<String>,
+    streams: Option<IgnoredAny>,
+}
+
+/// A schedule of release d236899: decimal values by stream name.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct PositionalSchedule {
+    streams: BTreeMap<String, Vec<String>>,
+}
+
+/// Reads the schedule at `path` for the run `case`.
+///
+/// # Errors
+/// If the file is in none of the formats, or has nothing that applies to `case`.
+pub fn read(path: &Path, case: &Case) -> Result<LoadedSchedule, Error> {
+    let error = match files::read_json(path, EXPECTED) {
+        Ok(choices) => {
+            return Ok(LoadedSchedule {
+                choices,
+                unconverted: Vec::new(),
+            });
+        }
+        Err(error) => error,
+    };
+    // A pipe cannot be read a second time.
+    let format = path.is_file().then(|| files::read_json(path, EXPECTED));
+    let Some(Ok(Format { schema, streams })) = format else {
+        return Err(error.into());
+    };
+    let (choices, unconverted) = match (schema.as_deref(), streams) {
+        (Some(Regressions::SCHEMA), _) => (from_regression_file(path, case)?, Vec::new()),
+        (None, Some(_)) => convert(path, files::read_json(path, EXPECTED)?, case)?,
+        (_, _) => return Err(error.into()),
+    };
+    let choices = RecordedChoices {
+        schema: RecordedChoices::SCHEMA.to_owned(),
+        scenario: case.plan.name.clone(),
+        behaviour: case.behaviour.name.to_owned(),
+        seed: case.seed.to_string(),
+        choices,
+    };
+    Ok(LoadedSchedule {
+        choices,
+        unconverted,
+    })
+}
+
+/// Returns the schedule of the entry with the scenario, behaviour and seed of `case`.
+fn from_regression_file(path: &Path, case: &Case) -> Result<Schedule, Error> {
+    let folder = path.parent().unwrap_or(path);
+    let mut entries = RegressionFile::read(path)?.into_iter().filter(|entry| {
+        let behaviour = rebound_sim::scenario::behaviour_named(&entry.behaviour);
+        entry.seed.parse() == Ok(case.seed)
+            && behaviour.is_ok_and(|behaviour| behaviour.name == case.behaviour.name)
+            && files::are_same(&folder.join(&entry.scenario), case.plan.path.as_ref())
+    });
+    entries.find_map(|entry| entry.schedule).ok_or_else(|| {
+        Error::Input(format!(
+            "{} has no entry with a schedule for {} under {}, seed {}: check --seed and --behaviour",
+            path.display(),
+            case.plan.path,
+            case.behaviour.name,
+            case.seed
+        ))
+    })
+}
+
+/// Converts a positional schedule to named choices, and lists the choices that are left over.
+fn convert(
+    path: &Path,
+    positional: PositionalSchedule,
+    case: &Case,
+) -> Result<(Schedule, Vec<String>), Error> {
+    let mut streams = BTreeMap::new();
+    for (name, texts) in &positional.streams {
+        let parse = |text: &String| {
+            text.parse().map_err(|_| {
+                Error::Input(format!(
+                    "{}: stream {} has the value {}: expected a decimal number below 2^64",
+                    path.display(),
+                    quoted(name),
+                    quoted(text)
+                ))
+            })
+        };
+        let values = texts.iter().map(parse).collect::<Result<_, Error>>()?;
+        streams.extend(interpret(name, values).map(|values| (name.clone(), values)));
+    }
+    let (schedule, used) = guard_seed(&case.plan, case.behaviour, case.seed, || {
+        Runner::new(Arc::clone(&case.plan), case.behaviour).import(case.seed, streams)
+    })?;
+    let has_values = positional.streams.values().any(|texts| !texts.is_empty());
+    if has_values && used.values().all(|used| *used == 0) {
+        return Err(Error::Input(format!(
+            "{}: none of the schedule's streams exists in {}: is it of another scenario?",
+            path.display(),
+            case.plan.path
+        )));
+    }
+    let unconverted = positional.streams.iter().filter_map(|(name, texts)| {
+        let (first, last) = (used.get(name).unwrap_or(&0) + 1, texts.len());
+        (first <= last).then(|| format!("{} (choices {first} to {last})", quoted(name)))
+    });
+    Ok((schedule, unconverted.collect()))
+}
+
+/// Returns the meaning that d236899 gave to the values of a stream. Returns `None` for Sentinel
+/// and cluster bus streams, on which the current model asks different questions.
+fn interpret(stream: &str, values: Vec<u64>) -> Option<StreamValues> {
+    let (kind, _) = stream.split_once('/')?;
+    let (_, purpose) = stream.rsplit_once('/')?;
+    match (kind, purpose) {
+        ("net", _) | ("client", "workload") => Some(StreamValues::Draws(values)),
+        ("client", "arrival" | "policy") | ("node", "phase") | ("fault", _) | ("engine", "tie") => {
+            Some(StreamValues::Offsets(values))
+        }
+        (_, _) => None,
+    }
+}

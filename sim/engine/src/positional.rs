@@ -1,0 +1,36 @@
+//! Positional schedules, which list each stream's values in the order in which they were used.
+//!
+//! A position means nothing without the run that asked the questions. So a positional schedule is
+//! converted to named choices by running it once and recording the answers.
+
+use std::collections::BTreeMap;
+
+use crate::named::Recording;
+
+/// The values of one stream of a positional schedule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StreamValues {
+    /// Raw draws, uniform over `u64`, from which each question derives its answer.
+    Draws(Vec<u64>),
+    /// Answers, each counted from the lowest answer that its question allows.
+    Offsets(Vec<u64>),
+}
+
+impl StreamValues {
+    /// Returns the values in order.
+    pub fn as_slice(&self) -> &[u64] {
+        match self {
+            StreamValues::Draws(values) | StreamValues::Offsets(values) => values,
+        }
+    }
+}
+
+/// The state of a conversion.
+#[derive(Debug)]
+pub(crate) struct Import {
+    /// The positional schedule, by stream name.
+    pub streams: BTreeMap<String, StreamValues>,
+    /// The named choices so far.
+    pub recording: Recording,
+}

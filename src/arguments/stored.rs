@@ -1,0 +1,54 @@
+//! Support for results that were stored earlier, perhaps by another model version.
+
+use std::sync::Arc;
+
+use rebound_batch::Error;
+use rebound_batch::stored::ScenarioRef;
+use rebound_sim::results::MODEL;
+use rebound_sim::scenario::{Plan, cut, plain};
+
+use crate::exit::Failure;
+use crate::library::BuiltIn;
+use crate::output::complain;
+
+/// Returns the predicate of a sentence about a result of model version `model`, or `None` if that
+/// is the current version.
+pub fn model_notice(model: &str) -> Option<String> {
+    (model != MODEL).then(|| {
+        format!(
+            "is from model version {}, and this Rebound has version {MODEL}: its seeds may give \
+             other runs now",
+            plain(&cut(model, 20))
+        )
+    })
+}
+
+/// Warns if `subject`, a result of model version `model`, is not from the current version.
+pub fn warn_if_other_model(subject: &str, model: &str) {
+    if let Some(notice) = model_notice(model) {
+        complain(&format!("{subject} {notice}"));
+    }
+}
+
+/// Looks for a checkpoint's scenario at its path and in the built-in library.
+///
+/// A missing or edited scenario only gets a warning, because the finished seeds are still valid.
+pub fn find_scenario(scenario: ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error> {
+    let error = match scenario.load() {
+        Ok(plan) => return Ok(Some(plan)),
+        Err(error) => error,
+    };
+    let built_in = BuiltIn::find(scenario.name).and_then(|built_in| built_in.load().ok());
+    let plan = built_in.filter(|plan| scenario.matches(plan));
+    if plan.is_none() && !scenario.path.is_empty() {
+        complain(&format!(
+            "{error}; the figures are complete, but replay commands need the original scenario"
+        ));
+    }
+    Ok(plan.map(Arc::new))
+}
+
+/// Returns the failure for a kind of checkpoint that the library reads and this program does not.
+pub fn unsupported() -> Failure {
+    Failure::usage("this kind of checkpoint has no report")
+}

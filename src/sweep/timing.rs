@@ -1,0 +1,43 @@
+//! The wall-clock figures that `sweep --timing` adds to the JSON report.
+
+use rebound_batch::SweepProgress;
+use rebound_sim::results::SweepReport;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// The report of a sweep: `rebound sweep --format json`.
+///
+/// Without `--timing` it is the same, byte for byte, however many threads or machines shared the
+/// work.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "SweepReport")]
+pub struct TimedReport<'a> {
+    #[serde(flatten)]
+    report: &'a SweepReport,
+    /// Wall time of this process's share of the sweep, in nanoseconds; only with `--timing`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    wall_ns: Option<u64>,
+    /// Events per second of wall time; only with `--timing`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    events_per_s: Option<f64>,
+    /// Seeds per second of wall time; only with `--timing`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seeds_per_s: Option<f64>,
+}
+
+impl<'a> TimedReport<'a> {
+    /// Adds the figures of `timing`, if given, to `report`.
+    pub fn new(report: &'a SweepReport, timing: Option<&SweepProgress>) -> TimedReport<'a> {
+        let rate = |count: u64, timing: &SweepProgress| {
+            let per_second = count as f64 / timing.elapsed.as_secs_f64().max(1e-9);
+            (per_second * 10.0).round() / 10.0
+        };
+        TimedReport {
+            report,
+            wall_ns: timing.map(|timing| timing.elapsed.as_nanos().try_into().unwrap_or(u64::MAX)),
+            events_per_s: timing.map(|timing| rate(timing.events, timing)),
+            seeds_per_s: timing.map(|timing| rate(timing.seeds, timing)),
+        }
+    }
+}

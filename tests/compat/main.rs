@@ -1,0 +1,10 @@
+//! Tests of the promises in `docs/stability.md`.
+//!
+//! Each directory in `releases/` holds files that one release wrote, and `offered.json`, which
+//! lists that release's commands, flags and names, and the shapes of its outputs.
+
+mod checkpoints;
+mod interface;
+mod model_version;
+mod release;
+mod stored;

@@ -1,0 +1,127 @@
+//! A temporary copy of one release's fixtures, in which the current binary runs.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use assert_cmd::Command;
+use serde_json::Value;
+use tempfile::TempDir;
+
+/// The scenario of most fixtures. It has a bounce under its own behaviour.
+pub const SMALL: &str = "scenarios/small.json";
+
+/// A copy of the fixtures of one release.
+pub struct Release {
+    /// The release's commit.
+    pub name: String,
+    directory: TempDir,
+}
+
+/// The result of one command.
+pub struct Outcome {
+    /// The exit code.
+    pub code: i32,
+    /// Standard output.
+    pub stdout: String,
+    /// Standard error.
+    pub stderr: String,
+}
+
+impl Release {
+    /// Copies the fixtures of every release.
+    pub fn all() -> Vec<Release> {
+        let entries = fs::read_dir(fixtures()).expect("the fixtures");
+        let names = entries.map(|entry| entry.expect("an entry").file_name());
+        let all: Vec<_> = names
+            .map(|name| Release::named(&name.to_string_lossy()))
+            .collect();
+        assert!(all.len() >= 2, "fixtures are missing");
+        all
+    }
+
+    /// Copies the fixtures of one release.
+    pub fn named(name: &str) -> Release {
+        let directory = tempfile::tempdir().expect("a temporary directory");
+        copy_tree(&fixtures().join(name), directory.path());
+        Release {
+            name: name.to_owned(),
+            directory,
+        }
+    }
+
+    /// Returns the path of a file in the copy.
+    pub fn path(&self, file: &str) -> PathBuf {
+        self.directory.path().join(file)
+    }
+
+    /// Reads a text file.
+    pub fn read(&self, file: &str) -> String {
+        fs::read_to_string(self.path(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
+    }
+
+    /// Reads a JSON file.
+    pub fn json(&self, file: &str) -> Value {
+        serde_json::from_str(&self.read(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
+    }
+
+    /// Writes a JSON file.
+    pub fn write(&self, file: &str, value: &Value) {
+        fs::write(self.path(file), value.to_string()).expect("a writable copy");
+    }
+
+    /// Runs the current binary with the space-separated arguments of `line`.
+    pub fn run(&self, line: &str) -> Outcome {
+        let output = Command::new(env!("CARGO_BIN_EXE_rebound"))
+            .current_dir(self.directory.path())
+            .env_clear()
+            .args(line.split(' '))
+            .timeout(Duration::from_secs(300))
+            .output()
+            .expect("the binary");
+        Outcome {
+            code: output.status.code().unwrap_or(-1),
+            stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
+            stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
+        }
+    }
+
+    /// Like [`Release::run`], and asserts that the exit code is one of `codes`.
+    #[track_caller]
+    pub fn expect(&self, line: &str, codes: &[i32]) -> Outcome {
+        let outcome = self.run(line);
+        assert!(
+            codes.contains(&outcome.code),
+            "{}: `{line}` exits with {}, not {codes:?}: {}{}",
+            self.name,
+            outcome.code,
+            outcome.stderr,
+            outcome.stdout
+        );
+        outcome
+    }
+
+    /// Runs `line` with `--format json`, asserts its exit code, and returns its output.
+    #[track_caller]
+    pub fn report(&self, line: &str, code: i32) -> Value {
+        let outcome = self.expect(&format!("{line} --format json"), &[code]);
+        serde_json::from_str(&outcome.stdout).expect("one JSON value")
+    }
+}
+
+fn fixtures() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/releases")
+}
+
+fn copy_tree(from: &Path, to: &Path) {
+    fs::create_dir_all(to).expect("a directory");
+    for entry in fs::read_dir(from).expect("a directory") {
+        let entry = entry.expect("an entry");
+        let target = to.join(entry.file_name());
+        if entry.path().is_dir() {
+            copy_tree(&entry.path(), &target);
+        } else {
+            fs::copy(entry.path(), target).expect("a copy");
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! Stored files keep opening: scenarios, schedules, results and recordings of every release.
+
+use rebound_sim::results::MODEL;
+use serde_json::{Value, json};
+
+use crate::release::{Release, SMALL};
+
+fn has_bounce(report: &Value) -> bool {
+    report["findings_total"]["bounce"].as_u64() > Some(0)
+}
+
+fn checks(report: &Value) -> Vec<&String> {
+    let totals = report["findings_total"].as_object().expect("an object");
+    totals.keys().collect()
+}
+
+#[test]
+fn scenarios_and_regression_files_run() {
+    for release in Release::all() {
+        assert!(has_bounce(&release.report(&format!("run {SMALL}"), 1)));
+        release.expect("run scenarios/cluster.json", &[0]);
+        release.expect("run scenarios/sentinel.json", &[0, 1]);
+        // Exit code 6 is the same findings with another trace, which `--bless` resolves.
+        let checked = release.expect("check --scenarios scenarios -j 1", &[0, 6]);
+        let names_model = checked.stdout.contains("in model version 1");
+        assert_eq!(names_model, checked.code == 6, "{}", checked.stdout);
+    }
+}
+
+#[test]
+fn large_scenarios_fit_the_default_budget() {
+    let release = Release::named("d236899");
+    release.expect("run ten-million-keys.json", &[0]);
+    let long = rebound_sim::scenario::load(&release.path("six-million-events.json"));
+    assert!(long.expect("a scenario").limits.max_events >= 50_000_000);
+}
+
+#[test]
+fn schedules_reproduce_their_findings() {
+    for release in Release::all() {
+        let now = release.report(&format!("run {SMALL} --schedule schedule.json"), 1);
+        assert_eq!(checks(&now), checks(&release.json("run.json")));
+    }
+}
+
+#[test]
+fn a_positional_schedule_decides_the_run_and_leftovers_are_named() {
+    let release = Release::named("d236899");
+    let line = format!("run {SMALL} --schedule schedule.json");
+    let trace = |seed| release.report(&format!("{line} --seed {seed}"), 1)["trace_hash"].clone();
+    let original = trace(1);
+    assert_eq!(trace(2), original);
+
+    let mut schedule = release.json("schedule.json");
+    schedule["streams"]["client/app/0/arrival"] = json!(["1000", "7"]);
+    schedule["streams"]["sentinel/tick"] = json!(["1", "2", "3"]);
+    release.write("schedule.json", &schedule);
+    assert_ne!(trace(1), original);
+    let stderr = release.expect(&line, &[1]).stderr;
+    for leftover in [
+        r#""client/app/0/arrival" (choices 2 to 2)"#,
+        r#""sentinel/tick" (choices 1 to 3)"#,
+    ] {
+        assert!(stderr.contains(leftover), "{stderr}");
+    }
+
+    for (streams, message) in [
+        (json!({"node/old/phase": ["soon"]}), "a decimal number"),
+        (json!({"node/other/phase": ["1"]}), "another scenario"),
+    ] {
+        release.write("schedule.json", &json!({"streams": streams}));
+        let stderr = release.expect(&line, &[2]).stderr;
+        assert!(stderr.contains(message), "{stderr}");
+    }
+}
+
+#[test]
+fn results_become_pages_that_name_their_model_version() {
+    let notice = format!("is from model version 1, and this Rebound has version {MODEL}");
+    for release in Release::all() {
+        for input in [
+            &format!("run.json --scenario {SMALL}"),
+            "sweep.json",
+            "sweep-detail.json",
+            "compare.json",
+            "check.json",
+            "sweep-state.json",
+            "compare-state.json",
+        ] {
+            let outcome = release.expect(&format!("report {input} --out page.html"), &[0]);
+            assert!(outcome.stderr.contains(&notice), "{input}");
+            assert!(release.read("page.html").contains(&notice), "{input}");
+        }
+        release.expect("report pages", &[0]);
+    }
+}
+
+#[test]
+fn a_finding_of_an_earlier_release_is_known_and_another_is_new() {
+    for release in Release::all() {
+        let sweep = format!("sweep {SMALL} --seeds 0..8 -j 1 --exit-zero-on-findings=known");
+        for earlier in ["sweep.json", "run.json", "sweep-state.json"] {
+            let line = format!("{sweep} --since {earlier}");
+            let stdout = release.expect(&line, &[0]).stdout;
+            assert!(stdout.contains("ongoing    bounce"), "{stdout}");
+            assert!(!stdout.contains("resolved"), "{stdout}");
+        }
+        let line = format!("{sweep} --since sweep.json --behaviour 7.2.7");
+        let stdout = release.expect(&line, &[1]).stdout;
+        assert!(stdout.contains("new        error-surfaced"), "{stdout}");
+        assert!(stdout.contains("resolved   bounce"), "{stdout}");
+    }
+}
+
+#[test]
+fn generated_scenarios_show_their_findings() {
+    let release = Release::named("5b112ed");
+    assert!(has_bounce(&release.report("run shrunk.json", 1)));
+    release.expect("run kept.json", &[1]);
+    let find = &release.json("swarm.json")["finds"][0];
+    let way = &find["ways"][0];
+    release.write("way.json", &way["scenario"]);
+    let seed = way["run_seed"].as_str().expect("a seed");
+    let run = release.report(&format!("run way.json --seed {seed}"), 1);
+    let check = find["same"]["check"].as_str().expect("a check");
+    assert!(run["findings_total"].get(check).is_some(), "{check}");
+}
+
+#[test]
+fn recordings_and_histories_open() {
+    for release in Release::all() {
+        release.expect("conform --recording recording.jsonl", &[0]);
+    }
+    let release = Release::named("5b112ed");
+    release.expect("check-history history.edn", &[0]);
+    assert!(has_bounce(&release.report("run session.json", 1)));
+}
+
+#[test]
+fn a_session_opens_when_another_model_version_replied_differently() {
+    let release = Release::named("5b112ed");
+    let digest = release.json("session.json")["digest"].to_string();
+    // The text is edited because `schema` has to remain the first field.
+    let changed = release.read("session.json").replace(&digest, r#""0""#);
+    std::fs::write(release.path("session.json"), &changed).expect("a writable copy");
+    let stderr = release.expect("run session.json", &[1]).stderr;
+    assert!(stderr.contains("replies differently"), "{stderr}");
+
+    let current = changed.replace(r#""model":"1""#, &format!(r#""model":"{MODEL}""#));
+    std::fs::write(release.path("session.json"), current).expect("a writable copy");
+    let stderr = release.expect("run session.json", &[2]).stderr;
+    assert!(stderr.contains("it has been edited"), "{stderr}");
+}
