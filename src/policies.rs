@@ -201,27 +201,18 @@ fn detail(out: &Output, preset: &Preset) -> String {
 mod tests {
     use rebound_sim::client::PRESETS;
 
-    /// The page has a row for each library that says which of its parameters nobody has looked up.
+    /// Sentinel and cluster presets are listed by their library's name, without the suffix.
     #[test]
-    fn the_page_says_what_was_not_looked_up() {
-        let page = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/clients.md");
-        let page = std::fs::read_to_string(page).expect("the page stands beside the code");
-        let mut missing = Vec::new();
+    fn the_manual_names_every_preset() {
+        let page = include_str!("../docs/reference/clients.md");
         for preset in PRESETS {
-            let Some(release) = preset.release else {
-                continue;
+            let is_listed = |line: &str| {
+                let has = |name: &str| line.contains(&format!("`{name}`"));
+                let by_library =
+                    |suffix: &str| has(suffix) && preset.name.strip_suffix(suffix).is_some_and(has);
+                has(preset.name) || by_library("-sentinel") || by_library("-cluster")
             };
-            let names = preset.not_looked_up();
-            let names: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
-            let row = format!("| `{}` | {release} | {} |", preset.name, names.join(", "));
-            if !page.lines().any(|line| line == row) {
-                missing.push(row);
-            }
+            assert!(page.lines().any(is_listed), "{}", preset.name);
         }
-        assert!(
-            missing.is_empty(),
-            "lacks these rows:\n{}",
-            missing.join("\n")
-        );
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! A [`Target`] is one reader, with what is done with what it read. Its body is written once. `cargo
 //! fuzz` looks for inputs that reach new code (`fuzz_targets/`); `cargo test` tries the corpus and the
-//! same changed inputs each time (`tests/targets.rs`). `docs/fuzzing.md` says how.
+//! same changed inputs each time (`tests/targets.rs`). See `docs/development/testing.md`.
 
 mod fuzzer;
 mod inputs;

@@ -132,7 +132,7 @@ const RULES: [Rule; 34] = [
 
 /// What the shortest cells of the table leave out.
 pub(super) const NOTES: &str = "T is cluster-node-timeout. (*) The process dies if T is below \
-     30 ms. (2) Also if only the sender's epoch is later. docs/model.md explains each rule.\n";
+     30 ms. (2) Also if only the sender's epoch is later. See docs/reference/server-model.md.\n";
 
 /// What a behaviour makes of each rule.
 pub(super) fn rules(

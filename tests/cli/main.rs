@@ -14,6 +14,7 @@ mod hostile;
 mod inputs;
 mod library;
 mod listed;
+mod manual;
 mod mistakes;
 mod mutants;
 mod outputs;

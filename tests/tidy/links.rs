@@ -8,15 +8,14 @@ use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, root, sources};
 
-/// Parts of pages that are written elsewhere than where they are read: the file, and the folder
-/// from which its links count.
-const PARTS: &[(&str, &str)] = &[("fidelity/head.md", "docs")];
-
 /// The pages whose code spans name places in this repository, and nothing in anybody else's.
 const ABOUT_THE_CODE: &[&str] = &[
     "CONTRIBUTING.md",
-    "docs/architecture.md",
-    "docs/determinism.md",
+    "docs/development/extending.md",
+    "docs/development/testing.md",
+    "docs/explanation/architecture.md",
+    "docs/explanation/determinism.md",
+    "docs/explanation/performance.md",
 ];
 
 /// How a place in this repository begins.
@@ -55,11 +54,7 @@ fn links(sources: &[Source], exists: &dyn Fn(&str) -> bool) -> Vec<Complaint> {
         .collect();
     let mut complaints = Vec::new();
     for (path, page) in &pages {
-        let part = PARTS.iter().find(|(part, _)| path.ends_with(part));
-        let folder = match part {
-            Some((_, folder)) => folder,
-            None => path.rsplit_once('/').map_or("", |(folder, _)| folder),
-        };
+        let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
         for (line, link) in &page.links {
             if is_address(link) {
                 continue;
@@ -76,8 +71,7 @@ fn links(sources: &[Source], exists: &dyn Fn(&str) -> bool) -> Vec<Complaint> {
                 complaints.push(Complaint::new(*path, *line, format!("`{link}`"), expected));
                 continue;
             };
-            // A part is headed by the page it becomes part of.
-            if let Some(page) = pages.get(target).filter(|_| part.is_none())
+            if let Some(page) = pages.get(target)
                 && !heading.is_empty()
                 && !page.anchors.contains(heading)
             {

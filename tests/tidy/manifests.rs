@@ -3,8 +3,6 @@
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Package, packages, read};
 
-const REASONS: &str = "docs/dependencies.md";
-
 #[test]
 fn packages_keep_the_workspaces_lints() {
     assert_none(packages().iter().filter_map(lints).collect());
@@ -12,10 +10,11 @@ fn packages_keep_the_workspaces_lints() {
 
 #[test]
 fn dependencies_have_reasons() {
-    let reasons = read(REASONS);
+    let manifest = |package: &Package| read(&package.path("Cargo.toml"));
+    let manifests: String = packages().iter().map(manifest).collect();
     let complaints = packages()
         .iter()
-        .flat_map(|package| dependencies(package, &reasons))
+        .flat_map(|package| dependencies(package, &manifests))
         .collect();
     assert_none(complaints);
 }
@@ -34,9 +33,10 @@ fn lints(package: &Package) -> Option<Complaint> {
     (inherited != Some(true)).then(complaint)
 }
 
-/// Dependencies that `reasons` does not name in the first cell of a row. Packages of this workspace
-/// need no reason.
-fn dependencies(package: &Package, reasons: &str) -> Vec<Complaint> {
+/// Finds dependencies that have no comment above them anywhere in `manifests`. Packages of this
+/// workspace need none.
+fn dependencies(package: &Package, manifests: &str) -> Vec<Complaint> {
+    let lines: Vec<&str> = manifests.lines().collect();
     let mut complaints = Vec::new();
     for section in ["dependencies", "dev-dependencies", "build-dependencies"] {
         let Some(named) = package
@@ -47,15 +47,15 @@ fn dependencies(package: &Package, reasons: &str) -> Vec<Complaint> {
             continue;
         };
         for (name, source) in named {
-            let quoted = format!("`{name}`");
-            let cells = reasons.lines().filter_map(|line| line.split('|').nth(1));
-            let given = cells.into_iter().any(|cell| cell.contains(&quoted));
+            let entry = format!("{name} = ");
+            let given = (lines.windows(2))
+                .any(|pair| pair[0].starts_with("# ") && pair[1].starts_with(&entry));
             if source.get("path").is_none() && !given {
                 complaints.push(Complaint::new(
                     package.path("Cargo.toml"),
                     1,
                     format!("`{name}` among the {section}"),
-                    format!("a row of {REASONS} with the reason"),
+                    "a comment above it with the reason",
                 ));
             }
         }
@@ -93,7 +93,7 @@ mod tests {
             "[dependencies]\nours = { path = \"../ours\" }\nserde = \"1\"\n\
              [dev-dependencies]\nrand = \"1\"",
         );
-        let found = dependencies(&package, "| `serde` | JSON |\n| `toml` | unlike `rand` |");
+        let found = dependencies(&package, "# Unlike rand.\nserde = \"1\"\nrand = \"1\"");
         assert_eq!(found.len(), 1, "{found:?}");
         assert_eq!(found[0].found, "`rand` among the dev-dependencies");
     }

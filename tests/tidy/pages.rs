@@ -7,7 +7,7 @@ use rebound_sim::results::{Cause, CheckId};
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, read, sources};
 
-const LIBRARY: &str = "docs/scenario-library.md";
+const LIBRARY: &str = "reports/scenarios.md";
 
 #[test]
 fn the_library_page_has_every_scenario() {
@@ -59,7 +59,7 @@ fn library(page: &str, files: &BTreeSet<&str>) -> Vec<Complaint> {
     let mut rows = BTreeSet::new();
     for (number, line) in page.lines().enumerate() {
         let Some(name) = line
-            .strip_prefix("| `")
+            .strip_prefix("| [`")
             .and_then(|row| row.split('`').next())
         else {
             continue;
@@ -107,12 +107,12 @@ fn check_pages(checks: &BTreeSet<&str>, pages: &BTreeSet<&str>, overview: &str) 
 
 #[test]
 fn a_scenario_without_a_row_and_a_row_without_a_scenario_are_seen() {
-    let page = "| scenario | what |\n|---|---|\n| `a` | x |\n| `b` | y |\n";
+    let page = "| scenario | what |\n|---|---|\n| [`a`](a) | x |\n| [`b`](b) | y |\n";
     assert!(library(page, &BTreeSet::from(["a", "b"])).is_empty());
     let found = library(page, &BTreeSet::from(["a", "c"]));
     let found: Vec<String> = found.iter().map(Complaint::to_string).collect();
     assert_eq!(found.len(), 2, "{found:?}");
-    assert!(found[0].starts_with("docs/scenario-library.md:4: found a row about `b`"));
+    assert!(found[0].starts_with("reports/scenarios.md:4: found a row about `b`"));
     assert!(found[1].starts_with("scenarios/c.json:1: "), "{found:?}");
 }
 

@@ -1,5 +1,5 @@
 //! A recording without what repeats itself: short enough to be kept in a repository, and with all
-//! that a comparison looks at. `docs/recordings.md` says what is left out.
+//! that a comparison looks at. `docs/reference/recording-format.md` says what is left out.
 //!
 //! Lines are kept as they were or left out, never changed.
 

@@ -3,7 +3,7 @@
 //! `t` is in milliseconds since the run's start, `who` says whose line it is: the bench that
 //! carries out the script (`lab`), its operator (`admin`), a server (`A`, `B`, …), the proxy in
 //! front of a server (`PA`, `PB`, …: whoever dials that server dials its proxy, except clients),
-//! and everybody else is a client. `docs/recordings.md` describes it for readers.
+//! and everybody else is a client. See `docs/reference/recording-format.md`.
 
 use std::collections::BTreeMap;
 

@@ -180,7 +180,7 @@ fn no_defect_is_forgotten() {
     assert_eq!(listed, Defect::ALL);
 }
 
-/// The table of `docs/mutate.md`.
+/// The table of `docs/reference/defects.md`.
 #[test]
 fn the_page_lists_each_defect() {
     let row = |defect: Defect| {
@@ -188,8 +188,11 @@ fn the_page_lists_each_defect() {
         format!("| `{name}` | {what} | {source} |\n")
     };
     let table: String = Defect::ALL.into_iter().map(row).collect();
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/mutate.md");
-    let page = std::fs::read_to_string(page).expect("docs/mutate.md can be read");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/defects.md");
+    let page = std::fs::read_to_string(page).expect("docs/reference/defects.md can be read");
     let is_there = page.contains(&table);
-    assert!(is_there, "docs/mutate.md lacks these rows:\n{table}");
+    assert!(
+        is_there,
+        "docs/reference/defects.md lacks these rows:\n{table}"
+    );
 }

@@ -88,16 +88,6 @@ fn every_file_says_what_it_is() {
 }
 
 #[test]
-fn every_file_is_in_the_documented_library() {
-    let page = folder().join("../docs/scenario-library.md");
-    let page = fs::read_to_string(page).expect("docs/scenario-library.md can be read");
-    for path in files() {
-        let name = plan_of(&path).name.clone();
-        assert!(page.contains(&format!("`{name}`")), "{name} is missing");
-    }
-}
-
-#[test]
 fn the_canary_is_flagged_under_every_behaviour() {
     let plan = plan("canary");
     let expected: BTreeSet<&str> = plan
@@ -534,14 +524,10 @@ fn slots_that_stay_in_their_shard_or_are_moved_on_are_no_undone_migration() {
     }
 }
 
-/// The page about the format: its example and the message that it quotes.
 #[test]
-fn the_page_about_scenarios_is_right() {
-    let page = fs::read_to_string(folder().join("../docs/scenarios.md")).expect("the page");
-    let (_, rest) = page.split_once("```json\n").expect("an example");
-    let (example, _) = rest.split_once("```").expect("its end");
-    let plan = parse(example, "example.json").unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(plan.expect.len(), 2);
+fn the_format_reference_quotes_a_real_error() {
+    let page = folder().join("../docs/reference/scenario-format.md");
+    let page = fs::read_to_string(page).expect("the page");
     let misspelt = r#"{
         "name": "test", "clients": [{"name": "app"}],
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],

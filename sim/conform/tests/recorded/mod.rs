@@ -35,10 +35,9 @@ fn all_agree() {
     assert!(compared >= 40_000, "only {compared} facts compared in all");
 }
 
-/// `docs/fidelity.md` says what is true.
 #[test]
-fn the_page_about_fidelity_is_true() {
-    fidelity::hold(recordings::agreements());
+fn the_report_on_recordings_is_current() {
+    fidelity::assert_report_is_current(recordings::agreements());
 }
 
 /// The rules of another version are no broken model, but they are not those of the recording.

@@ -6,6 +6,8 @@ use std::path::Path;
 
 use serde::Deserialize;
 
+const SOURCE_ONLY: &str = "S";
+
 /// What confirms a rule.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -23,12 +25,20 @@ pub struct Confirmed {
 }
 
 impl Confirmed {
-    /// Whether neither a test nor a real server has shown it.
-    pub fn is_by_nothing_seen(&self) -> bool {
-        self.tests.is_empty()
-            && self.recordings.is_empty()
-            && self.live.is_empty()
-            && self.not_kept.is_none()
+    /// Returns the letters for the Evidence column: recordings, live, tests, or only the source.
+    fn evidence(&self) -> String {
+        let kinds = [
+            ('R', !self.recordings.is_empty() || self.not_kept.is_some()),
+            ('L', !self.live.is_empty()),
+            ('T', !self.tests.is_empty()),
+        ];
+        let present = kinds.into_iter().filter(|(_, exists)| *exists);
+        let letters: String = present.map(|(letter, _)| letter).collect();
+        if letters.is_empty() {
+            SOURCE_ONLY.to_owned()
+        } else {
+            letters
+        }
     }
 }
 
@@ -117,16 +127,17 @@ pub fn mistakes(
 ) -> Vec<String> {
     let mut mistakes = Vec::new();
     for rule in rules {
-        if !confirmed.contains_key(&rule.rule) {
-            mistakes.push(format!(
-                "docs/model.md, {}: nothing is said of {:?}",
-                rule.section, rule.rule
-            ));
+        match confirmed.get(&rule.text).map(Confirmed::evidence) {
+            None => mistakes.push(format!("confirmed.json lacks {:?}", rule.text)),
+            Some(evidence) if evidence != rule.evidence => {
+                mistakes.push(format!("{:?}: the evidence is {evidence}", rule.text));
+            }
+            Some(_) => {}
         }
     }
     for (rule, by) in confirmed {
-        if !rules.iter().any(|r| r.rule == *rule) {
-            mistakes.push(format!("docs/model.md has no rule {rule:?}"));
+        if !rules.iter().any(|r| r.text == *rule) {
+            mistakes.push(format!("the page has no rule {rule:?}"));
         }
         let named = [
             ("test", &by.tests, &known.tests),
@@ -138,7 +149,7 @@ pub fn mistakes(
                 mistakes.push(format!("{rule:?}: there is no {what} {name:?}"));
             }
         }
-        if by.is_by_nothing_seen() && by.source_only.is_none() {
+        if by.evidence() == SOURCE_ONLY && by.source_only.is_none() {
             mistakes.push(format!(
                 "{rule:?}: nothing confirms it, and \"source_only\" does not say why"
             ));
