@@ -16,9 +16,9 @@ use crate::progress;
 /// Arguments of `rebound bisect`.
 #[derive(Args)]
 pub struct Arguments {
-    /// The scenario file
+    /// A scenario file, or the name of a built-in scenario
     scenario: PathBuf,
-    /// The seeds, from A up to but not including B, the same for every behaviour
+    /// The seeds to run under each version; B is excluded
     #[arg(long, value_name = "A..B", value_parser = seed_range, default_value = "0..20")]
     seeds: SeedRange,
     /// Only this seed
@@ -26,7 +26,7 @@ pub struct Arguments {
     seed: Option<u64>,
     #[command(flatten)]
     behaviour: BehaviourArgument,
-    /// The check whose finding is meant [default: that of the first finding]
+    /// The check to investigate [default: that of the first finding]
     #[arg(long, value_name = "CHECK", value_parser = checks())]
     check: Option<CheckId>,
     #[command(flatten)]
@@ -76,11 +76,11 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
         return text;
     }
     let heading = |words: &str| format!("\n{}\n", out.paint(Style::Bold, words));
-    text.push_str(&heading("Versions: how many runs have it"));
+    text.push_str(&heading("Runs with the finding, by version"));
     text.push_str(&table(&report.versions, report.seeds));
     for turn in &report.turns {
         text.push_str(&heading(&format!(
-            "{} has it, {} has not: rules that make the difference alone",
+            "Rules that differ between {} (affected) and {} (not affected)",
             turn.with, turn.without
         )));
         text.push_str(&rules(turn, report.seeds));
@@ -91,7 +91,7 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
         "Remedies, each added to {}",
         report.under.behaviour
     )));
-    text.push_str(&long_row("cure it", &names(&cures)));
+    text.push_str(&long_row("fix it", &names(&cures)));
     text.push_str(&long_row("do not", &names(&others)));
     text
 }
@@ -124,12 +124,12 @@ fn rules(turn: &Turned, seeds: u64) -> String {
     let (with, without) = (&turn.with, &turn.without);
     let told = |rule: &RuleTried| {
         let cures = match rule.runs_cured {
-            0 => format!("cures {with}"),
-            left => format!("leaves {with} with it in {left} of {seeds} runs"),
+            0 => format!("this change fixes {with}"),
+            left => format!("with this change, {with} still fails in {left} of {seeds} runs"),
         };
         let brings = match rule.runs_broken {
-            0 => format!("{without} without it still has not got it"),
-            runs => format!("{without} without it has it in {runs} of {seeds} runs"),
+            0 => format!("reverting it does not break {without}"),
+            runs => format!("reverting it breaks {without} in {runs} of {seeds} runs"),
         };
         let change = format!("{}: {} instead of {}", rule.rule, rule.without, rule.with);
         wrapped(&change, "  ") + &wrapped(&format!("{cures}; {brings}"), "      ")
@@ -138,7 +138,7 @@ fn rules(turn: &Turned, seeds: u64) -> String {
     let others = turn.rules.iter().filter(|rule| !matters(rule)).count() as u64;
     if others > 0 {
         text.push_str(&format!(
-            "  {} without effect alone\n",
+            "  {} with no effect in isolation\n",
             count(others, "other rule")
         ));
     }

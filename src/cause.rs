@@ -19,7 +19,7 @@ use crate::progress;
 pub struct Arguments {
     #[command(flatten)]
     run: SeededRun,
-    /// The check whose finding is meant [default: that of the run's first finding]
+    /// The check to investigate [default: that of the first finding]
     #[arg(long, value_name = "CHECK", value_parser = checks())]
     check: Option<CheckId>,
     #[command(flatten)]
@@ -52,7 +52,7 @@ fn explained(
     threads: usize,
     out: &Output,
 ) -> Result<CauseReport, Failure> {
-    session::refuse(case, "the search for a cause")?;
+    session::refuse(case, "root cause analysis")?;
     Ok(progress::alone(&case.title(), out, || {
         rebound_batch::cause(case, check, threads)
     })?)
@@ -60,20 +60,23 @@ fn explained(
 
 fn text(report: &CauseReport) -> String {
     let mut text = format!(
-        "{} under {}, seed {}: why {}\n",
+        "{} under {}, seed {}: root cause of {}\n",
         report.scenario, report.behaviour, report.seed, report.same
     );
     text.push_str(&row("found at", &instant(report.found_ns)));
     if report.futures > 0 {
-        text.push_str(&row("decided", &decided(report)));
+        text.push_str(&row("inevitable", &decided(report)));
         text.push_str(&curve(report));
     }
     for turn in &report.turns {
         text.push_str(&turned(turn, report.futures));
     }
-    text.push_str(&tried("choices, each made calm", &report.choices));
+    text.push_str(&tried(
+        "random choices, each reset to its default",
+        &report.choices,
+    ));
     if !report.steps.is_empty() {
-        text.push_str("\nsteps, each left out\n");
+        text.push_str("\nsteps, each removed in turn\n");
         for step in &report.steps {
             text.push_str(&wrapped(
                 &format!("{}: {}", step.words, fate(step.survives)),
@@ -89,23 +92,20 @@ fn decided(report: &CauseReport) -> String {
     let certain = |point: &&Point| point.alike == report.futures;
     let last_open = report.curve.iter().rposition(|point| !certain(&point));
     let inevitable = match last_open {
-        None => return "from the start: every other seed shows the same".to_owned(),
+        None => return "from the start: every other seed reproduces it".to_owned(),
         Some(last) => report.curve.get(last + 1),
     };
     match inevitable.and_then(|point| point.from_ns) {
-        Some(0) => "before the run began: by what the seed gives to it".to_owned(),
-        Some(from) => format!(
-            "at {}: from then on, every future shows the same",
-            instant(from)
-        ),
-        None => "never quite: some futures go another way until the end".to_owned(),
+        Some(0) => "from the start, given this seed's initial state".to_owned(),
+        Some(from) => format!("from {}: every continuation reproduces it", instant(from)),
+        None => "never: some continuations avoid it until the end".to_owned(),
     }
 }
 
 /// The share of futures, over the run's time.
 fn curve(report: &CauseReport) -> String {
     let mut text = format!(
-        "\nhow many of {} other futures show the same\n",
+        "\nrandom continuations that reproduce it, out of {}\n",
         report.futures
     );
     let mut last: Option<u64> = None;
@@ -136,7 +136,7 @@ fn turned(turn: &Turn, futures: u64) -> String {
         _ => format!("at {}", instant(turn.from_ns)),
     };
     let heading = format!(
-        "{when}: {} of {futures} futures, then {}",
+        "{when}: {} of {futures} continuations, then {}",
         turn.before, turn.after
     );
     let mut text = tried(&heading, &turn.choices);
@@ -167,7 +167,7 @@ fn tried(heading: &str, choices: &[ChoiceTried]) -> String {
     if others.len() > OTHERS {
         let _ = writeln!(
             text,
-            "  and {} more that do not matter alone",
+            "  and {} more that are not needed",
             others.len() - OTHERS
         );
     }
@@ -176,7 +176,7 @@ fn tried(heading: &str, choices: &[ChoiceTried]) -> String {
 
 fn fate(survives: bool) -> &'static str {
     match survives {
-        true => "does not matter alone",
-        false => "WITHOUT IT, the run does not show this",
+        true => "not needed",
+        false => "NEEDED, the finding disappears without it",
     }
 }

@@ -4,7 +4,7 @@ use std::io::{Write, stdout};
 use std::num::{IntErrorKind, ParseIntError};
 use std::process::ExitCode;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::arguments::{Format, Global};
 use crate::exit::{Exit, Failure};
@@ -14,8 +14,7 @@ use crate::{
     merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep, tui,
 };
 
-/// Simulates Valkey failovers, deterministically: finds bounced clients, reproduces them, and
-/// explains why.
+/// A deterministic simulator of Valkey failovers
 #[derive(Parser)]
 #[command(
     name = "rebound",
@@ -23,7 +22,7 @@ use crate::{
     subcommand_required = true,
     after_help = "Exit codes: 0 clean, 1 flagged, 2 bad usage or input, 3 inconclusive, \
                   4 nothing ran, 5 nondeterminism detected, 6 a regression drifted, \
-                  70 internal error. --git-bisect makes 125 of all but the first two."
+                  70 internal error."
 )]
 pub struct Cli {
     /// The options that every command has.
@@ -37,49 +36,49 @@ pub struct Cli {
 /// The commands.
 #[derive(Subcommand)]
 pub enum Command {
-    /// Run a scenario once: a summary, what was found and why
+    /// Run a scenario once and explain its findings
     Run(run::Arguments),
-    /// Run a scenario over a range of seeds, in parallel
+    /// Run a scenario over a range of seeds
     Sweep(sweep::Arguments),
-    /// Compare behaviours and remedies on the same seeds
+    /// Compare server versions and remedies on the same seeds
     Compare(compare::Arguments),
-    /// Put the results of several sweeps or comparisons together
+    /// Combine the shards of a sweep or comparison
     Merge(merge::Arguments),
     /// Print a run event by event
     Replay(replay::Arguments),
-    /// Say when it became inevitable that a run shows something, and what mattered
+    /// Find the root cause of a finding
     Cause(cause::Arguments),
-    /// Say which version, rule or remedy cures a finding, and which brings it
+    /// Find the version, rule or remedy that fixes a finding
     Bisect(bisect::Arguments),
-    /// Say which deliberately broken models scenarios notice, and which pass unseen
+    /// Test whether scenarios detect bugs injected into the model
     Mutate(mutate::Arguments),
-    /// Make a run as small as it can be while it still shows the same, as a scenario
+    /// Minimise a run while preserving its finding
     Shrink(shrink::Arguments),
-    /// Search every order in which things can happen, within bounds
+    /// Model-check every interleaving, within bounds
     Explore(explore::Arguments),
-    /// Make a page of a run, a sweep, a comparison or a check, to view in a browser
+    /// Write an HTML report of a run, sweep, comparison or check
     Report(report::Arguments),
     /// Step through a run in a terminal, forward and back
     Tui(tui::Arguments),
-    /// Run all regression seeds and scenario expectations
+    /// Test the expectations and regression seeds of a scenario folder
     Check(check::Arguments),
-    /// Decide whether recorded histories of any system are linearizable
+    /// Check recorded histories of any system for linearizability
     CheckHistory(check_history::Arguments),
     /// Compare the model with real servers, live or recorded
     Conform(conform::Arguments),
-    /// Put a real client library through a scenario, whose servers listen on loopback
+    /// Put a real client through a scenario, over loopback sockets
     Serve(serve::Arguments),
     /// List the built-in scenarios by topic, or print one to edit
     Scenarios(scenarios::Arguments),
-    /// Show the behaviours that a node can have, side by side
+    /// List the server versions and remedies that can be simulated
     Behaviours(behaviours::Arguments),
-    /// Show the client libraries that can be simulated, and where their parameters come from
+    /// List the client libraries that can be simulated
     Policies(policies::Arguments),
-    /// Print the JSON Schema of a file or of an output
+    /// Print the JSON Schema of a file or output format
     Schema(schema::Arguments),
-    /// Print a shell's completion script
+    /// Print a shell completion script
     Completions(completions::Arguments),
-    /// Print or write the manual's pages
+    /// Print or write the man pages
     Man(man::Arguments),
 }
 
@@ -165,10 +164,15 @@ fn told(error: &clap::Error) -> String {
         IntErrorKind::PosOverflow => "expected a smaller number",
         IntErrorKind::NegOverflow => "expected a larger number",
         IntErrorKind::Empty | IntErrorKind::InvalidDigit | IntErrorKind::Zero | _ => {
-            "expected a whole number from 0 on"
+            "expected a whole number, 0 or more"
         }
     };
     text.replacen(&number.to_string(), expected, 1)
+}
+
+/// Returns the definition of the command line, with its help.
+pub fn command() -> clap::Command {
+    crate::help::arrange(Cli::command())
 }
 
 /// Reads the command line; answers help and mistakes at once.
@@ -176,7 +180,9 @@ fn told(error: &clap::Error) -> String {
 /// # Errors
 /// The exit code, when there is nothing left to do.
 pub fn parse() -> Result<Cli, ExitCode> {
-    Cli::try_parse().map_err(|error| {
+    let matches = command().try_get_matches();
+    let cli = matches.and_then(|matches| Cli::from_arg_matches(&matches));
+    cli.map_err(|error| {
         let text = told(&error);
         if error.use_stderr() {
             let text = text.trim_end();

@@ -19,23 +19,23 @@ use crate::progress;
 /// Arguments of `rebound explore`.
 #[derive(Args)]
 pub struct Arguments {
-    /// The scenario file
+    /// A scenario file, or the name of a built-in scenario
     scenario: PathBuf,
     #[command(flatten)]
     behaviour: BehaviourArgument,
-    /// How many clients there are [default: as many as there is room for]
+    /// Number of clients [default: as many as --states allows]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(0..=8))]
     clients: Option<u8>,
-    /// How many commands each of them issues [default: as many as there is room for]
+    /// Commands per client [default: as many as --states allows]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=8))]
     commands: Option<u8>,
-    /// How many connections break, with what is on its way
+    /// How many connections may break
     #[arg(long, value_name = "N", default_value_t = 0)]
     losses: u8,
-    /// How many processes die; each is started again at some time
+    /// How many processes may crash and restart
     #[arg(long, value_name = "N", default_value_t = 0)]
     crashes: u8,
-    /// How often a timer comes while something else could happen
+    /// How many timers may fire while a message is in flight
     #[arg(long, value_name = "N", default_value_t = 0)]
     waits: u8,
     /// Only this check
@@ -47,10 +47,10 @@ pub struct Arguments {
     /// Stop when the search takes this many megabytes
     #[arg(long, value_name = "MB", default_value_t = 4_000, value_parser = clap::value_parser!(u32).range(1..))]
     memory: u32,
-    /// Write a run of each order that breaks a check to this folder, as a scenario
+    /// Save each counterexample in this folder, as a scenario
     #[arg(long, short, value_name = "FOLDER")]
     out: Option<PathBuf>,
-    /// Open a page at this port of this machine, on which to go from state to state
+    /// Serve an interactive state explorer on this local port
     #[arg(long, value_name = "PORT", conflicts_with_all = ["out", "check"])]
     browse: Option<u16>,
     #[command(flatten)]
@@ -128,18 +128,18 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         .iter()
         .partition(|check| check.broken.is_some());
     let size = format!(
-        "{} states, {} deep",
+        "{} states, depth {}",
         grouped(report.states),
         grouped(report.depth)
     );
     if !whole.is_empty() {
         let said = match report.complete {
             true => format!(
-                "no schedule within these bounds breaks {}: {size}",
+                "no interleaving within these bounds violates {}: {size}",
                 one_of(&whole)
             ),
             false => format!(
-                "stopped before the end, without an order that breaks {}: {size}",
+                "stopped early, without a counterexample for {}: {size}",
                 one_of(&whole)
             ),
         };
@@ -154,10 +154,7 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         }
     }
     if !out.quiet() && !report.left_out.is_empty() {
-        text.push_str(&format!(
-            "\n{}\n",
-            out.paint(Style::Bold, "Not a part of this")
-        ));
+        text.push_str(&format!("\n{}\n", out.paint(Style::Bold, "Ignored")));
         for left in &report.left_out {
             text.push_str(&wrapped(left, "  "));
         }
@@ -180,7 +177,7 @@ fn outlook(arguments: &Arguments, stopped: Stopped) -> String {
             format!("about {} states", grouped(states.next_multiple_of(round)))
         }
     };
-    format!("{why} At its last rate of growth, five more steps make {states}.")
+    format!("{why} At the current growth rate, five more steps would reach {states}.")
 }
 
 /// `bounce, lost-write or stuck-client`
@@ -216,7 +213,7 @@ fn told(
     order: &Counterexample,
 ) -> String {
     let heading = format!(
-        "{} breaks after {}",
+        "{} is violated after {}",
         check.name(),
         count(order.steps.len() as u64, "step")
     );
@@ -227,8 +224,10 @@ fn told(
         }
     }
     text.push_str(&match (&order.run, &arguments.out) {
-        (None, _) => "  no run with times was found that shows it\n".to_owned(),
-        (Some(_), None) => "  a run shows it: --out FOLDER keeps it as a scenario\n".to_owned(),
+        (None, _) => "  no timed run was found that reproduces it\n".to_owned(),
+        (Some(_), None) => {
+            "  a timed run reproduces it: --out FOLDER saves it as a scenario\n".to_owned()
+        }
         (Some(_), Some(folder)) => {
             let path = folder.join(file_name(report, check));
             format!("  rebound run {}\n", shell_path(&path.to_string_lossy()))

@@ -15,6 +15,7 @@ mod diagram;
 mod exit;
 mod explore;
 mod figures;
+mod help;
 mod html;
 mod internal;
 mod interrupts;
@@ -41,7 +42,6 @@ mod width;
 
 use std::process::ExitCode;
 
-use clap::CommandFactory;
 use cli::{Cli, Command};
 use exit::{Exit, Failure};
 use output::{Output, complain};
@@ -92,7 +92,7 @@ fn dispatch(command: Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Merge(arguments) => merge::run(&arguments, out),
         Command::Bisect(arguments) => bisect::run(&arguments, out),
         Command::Mutate(arguments) => mutate::run(&arguments, out),
-        Command::Man(arguments) => man::run(&arguments, Cli::command(), out),
+        Command::Man(arguments) => man::run(&arguments, cli::command(), out),
         Command::Serve(arguments) => serve::run(&arguments, out),
         Command::Conform(arguments) => conform::run(&arguments, out),
         Command::Report(arguments) => report::run(&arguments, out),
@@ -102,6 +102,6 @@ fn dispatch(command: Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Behaviours(arguments) => behaviours::run(&arguments, out),
         Command::Policies(arguments) => policies::run(&arguments, out),
         Command::Schema(arguments) => schema::run(&arguments, out),
-        Command::Completions(arguments) => completions::run(&arguments, Cli::command(), out),
+        Command::Completions(arguments) => completions::run(&arguments, cli::command(), out),
     }
 }

@@ -10,8 +10,7 @@ use crate::output::Output;
 /// Arguments of `rebound man`.
 #[derive(Args)]
 pub struct Arguments {
-    /// Write a page for each command to this folder, as rebound.1, rebound-run.1 and so on [default:
-    /// print the first page]
+    /// Write a page for each command to this folder [default: print rebound.1]
     #[arg(long, short, value_name = "FOLDER")]
     out: Option<PathBuf>,
 }

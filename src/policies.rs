@@ -15,7 +15,7 @@ use crate::output::{Output, Style};
 /// Arguments of `rebound policies`.
 #[derive(Args)]
 pub struct Arguments {
-    /// Show one of them, with all its parameters
+    /// Show one client library, with its parameters and their sources
     #[arg(value_name = "NAME")]
     name: Option<String>,
 }

@@ -27,39 +27,37 @@ use crate::progress;
 pub struct Arguments {
     #[command(flatten)]
     run: SeededRun,
-    /// Follow this client's commands (GROUP/NUMBER, or a number through all groups); may be
-    /// given more than once [default: the first flagged client]
+    /// Follow this client, such as app/3; can be repeated [default: the first flagged client]
     #[arg(long, value_name = "CLIENT")]
     client: Vec<String>,
-    /// Print only what concerns this node; may be given more than once
+    /// Print only events of this node; can be repeated
     #[arg(long, value_name = "NAME")]
     node: Vec<String>,
     #[command(flatten)]
     window: WindowArguments,
-    /// Print only this kind; may be given more than once
+    /// Print only this kind of event; can be repeated
     #[arg(long, value_name = "KIND", value_delimiter = ',')]
     kind: Vec<Kind>,
     /// Print at most N lines, or rows of a diagram
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
-    /// Print what nodes, operator and faults do, and one client's commands (the default)
+    /// Print nodes, operator, faults and one client's commands (the default)
     #[arg(long)]
     story: bool,
-    /// Print everything
+    /// Print every event
     #[arg(long)]
     all: bool,
-    /// Instead of the story, print the state of every node and client just before --until, or at
-    /// the end of the run
+    /// Print the state of every node and client at --until, or at the end
     #[arg(long, conflicts_with_all = ["extent", "kind", "limit", "from", "diagram"])]
     state: bool,
-    /// Draw a sequence diagram instead; --format mermaid or svg draws one as well
+    /// Draw a sequence diagram in the terminal
     #[arg(long)]
     diagram: bool,
     /// Width of a text diagram in columns [default: the terminal's, or 80]
     #[arg(long, value_name = "COLUMNS", value_parser = clap::value_parser!(u16).range(20..=2000),
           requires = "diagram")]
     width: Option<u16>,
-    /// Mark the instants at which it was decided what the run shows, as `rebound cause` finds them
+    /// Mark the turning points that `rebound cause` finds
     #[arg(long, conflicts_with_all = ["state", "diagram"])]
     cause: bool,
     /// Draw with ASCII only
@@ -80,13 +78,13 @@ enum Kind {
     Fault,
     /// Commands of applications, redirects, and outcomes
     Command,
-    /// Whether each server check passed, redirected, held or rejected a command
+    /// Whether a server passed, redirected, postponed or rejected a command
     Gate,
     /// Connections
     Connection,
     /// All other messages
     Message,
-    /// The instants that mattered, with --cause
+    /// The turning points, with --cause
     Cause,
 }
 

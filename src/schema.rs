@@ -24,7 +24,7 @@ use crate::sweep::TimedReport;
 /// Arguments of `rebound schema`.
 #[derive(Args)]
 pub struct Arguments {
-    /// Of what
+    /// The format
     of: Subject,
 }
 

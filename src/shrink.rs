@@ -21,7 +21,7 @@ use crate::progress;
 pub struct Arguments {
     #[command(flatten)]
     run: SeededRun,
-    /// The check whose finding is to stay [default: that of the run's first finding]
+    /// The check whose finding to preserve [default: that of the first finding]
     #[arg(long, value_name = "CHECK", value_parser = checks())]
     check: Option<CheckId>,
     /// Write the smallest run to this file, as a scenario [default: print it]
@@ -71,11 +71,11 @@ fn text(arguments: &Arguments, report: &ShrinkReport, quiet: bool) -> String {
             report.behaviour,
             report.seed,
             match report.complete {
-                true => "as small as it gets",
+                true => "minimised",
                 false => "stopped, with the smallest run so far",
             }
         );
-        text.push_str(&row("shows", &report.same.to_string()));
+        text.push_str(&row("finding", &report.same.to_string()));
         text.push_str(&row("before", &size(&report.before)));
         text.push_str(&row("after", &size(&report.after)));
         text.push_str(&row("tried", &count(report.trials, "run")));

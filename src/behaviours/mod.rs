@@ -26,7 +26,7 @@ use crate::width;
 /// Arguments of `rebound behaviours`.
 #[derive(Args)]
 pub struct Arguments {
-    /// Show one of them, or a version with remedies joined by +, in detail
+    /// Show one server version in detail, with any remedies joined by +
     #[arg(long, value_name = "NAME", alias = "behavior")]
     behaviour: Option<String>,
 }
@@ -206,7 +206,7 @@ fn rows(behaviours: &[&Behaviour]) -> Vec<(String, Vec<String>)> {
 }
 
 fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
-    let mut text = "The order in which a command meets each gate, and the rules:\n".to_owned();
+    let mut text = "The position of each gate in processCommand, and other rules:\n".to_owned();
     text.push_str(&columns(out, behaviours, &rows(behaviours)));
     let different = cluster::different(behaviours);
     text.push('\n');
@@ -272,7 +272,7 @@ fn description(out: &Output, behaviour: &Behaviour) -> String {
 
 fn detail(out: &Output, behaviour: &Behaviour) -> String {
     let mut text = description(out, behaviour);
-    text.push_str("\nA command meets these gates, in this order:\n");
+    text.push_str("\nA command passes these gates, in this order:\n");
     for (index, gate) in behaviour.gates.iter().enumerate() {
         text.push_str(&format!("  {}. {}\n", index + 1, gate.name()));
     }
@@ -344,7 +344,7 @@ fn failover_target(behaviour: &Behaviour) -> &'static str {
 
 fn demotion(behaviour: &Behaviour) -> &'static str {
     match behaviour.demotion {
-        Demotion::BeforeDialling => "before dialling",
+        Demotion::BeforeDialling => "before connecting",
         Demotion::WhenConnected => "when connected",
     }
 }

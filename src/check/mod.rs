@@ -28,10 +28,10 @@ pub struct Arguments {
     scenarios: PathBuf,
     #[command(flatten)]
     jobs: Jobs,
-    /// List what passed, too
+    /// Also list the cases that passed
     #[arg(long)]
     passed: bool,
-    /// Rewrite regressions.json to expect what is found now
+    /// Update regressions.json with the current results
     #[arg(long)]
     bless: bool,
     /// The formats for build servers.

@@ -64,7 +64,7 @@ pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, F
     for scenario in &list.scenarios {
         let (style, word) = match (scenario.live, scenario.cannot.is_empty()) {
             (true, _) => (Style::Good, "live  "),
-            (false, true) => (Style::Faint, "can be"),
+            (false, true) => (Style::Faint, "can   "),
             (false, false) => (Style::Doubtful, "cannot"),
         };
         let word = out.paint(style, word);

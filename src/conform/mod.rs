@@ -29,38 +29,37 @@ use crate::output::{Output, complain};
 #[derive(Args)]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["server", "recording", "list"]))]
 pub struct Arguments {
-    /// The scenario files [default: those of the folder that say "live": true]
+    /// Scenario files or built-in names [default: all with "live": true]
     #[arg(value_name = "SCENARIO")]
     scenarios: Vec<PathBuf>,
-    /// A valkey-server or redis-server binary to drive; may be given several times
+    /// A valkey-server or redis-server binary to run; can be repeated
     #[arg(long, value_name = "PATH")]
     server: Vec<PathBuf>,
-    /// A recording, or a folder of them, to compare instead; may be given several times
+    /// Compare a recording, or a folder of them, instead; can be repeated
     #[arg(long, value_name = "FILE|DIR", conflicts_with_all = ["server", "scenarios", "seed", "repeat", "record", "timeout"])]
     recording: Vec<PathBuf>,
-    /// Only list which scenarios can be driven, and which steps of the others cannot
+    /// List which scenarios can run on real servers, and why the others cannot
     #[arg(long, conflicts_with_all = ["server", "recording", "seed", "repeat", "record", "timeout"])]
     list: bool,
-    /// Instead of scenarios, draw a random one for each of these seeds
+    /// Generate a random scenario for each of these seeds
     #[arg(long, value_name = "A..B", requires = "server", conflicts_with_all = ["scenarios", "seed", "repeat", "record"])]
     random: Option<Seeds>,
-    /// Keep the scenarios drawn, and the smallest that differ with both sides' stories, in this
-    /// folder
+    /// Save the generated scenarios and minimised differences in this folder
     #[arg(long, value_name = "DIR", requires = "random")]
     out: Option<PathBuf>,
-    /// How many smaller scenarios to try for each that differs
+    /// How many smaller scenarios to try when minimising a difference
     #[arg(long, value_name = "N", requires = "random", default_value_t = 60)]
     tries: u32,
-    /// Repeat this run of the model, with its random faults
+    /// Repeat this simulated run, and confirm or refute its findings
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Compare with this behaviour, whatever version the server reports
+    /// Compare with this version of the model, whatever the server reports
     #[arg(long, value_name = "NAME", alias = "behavior")]
     behaviour: Option<String>,
     /// Run each scenario K times; with 5 or more, compare distributions too
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
     repeat: u32,
-    /// Keep the recordings in this folder
+    /// Save the recordings in this folder
     #[arg(long, value_name = "DIR")]
     record: Option<PathBuf>,
     /// How many seconds servers may take to start and to synchronize
@@ -86,7 +85,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .transpose()?;
     let worked = if arguments.recording.is_empty() {
         end_servers_on_signals(|| {
-            complain("stopped: the servers are ended and their folders removed");
+            complain("stopped: the servers were shut down and their folders removed");
         })?;
         work::run(arguments, forced, out)?
     } else {

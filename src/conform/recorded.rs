@@ -199,7 +199,7 @@ fn behaviour(lines: &[Line]) -> Result<&'static Behaviour, String> {
     let known = Behaviour::of_server(label).or_else(|| Behaviour::of_server(version));
     known.ok_or_else(|| {
         format!(
-            "the model knows no behaviour for version {} ({}); --behaviour NAME compares it with one \
+            "the model has no behaviour for version {} ({}); --behaviour NAME compares it with one \
              anyway",
             quoted(label),
             quoted(version)

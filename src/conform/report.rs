@@ -135,12 +135,12 @@ impl ConformReport {
         if once > 0 {
             let once = grouped(once as u64);
             text.push_str(&format!(
-                "{once} of those that agree differed, but not each time\n"
+                "{once} of those that agree differed intermittently\n"
             ));
         }
         if self.thrown_away > 0 {
             text.push_str(&format!(
-                "{} thrown away, because this program was late\n",
+                "{} discarded, because the machine was too busy to keep time\n",
                 count(self.thrown_away, "more run")
             ));
         }

@@ -114,7 +114,9 @@ impl Gathered {
         };
         let observations = match self.seed {
             None => compare(plan, binary.behaviour, &runs),
-            Some(_) => not_compared("with --seed clients choose the same in each run".to_owned()),
+            Some(_) => {
+                not_compared("with --seed, clients make the same choices in every run".to_owned())
+            }
         };
         let together = Together {
             source: binary.path.display().to_string(),

@@ -97,7 +97,7 @@ pub fn run(
         });
         let items: Vec<RandomTrial<'_>> = items.collect();
         let (runs, failure) = all(&items, arguments.jobs, out, |item| {
-            let name = || format!("while driving {}", random::name(item.seed));
+            let name = || format!("while running {}", random::name(item.seed));
             let looked = guard(name, || item.look(arguments.out.as_deref()))??;
             Ok(ConformRun::random(item.binary, looked))
         });
@@ -123,7 +123,7 @@ pub fn run(
     let envelopes = Envelopes::default();
     let gathered = Gathered::new(arguments.repeat, arguments.seed);
     let (runs, failure) = all(&items, arguments.jobs, out, |item| {
-        let name = || format!("while driving {}", item.plan.path);
+        let name = || format!("while running {}", item.plan.path);
         guard(name, || {
             item.work(arguments, patience, &envelopes, &gathered)
         })?
@@ -200,7 +200,7 @@ fn can_be_driven(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
         _ => format!(", and {} more", steps.len() - 1),
     };
     Err(Failure::usage(format!(
-        "{}: {}: cannot be driven on real servers: {}{more} (rebound conform --list {} lists all)",
+        "{}: {}: cannot run on real servers: {}{more} (rebound conform --list {} lists all)",
         plan.path,
         step.place,
         step.why,

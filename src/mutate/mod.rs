@@ -18,15 +18,15 @@ use crate::progress;
 /// Arguments of `rebound mutate`.
 #[derive(Args)]
 pub struct Arguments {
-    /// The scenario files
+    /// Scenario files or built-in names
     #[arg(required = true)]
     scenarios: Vec<PathBuf>,
-    /// The seeds, from A up to but not including B [default: those of `rebound check`]
+    /// The seeds; B is excluded [default: those of `rebound check`]
     #[arg(long, value_name = "A..B", value_parser = seed_range)]
     seeds: Option<SeedRange>,
     #[command(flatten)]
     behaviour: BehaviourArgument,
-    /// Only models with these defects, such as pause-lifted-early
+    /// Inject only these defects, such as pause-lifted-early
     #[arg(long, value_name = "DEFECT,…", value_delimiter = ',', value_parser = defect_named)]
     broken: Vec<Defect>,
     #[command(flatten)]

@@ -31,7 +31,7 @@ fn unexpected(out: &Output, scenario: &Mutated, seeds: &str) -> String {
         "{} under {}, seeds {seeds}: {}\n{}{}",
         scenario.scenario,
         scenario.behaviour,
-        out.paint(Style::Bad, "not as expected without any defect"),
+        out.paint(Style::Bad, "fails its expectations without any defect"),
         wrapped(&format!("expected {}", words(expected)), "  "),
         wrapped(&format!("found {}", words(found)), "  ")
     )
@@ -40,7 +40,7 @@ fn unexpected(out: &Output, scenario: &Mutated, seeds: &str) -> String {
 fn alone(out: &Output, scenario: &Mutated, seeds: &str) -> String {
     let number = |outcome| scenario.with(outcome).count();
     let mut text = format!(
-        "{} under {}, seeds {seeds}: {} noticed, {} unseen, {} not reached\n",
+        "{} under {}, seeds {seeds}: {} detected, {} survived, {} not reached\n",
         scenario.scenario,
         scenario.behaviour,
         number(Outcome::Noticed),
@@ -51,8 +51,8 @@ fn alone(out: &Output, scenario: &Mutated, seeds: &str) -> String {
         return text;
     }
     if scenario.expected.is_none() {
-        let how =
-            "Nothing is expected of it: a check notices what it finds in a broken model only.";
+        let how = "The scenario has no expectations, so any finding that only the mutant has counts as \
+             a detection.";
         text.push_str(&wrapped(how, "  "));
     }
     let noticed = |tried: &Tried| {
@@ -61,7 +61,7 @@ fn alone(out: &Output, scenario: &Mutated, seeds: &str) -> String {
         entry(&tried.defect, &format!("{by}, seed {seed}"))
     };
     let noticed: String = scenario.with(Outcome::Noticed).map(noticed).collect();
-    text.push_str(&part(out, "Noticed, by", &noticed));
+    text.push_str(&part(out, "Detected by", &noticed));
     let names = |outcome| -> Vec<&str> {
         let with = scenario.with(outcome);
         with.map(|tried| tried.defect.as_str()).collect()
@@ -74,7 +74,7 @@ fn alone(out: &Output, scenario: &Mutated, seeds: &str) -> String {
     let like_that = list(&names(Outcome::NotBroken));
     text + &part(
         out,
-        "No defect of this version, which does the same",
+        "Not applicable: this version already behaves that way",
         &like_that,
     )
 }
@@ -83,12 +83,15 @@ fn alone(out: &Output, scenario: &Mutated, seeds: &str) -> String {
 fn not_noticed(out: &Output, unseen: &[&str], not_reached: &[&str]) -> String {
     let what = |name: &&str| entry(name, Defect::named(name).map_or("", Defect::what));
     let unseen: String = unseen.iter().map(what).collect();
-    part(out, "Unseen: runs differ, and all is as expected", &unseen)
-        + &part(
-            out,
-            "Not reached: no run comes to the rule",
-            &list(not_reached),
-        )
+    part(
+        out,
+        "Survived: the runs differ, but every expectation holds",
+        &unseen,
+    ) + &part(
+        out,
+        "Not reached: no run exercises the rule",
+        &list(not_reached),
+    )
 }
 
 fn together(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
@@ -115,18 +118,18 @@ fn together(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
         tried += 1;
     }
     let mut text = format!(
-        "{}, seeds {seeds}: {number} of {} noticed\n",
+        "{}, seeds {seeds}: {number} of {} detected\n",
         count(scenarios.len() as u64, "scenario"),
-        count(tried, "broken model")
+        count(tried, "defect")
     );
     let blind = scenarios.iter().filter(|scenario| !scenario.can_fail());
     let blind: Vec<&str> = blind.map(|scenario| scenario.scenario.as_str()).collect();
     if !out.quiet() {
-        let heading = "Noticed, by how many scenarios, and the first of them";
+        let heading = "Detected: the number of scenarios, and the first one";
         text.push_str(&part(out, heading, &noticed));
         text.push_str(&not_noticed(out, &unseen, &not_reached));
     }
-    text + &part(out, "These scenarios notice nothing", &list(&blind))
+    text + &part(out, "These scenarios detect nothing", &list(&blind))
 }
 
 /// A heading and what is below it; nothing if that is empty.

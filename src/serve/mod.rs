@@ -38,9 +38,9 @@ use crate::{replay, report};
     REBOUND_SECONDS."
 )]
 pub struct Arguments {
-    /// The scenario file
+    /// A scenario file, or the name of a built-in scenario
     scenario: PathBuf,
-    /// A program to start, with its arguments; it is served until it ends
+    /// A client program to run, with its arguments
     #[arg(last = true)]
     program: Vec<OsString>,
     #[command(flatten)]
@@ -48,21 +48,19 @@ pub struct Arguments {
     /// Determines the scenario's delays, losses and faults
     #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = OneRun::SEED)]
     seed: u64,
-    /// Listen at this port and the following ones [default: any that are free]
+    /// The first port to listen on [default: any free ports]
     #[arg(long, value_parser = value_parser!(u16).range(1..))]
     port: Option<u16>,
-    /// Seconds of the scenario in a real second: 0.1 is ten times slower
+    /// Scenario seconds per real second; 0.1 is ten times slower
     #[arg(long, allow_negative_numbers = true, value_name = "FACTOR", default_value_t = 1.0, value_parser = pace)]
     pace: f64,
-    /// The scenario's group of clients whose start, paths and faults the real ones get [default: the
-    /// first]
+    /// The client group whose start node, paths and faults real clients get [default: the first]
     #[arg(long, value_name = "NAME")]
     group: Option<String>,
-    /// Turn away connections while this many are open
+    /// Refuse connections beyond this number
     #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = value_parser!(u16).range(1..))]
     max_connections: u16,
-    /// Write what the clients did to a file, which run, replay, report and tui take instead of a
-    /// scenario
+    /// Save the session, for run, replay, report and tui
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
     /// The formats for build servers.
@@ -183,7 +181,8 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
         }),
         None => (program.is_some() && !is_stopped()).then(|| Failure {
             exit: Exit::Inconclusive,
-            message: "the program still ran when the session ended, and was killed".to_owned(),
+            message: "the program was still running when the session ended, and was killed"
+                .to_owned(),
         }),
     };
     Ok((served, trouble))

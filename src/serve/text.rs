@@ -41,8 +41,7 @@ pub fn wire(report: &ServeReport) -> String {
     }
     if report.wire.keys_not_judged > 0 {
         let keys = count(report.wire.keys_not_judged as u64, "key");
-        let why =
-            format!("the reads of {keys}, which more than plain SET, DEL or INCR has written");
+        let why = format!("reads of {keys} written by commands other than plain SET, DEL or INCR");
         text += &long_row("not judged", &why);
     }
     if report.turned_away > 0 {
@@ -78,7 +77,7 @@ fn client(client: &ClientReport) -> String {
         ),
     };
     format!(
-        "{}{library} met {redirects}. It sent {} over {}. Error replies: {}.{gap}",
+        "{}{library} got {redirects}. It sent {} over {}. Error replies: {}.{gap}",
         client.name,
         count(client.requests, "request"),
         count(

@@ -20,18 +20,17 @@ use crate::progress;
 /// The options of a search.
 #[derive(Args)]
 pub struct SwarmArguments {
-    /// Search: let each seed add a few faults and operators' steps, most of them at the moments of
-    /// failovers
+    /// Search for bugs: add faults and operator commands to each seed, guided by coverage
     #[arg(long)]
     pub swarm: bool,
-    /// How many things a run adds at most (with --swarm)
+    /// The most faults and commands to add to a run (with --swarm)
     #[arg(long, value_name = "N", default_value_t = SwarmOptions::BUDGET, requires = "swarm",
           value_parser = clap::value_parser!(u32).range(1..=20))]
     budget: u32,
-    /// End when this many seeds in a row have seen nothing new (with --swarm)
+    /// Stop after this many seeds in a row without anything new (with --swarm)
     #[arg(long, value_name = "N", requires = "swarm", value_parser = clap::value_parser!(u64).range(1..))]
     until_covered: Option<u64>,
-    /// Write each way to each kind of finding to this folder, as a scenario (with --swarm)
+    /// Save a scenario for each way to trigger a finding in this folder (with --swarm)
     #[arg(long, value_name = "DIR", requires = "swarm")]
     keep: Option<PathBuf>,
 }

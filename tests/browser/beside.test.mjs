@@ -50,7 +50,7 @@ test("a cluster says who is failing for whom", async () => {
   const key = await page.locator("[data-bands]:visible").allTextContents();
   assert.ok(key.includes("failing for others") && !key.includes("two accept writes"), key.join());
   const a = page.locator("#states tr").first();
-  assert.match(await a.textContent(), /5,461 slots, epoch 1, takes the cluster for down, .*mark it as failed \(FAIL\)/);
+  assert.match(await a.textContent(), /5,461 slots, epoch 1, considers the cluster down, .*mark it as failed \(FAIL\)/);
   await page.locator("#canvas").hover({ position: { x: 620, y: 57 } });
   assert.match(await page.locator("#tip").textContent(), /^a: primary, cluster down: it reaches no majority/);
   await close();

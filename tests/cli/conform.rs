@@ -129,7 +129,7 @@ fn a_server_that_ends_or_hangs_is_quoted() {
     let ends = fake(&lab, "ends", VERSION, "echo 'FATAL: bad directive'; exit 1");
     let said = fails(&lab, &ends, &[]);
     assert!(
-        said.contains("ended at its start") && said.contains("bad directive"),
+        said.contains("exited during startup") && said.contains("bad directive"),
         "{said}"
     );
     let hangs = fake(&lab, "hangs", VERSION, "echo starting; exec sleep 600");
@@ -148,7 +148,11 @@ fn a_server_that_knows_no_clusters_is_quoted() {
     let server = fake(&lab, "old", VERSION, refuses);
     let ended = lab.run(&["conform", "--server", &server, CLUSTER]);
     assert_eq!(ended.code, 2, "{}", ended.stdout);
-    for part in ["ended at its start", "cluster-enabled yes", "Bad directive"] {
+    for part in [
+        "exited during startup",
+        "cluster-enabled yes",
+        "Bad directive",
+    ] {
         assert!(ended.stderr.contains(part), "{part}: {}", ended.stderr);
     }
 }

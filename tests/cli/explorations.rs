@@ -85,7 +85,7 @@ fn what_cannot_be_explored_is_refused() {
         (&["cluster.json"][..], "c has a cluster"),
         (
             &[CLEAN, "--check", "stale-read"],
-            "an order alone does not decide stale-read",
+            "model checking does not support stale-read",
         ),
         (&[CLEAN, "--clients", "9"], "--clients"),
         (&[CLEAN, "--browse", &port], "cannot be opened"),

@@ -174,7 +174,7 @@ fn what_is_no_history_is_refused_with_its_place() {
         (&["read.edn", "--model", "muetx"], "'mutex'"),
         (
             &["read.edn", "--initial", "["],
-            "the initial value is no EDN",
+            "the initial value is not valid EDN",
         ),
         (&["none.edn"], "cannot read none.edn"),
         (&["."], "directory"),

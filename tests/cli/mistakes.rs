@@ -35,7 +35,7 @@ fn a_mistake_is_answered_with_what_was_expected() {
         ),
         (
             &["run", CLEAN, "--seed", "x"],
-            "invalid value 'x' for '--seed <N>': expected a whole number from 0 on",
+            "invalid value 'x' for '--seed <N>': expected a whole number, 0 or more",
         ),
         (
             &["run", CLEAN, "--seed", "18446744073709551616"],

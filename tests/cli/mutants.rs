@@ -86,7 +86,8 @@ fn an_expectation_that_fails_without_any_defect_is_said_first() {
     lab.write("wrong.json", &wrong.to_string());
     let ended = lab.run(&[&["mutate", "wrong.json", CLEAN], FOUR].concat());
     assert_eq!(ended.code, 1, "{}", ended.stderr);
-    let first = "handover-slow under 8.0.0-rc1, seeds 0..2: not as expected without any defect\n  \
+    let first = "handover-slow under 8.0.0-rc1, seeds 0..2: fails its expectations without any \
+                 defect\n  \
                  expected every run clean\n  found 2 of 2 runs flagged";
     assert!(ended.stdout.starts_with(first), "{}", ended.stdout);
     assert!(

@@ -251,7 +251,7 @@ impl Envelope {
             };
             let differences = differs.then(difference).into_iter().collect();
             found.push(observation(
-                format!("timeline[{item}]: what it waits for"),
+                format!("timeline[{item}]: trigger"),
                 1,
                 differences,
             ));
@@ -285,7 +285,7 @@ impl Envelope {
                 model: alternatives(theirs.iter().map(|said| said.join("; "))),
             });
         }
-        let what = format!("{}: replies to its operator", self.name(node));
+        let what = format!("{}: replies to operator commands", self.name(node));
         Some(observation(what, own.len(), differences))
     }
 
@@ -363,7 +363,7 @@ impl Envelope {
             }]
         };
         observation(
-            "what the nodes are at the end".to_owned(),
+            "final node states".to_owned(),
             self.plan.nodes.len(),
             differences,
         )
@@ -467,7 +467,7 @@ impl Envelope {
         }
         let name = &self.plan.groups[group].name;
         observation(
-            format!("{name}: redirects and ends of commands"),
+            format!("{name}: redirects and command outcomes"),
             total as usize,
             differences,
         )

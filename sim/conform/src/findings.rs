@@ -32,12 +32,12 @@ pub const fn judged_live(check: CheckId) -> Result<(), &'static str> {
         CheckId::Linearizability => {
             Err("needs one clock for all clients and servers, to the microsecond")
         }
-        CheckId::DuplicateWrite => Err("needs what a server's data had before each write"),
+        CheckId::DuplicateWrite => Err("needs a server's dataset before each write"),
         CheckId::TwoInOneEpoch | CheckId::UnvotedElection => {
             Err("needs to know who voted for whom, which servers only write to their logs")
         }
-        CheckId::UndoneMigration => Err("needs each node's view of who has a slot, at each moment"),
-        CheckId::LostMessage => Err("needs each message's way through the servers"),
+        CheckId::UndoneMigration => Err("needs each node's view of slot ownership at every moment"),
+        CheckId::LostMessage => Err("needs each message's path through the servers"),
         CheckId::BudgetExceeded => Err("it concerns only the model's budget"),
     }
 }

@@ -242,7 +242,7 @@ fn check_time(index: usize, t: f64, latest: f64) -> Result<(), RecordingError> {
 fn check_once(index: usize, event: &Event, before: &[Line]) -> Result<(), RecordingError> {
     let second = |what: &str| {
         let found = format!("a second \"{what}\" line");
-        RecordingError::at(index, found, "one recording a file")
+        RecordingError::at(index, found, "one recording per file")
     };
     if matches!(event, Event::Meta { .. }) {
         return Err(second("meta"));

@@ -321,9 +321,9 @@ impl Sink for Seen {
                     CommandOutcome::Served => "served",
                     CommandOutcome::Error(error) => error.text(),
                     CommandOutcome::Redirect => "fails with a redirect",
-                    CommandOutcome::TimedOut => "fails without a reply in time",
-                    CommandOutcome::Disconnected => "fails with its connection",
-                    CommandOutcome::Unreachable => "fails without a connection",
+                    CommandOutcome::TimedOut => "times out",
+                    CommandOutcome::Disconnected => "loses its connection",
+                    CommandOutcome::Unreachable => "cannot connect",
                 };
                 self.class(at, client, kind, how, &path.unwrap_or_default());
             }

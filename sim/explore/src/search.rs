@@ -134,7 +134,7 @@ pub fn explore(
 fn not_explored(check: CheckId, known: &[CheckId]) -> String {
     let known: Vec<&str> = known.iter().map(|check| check.name()).collect();
     format!(
-        "an order alone does not decide {}: expected {}",
+        "model checking does not support {}: expected {}",
         check.name(),
         known.join(", ")
     )

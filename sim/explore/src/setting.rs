@@ -70,7 +70,7 @@ impl Setting {
     ) -> Result<Setting, String> {
         let whole = |what: &str| {
             Err(format!(
-                "{} has {what}: only standalone servers without it can be explored",
+                "{} has {what}: explore supports only plain standalone servers",
                 plan.name
             ))
         };
@@ -122,19 +122,22 @@ impl Setting {
         let gone = items.filter(|(_, item)| sure(&item.action).is_none());
         let mut left_out: Vec<String> = gone
             .map(|(place, _)| {
-                format!("timeline[{place}]: messages take as long as they like, and --losses says how many connections break")
+                format!(
+                    "timeline[{place}]: explore tries every delay, and --losses sets how many \
+                         connections break"
+                )
             })
             .collect();
         let waits = |item: &TimelineItem| matches!(item.occasion, Occasion::When { .. });
         if self.plan.timeline.iter().any(waits) {
             left_out.push(
-                "the occasions of steps: each is taken at any time after the one before".to_owned(),
+                "the triggers of steps: each step can happen at any time after the previous one"
+                    .to_owned(),
             );
         }
         if !self.plan.faults.specs.is_empty() {
-            left_out.push(
-                "faults that may happen: --losses, --crashes and --waits say what may".to_owned(),
-            );
+            left_out
+                .push("optional faults: use --losses, --crashes and --waits instead".to_owned());
         }
         left_out
     }
@@ -219,7 +222,8 @@ fn too_much(plan: &Plan, callers: &[Caller], bounds: Bounds) -> Option<String> {
         let programs = kinds.pow(bounds.commands.into());
         if programs > MOST_PROGRAMS {
             return Some(format!(
-                "{commands} commands of {kinds} kinds can be {programs} programs of a client: \
+                "{commands} commands of {kinds} kinds give {programs} command sequences per \
+                 client: \
                  expected at most {MOST_PROGRAMS}, with fewer commands or a smaller workload.mix"
             ));
         }

@@ -47,7 +47,7 @@ impl Setting {
             Step::Begin { client, start, .. } => {
                 let start = self.callers[usize::from(client)].start[usize::from(start)];
                 let at = &self.plan.addresses.entry(start).host;
-                format!("{} begins at {at}", self.client(client))
+                format!("{} starts at {at}", self.client(client))
             }
             Step::Deliver(place, way) => self.delivered(wire(place), way, now),
             Step::Sure => match &self.steps[usize::from(before.steps)].1 {
@@ -62,7 +62,7 @@ impl Setting {
             Step::Break(place) => {
                 let wire = wire(place);
                 let lost = match wire.is_busy() {
-                    true => ", and what is on its way is lost",
+                    true => ", losing the data in flight",
                     false => "",
                 };
                 let opener = self.opener(wire.opener);

@@ -84,7 +84,7 @@ impl History {
             }
             Some(initial) => {
                 let initial = owned(1, 1, edn::read_string(initial)).map_err(|mistake| {
-                    let why = format!("the initial value is no EDN: {}", mistake.what);
+                    let why = format!("the initial value is not valid EDN: {}", mistake.what);
                     Mistake::of_reading(why)
                 })?;
                 values.id(initial)
@@ -248,7 +248,7 @@ impl Reader {
             "append" if matches!(value, Edn::Str(_)) => Some(Effect::Append(values.id(value))),
             "append" => {
                 let found = shortened(&value);
-                let what = format!("{found} is appended, but a text is expected");
+                let what = format!("{found} is appended, but a string is expected");
                 return Err(Mistake::new(begin.line, what));
             }
             "cas" => {

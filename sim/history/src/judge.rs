@@ -208,7 +208,7 @@ impl History {
                 format!("{open} operations{on} were open at once, and the limit is {MOST_OPEN}")
             }
             Undecided::TooLong(open) => format!(
-                "the steps and the memory that are allowed were not enough to place one \
+                "the search ran out of steps or memory while placing one \
                  operation{on}, with {open} open at once"
             ),
         }

@@ -46,16 +46,16 @@ impl Mistake {
 
 fn words(code: &Code) -> String {
     let what = match code {
-        Code::HashMapDuplicateKey => "a key that the map has already",
-        Code::SetDuplicateKey => "an element that the set has already",
-        Code::InvalidChar => "a character that EDN does not have",
-        Code::InvalidEscape => "an escape that EDN does not have",
-        Code::InvalidKeyword => "a keyword that EDN does not have",
+        Code::HashMapDuplicateKey => "a duplicate map key",
+        Code::SetDuplicateKey => "a duplicate set element",
+        Code::InvalidChar => "an invalid character",
+        Code::InvalidEscape => "an invalid escape",
+        Code::InvalidKeyword => "an invalid keyword",
         Code::InvalidNumber | Code::InvalidRadix(_) => "a number that cannot be read",
-        Code::InvalidTag => "a tag that EDN does not have",
+        Code::InvalidTag => "an invalid tag",
         Code::UnexpectedEOF => "the end, with something still open",
         Code::UnmatchedDelimiter(found) => return format!("`{found}`, which closes nothing"),
-        Code::NoFloatFeature => "a number with a point",
+        Code::NoFloatFeature => "a floating-point number",
         _ => "something that is not EDN",
     };
     what.to_owned()

@@ -28,25 +28,25 @@ pub fn choice_in_words(name: &ChoiceName, answer: Answer) -> String {
         }
         "think" => format!("{subject} pauses {answer} after its {nth} command"),
         "gap" => format!("{subject} wants its {nth} command {answer} after the one before"),
-        "kind" => format!("the {nth} command of {subject} is number {answer} of its mix"),
-        "key" => format!("the {nth} command of {subject} is about key {answer}"),
-        "arrival" => format!("{subject} begins at {answer}"),
+        "kind" => format!("the {nth} command of {subject} is entry {answer} of its mix"),
+        "key" => format!("the {nth} command of {subject} uses key {answer}"),
+        "arrival" => format!("{subject} starts at {answer}"),
         "redirect-wait" => format!("{subject} follows its {nth} redirect after {answer}"),
-        "resend-wait" => format!("{subject} sends again {answer} after its {nth} interruption"),
-        "error-wait" => format!("{subject} tries again {answer} after its {nth} error"),
-        "application-wait" => format!("the application of {subject} tries again after {answer}"),
+        "resend-wait" => format!("{subject} resends {answer} after its {nth} interruption"),
+        "error-wait" => format!("{subject} retries {answer} after its {nth} error"),
+        "application-wait" => format!("the application of {subject} retries after {answer}"),
         "dial-wait" => {
-            format!("{subject} waits {answer} before it connects for the {nth} time again")
+            format!("{subject} waits {answer} before its {nth} reconnect")
         }
-        "guard-wait" | "epoch-wait" => format!("{subject} holds its {nth} bounce for {answer}"),
+        "guard-wait" | "epoch-wait" => format!("{subject} delays its {nth} bounce by {answer}"),
         "probe-wait" => format!("{subject} waits {answer} before it looks for a primary again"),
         "refresh-wait" => format!("{subject} waits {answer} before it asks for the slots again"),
         "refresh-at" => format!("{subject} asks node number {answer} for the slots"),
         "happens" => format!("the fault {subject} happens"),
-        "begins" => format!("the fault {subject} begins at {answer}"),
+        "begins" => format!("the fault {subject} starts at {answer}"),
         "lasts" => format!("the fault {subject} lasts {answer}"),
         "election-wait" => format!("{subject} waits {answer} before its {nth} election"),
-        "disk" => format!("{subject} writes its file in {answer} for the {nth} time"),
+        "disk" => format!("{subject} takes {answer} for its {nth} configuration write"),
         "cron" => format!("the cron of {subject} first runs {answer} late"),
         what => format!("{subject} has {answer} as its {nth} {what}"),
     }

@@ -121,7 +121,7 @@ impl Phrase for Reply {
                 epoch: said,
             } => say!(text, "+FULLRESYNC ", replid(id), " ", offset, epoch(said)),
             Reply::NewLine => say!(text, "an empty line (still alive)"),
-            Reply::Topology(_) => say!(text, "who serves each slot"),
+            Reply::Topology(_) => say!(text, "the slot map"),
             Reply::Reset => say!(text, "+RESET"),
             Reply::ConfigEpoch { bumped, epoch } => {
                 say!(text, if bumped { "+BUMPED " } else { "+STILL " }, epoch)
@@ -230,19 +230,19 @@ pub(super) fn failover(
     let phase = state.name();
     match how {
         FailoverEnd::Underway => match state {
-            FailoverState::NoFailover => format!("has no failover any more ({phase})"),
+            FailoverState::NoFailover => format!("is no longer failing over ({phase})"),
             FailoverState::WaitForSync => format!(
-                "begins a failover{towards} ({phase}): writes are paused until the replica has \
-                 acknowledged everything"
+                "begins a failover{towards} ({phase}): writes are paused until the replica \
+                 catches up"
             ),
             FailoverState::InProgress => format!(
-                "hands over to {target} ({phase}): it becomes its replica and asks it to take \
-                 over; writes stay paused"
+                "hands over to {target} ({phase}): it becomes a replica and asks the target to \
+                 take over; writes stay paused"
             ),
         },
         FailoverEnd::Forced => format!(
-            "hands over to {target} ({phase}) by FORCE, though that has not acknowledged everything: \
-             it becomes its replica and asks it to take over; writes stay paused"
+            "hands over to {target} ({phase}) by FORCE, although that replica has not caught up: \
+             it becomes a replica and asks the target to take over; writes stay paused"
         ),
         FailoverEnd::Success => format!(
             "sees its failover{towards} succeed ({phase}): {target} has promoted itself, and the \
@@ -252,8 +252,8 @@ pub(super) fn failover(
             format!("aborts its failover{towards} ({phase}): the pause is over")
         }
         FailoverEnd::TimedOut => format!(
-            "gives up its failover{towards} ({phase}): the time-out passed before the replica had \
-             acknowledged everything, and the pause is over"
+            "abandons its failover{towards} ({phase}): it timed out before the replica caught up, \
+             and the pause is over"
         ),
         FailoverEnd::Rejected => format!(
             "sees its failover{towards} fail ({phase}): {target} refused or the link broke, and \
@@ -292,9 +292,9 @@ impl Phrase for CommandOutcome {
             CommandOutcome::Served => say!(text, "is served"),
             CommandOutcome::Error(kind) => say!(text, "fails: ", kind.text()),
             CommandOutcome::Redirect => say!(text, "fails: the redirect reaches the application"),
-            CommandOutcome::TimedOut => say!(text, "fails: no reply in time"),
+            CommandOutcome::TimedOut => say!(text, "fails: the reply timed out"),
             CommandOutcome::Disconnected => say!(text, "fails: the connection is lost"),
-            CommandOutcome::Unreachable => say!(text, "fails: no connection can be made"),
+            CommandOutcome::Unreachable => say!(text, "fails: cannot connect"),
         }
     }
 }

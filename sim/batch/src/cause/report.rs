@@ -114,7 +114,8 @@ impl CauseReport {
                 command: None,
                 bounce: false,
                 words: format!(
-                    "DECIDES: of {} other futures {} had the {} before, and {} have it from here on{what}",
+                    "DECIDES: of {} random continuations, {} reproduce {} before this point and \
+                     {} after it{what}",
                     self.futures,
                     turn.before,
                     self.same.check.name(),

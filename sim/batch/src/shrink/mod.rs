@@ -188,7 +188,7 @@ pub(crate) fn chosen(report: &RunReport, check: Option<CheckId>) -> Result<&Find
                     found.join(" or ")
                 )
             }
-            (None, false) => format!("{run} was stopped before it showed anything"),
+            (None, false) => format!("{run} was stopped before it had a finding"),
         })
     })
 }

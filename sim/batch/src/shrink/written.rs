@@ -116,7 +116,7 @@ pub(crate) fn step_in_words(item: &Value) -> String {
         }
         (kind, _) => {
             let whom = match (field("from"), field("to")) {
-                (Some(from), Some(to)) => format!("what {from} opens to {to}"),
+                (Some(from), Some(to)) => format!("connections from {from} to {to}"),
                 (_, _) => field("node").unwrap_or_default(),
             };
             let lasts = field("lasts").map_or(String::new(), |lasts| format!(" for {lasts}"));

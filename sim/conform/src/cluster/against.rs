@@ -114,7 +114,7 @@ fn happenings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
             }
         }
     }
-    observation("what happens at the nodes".to_owned(), compared, differ)
+    observation("node events".to_owned(), compared, differ)
 }
 
 /// How often what happens only sometimes does.
@@ -138,7 +138,7 @@ fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
             ));
         }
     }
-    observation("how often things happen".to_owned(), keys.len(), differ)
+    observation("event frequencies".to_owned(), keys.len(), differ)
 }
 
 /// How probable it is that something which happens in this share of all runs happens in so many of
@@ -188,7 +188,7 @@ fn order(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
             }
         }
     }
-    observation("in which order".to_owned(), compared, differ)
+    observation("order of events".to_owned(), compared, differ)
 }
 
 /// What each node does to take over or to be replaced, one after the other: some run of the model has
@@ -397,11 +397,7 @@ fn endings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let winners = |run: &Known<'_>| run.story.winners();
     let (other, more) = among("by epoch: ", recorded, model, winners);
     differ.extend(more);
-    observation(
-        "who has which slots in the end".to_owned(),
-        one + other,
-        differ,
-    )
+    observation("final slot owners".to_owned(), one + other, differ)
 }
 
 fn replies(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {

@@ -13,11 +13,7 @@ use rebound_sim::valkey::NodeId;
 /// The rows of a comparison to which a single driven run is held. How long steps take, and the order
 /// of what happens at several nodes, are also the machine's, which may let a server wait. What
 /// clients are answered is compared with all their redirects elsewhere.
-const HELD: [&str; 3] = [
-    "what happens at the nodes",
-    "delays of elections",
-    "who has which slots in the end",
-];
+const HELD: [&str; 3] = ["node events", "delays of elections", "final slot owners"];
 
 /// Compares a driven run with the model's.
 pub(crate) fn hold(driven: &Story, model: &[Story]) -> Vec<Observation> {

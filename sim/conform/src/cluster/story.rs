@@ -111,11 +111,11 @@ impl Milestone {
         let node = &self.node;
         let nth = |epoch: &u64| epochs.iter().position(|e| e == epoch).unwrap_or(0) + 1;
         match &self.what {
-            What::Suspects(peer) => format!("{node} takes {peer} for failing"),
-            What::Fails(peer) => format!("{node} takes {peer} for failed"),
-            What::TakesBack(peer) => format!("{node} takes {peer} for healthy again"),
-            What::Down => format!("{node} takes the cluster for down"),
-            What::Up => format!("{node} takes the cluster for healthy"),
+            What::Suspects(peer) => format!("{node} marks {peer} PFAIL"),
+            What::Fails(peer) => format!("{node} marks {peer} FAIL"),
+            What::TakesBack(peer) => format!("{node} marks {peer} healthy again"),
+            What::Down => format!("{node} considers the cluster down"),
+            What::Up => format!("{node} considers the cluster healthy"),
             What::Plans {
                 rank, primaries, ..
             } => format!("{node} plans an election (rank {rank}, primary rank {primaries})"),
@@ -132,8 +132,8 @@ impl Milestone {
             What::TimesOut => format!("{node} gives up a manual failover"),
             What::Promoted => format!("{node} becomes a primary"),
             What::Demoted => format!("{node} becomes a replica"),
-            What::GoesOn => format!("{node} goes on with its new primary"),
-            What::StartsOver => format!("{node} gets everything from its new primary"),
+            What::GoesOn => format!("{node} resyncs partially with its new primary"),
+            What::StartsOver => format!("{node} resyncs fully with its new primary"),
             What::Learns(owner) => format!("{node} learns that {owner} has slots"),
         }
     }

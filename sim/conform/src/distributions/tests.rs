@@ -85,11 +85,7 @@ fn a_setting_that_only_moves_a_phase_within_its_range_is_found() {
     );
     let other = compare(&plan, behaviour, &runs(&scenario("600ms"), 1_000..1_040));
     let told = crate::rows(&other);
-    assert_eq!(
-        differing(&other),
-        ["b: how long it is what it is"],
-        "{told}"
-    );
+    assert_eq!(differing(&other), ["b: time spent in each state"], "{told}");
     assert!(told.contains("replica, link down: "), "{told}");
 }
 

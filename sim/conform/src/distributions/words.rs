@@ -10,7 +10,7 @@ impl Measure {
     pub(super) fn row(&self, plan: &Plan) -> String {
         match self {
             Measure::Phase(node, ..) => {
-                format!("{}: how long it is what it is", plan.node_name(*node))
+                format!("{}: time spent in each state", plan.node_name(*node))
             }
             Measure::Tries(from, to) => {
                 let (from, to) = (plan.node_name(*from), plan.node_name(*to));

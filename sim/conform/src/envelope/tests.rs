@@ -36,5 +36,5 @@ fn two_primaries_are_not_expected_where_polls_miss_them() {
 
 #[test]
 fn an_occasion_that_never_came_is_a_difference() {
-    assert_eq!(differing("1s", &[2]), ["timeline[2]: what it waits for"]);
+    assert_eq!(differing("1s", &[2]), ["timeline[2]: trigger"]);
 }

@@ -62,7 +62,8 @@ impl Binary {
                 .map(|one| one.name)
                 .collect();
             return Err(LiveError::new(format!(
-                "server {shown}: the model knows no behaviour for version {label}; there are {}; --behaviour NAME compares it with one of them anyway",
+                "server {shown}: the model has no behaviour for version {label}; there are {}; \
+                 --behaviour NAME compares it with one of them anyway",
                 known.join(", ")
             )));
         };

@@ -88,7 +88,7 @@ pub fn sound(run: &LiveRun) -> Vec<Observation> {
         model: "has no such reply".to_owned(),
     });
     vec![observation(
-        "replies that the model knows".to_owned(),
+        "replies known to the model".to_owned(),
         1,
         unknown.collect(),
     )]

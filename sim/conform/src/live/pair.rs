@@ -31,7 +31,7 @@ pub(super) async fn pair(
                 let mut server = stage.node(node).server.borrow_mut();
                 if !server.runs() {
                     let words = server.last_words();
-                    let why = format!("server {} ended at its start; {words}", server.name);
+                    let why = format!("server {} exited during startup; {words}", server.name);
                     let taken = words.contains("Address already in use");
                     return Err(if taken {
                         Trouble::PortTaken(why)

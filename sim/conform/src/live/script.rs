@@ -169,7 +169,7 @@ impl Script {
             Action::Restart(node) => self.restart(node),
             Action::Sentinel(which, ref action) => sentinels::act(self, which, action),
             Action::Operator(..) | Action::Point(..) | Action::Slow(..) | Action::HostDown(..) => {
-                stage.fail("the timeline has an item that no real server can be given".to_owned());
+                stage.fail("the timeline has a step that cannot run on real servers".to_owned());
             }
         }
     }

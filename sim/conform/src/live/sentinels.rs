@@ -175,7 +175,7 @@ pub(super) async fn gather(
             if !runs || Instant::now() > limit {
                 let words = watcher.server.borrow().last_words();
                 let why = format!(
-                    "Sentinel {} does not know everybody after {} s; {words}",
+                    "Sentinel {} has not discovered all instances after {} s; {words}",
                     called(id),
                     patience.as_secs()
                 );

@@ -53,7 +53,7 @@ fn happenings(recorded: &Story, model: &[Story]) -> Observation {
     differ.extend(missing.map(|(key, (_, latest))| {
         difference(*latest, format!("not \"{key}\""), "always, by then")
     }));
-    observation("what Sentinels say".to_owned(), said.len(), differ)
+    observation("Sentinel events".to_owned(), said.len(), differ)
 }
 
 /// The least and the most of some values, and how far beyond them others may lie.

@@ -337,8 +337,5 @@ fn another_owner_in_the_end_is_a_difference() {
         .filter(|o| o.differs())
         .map(|o| o.what.as_str());
     let differs: Vec<&str> = differs.collect();
-    assert!(
-        differs.contains(&"who has which slots in the end"),
-        "{differs:?}"
-    );
+    assert!(differs.contains(&"final slot owners"), "{differs:?}");
 }

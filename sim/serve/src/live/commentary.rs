@@ -98,7 +98,10 @@ impl OfClients {
         let mut words = match (reply, code) {
             (Reply::Redirect(redirect), _) => {
                 let to = setting.name(redirect.to);
-                format!("is sent from {server} to {to} (-{}): {said}", redirect.kind)
+                format!(
+                    "is redirected from {server} to {to} (-{}): {said}",
+                    redirect.kind
+                )
             }
             (_, Some(code)) => format!("gets -{code} from {server}: {said}"),
             (_, None) => format!("is served by {server} for the first time: {said}"),

@@ -74,7 +74,7 @@ fn bus(kind: BusKind) -> &'static str {
     match kind {
         BusKind::FailoverAuthRequest => "asks for a vote",
         BusKind::FailoverAuthAck => "a vote",
-        BusKind::FailoverAuthNack => "no vote",
+        BusKind::FailoverAuthNack => "vote refused",
         BusKind::Ping
         | BusKind::Pong
         | BusKind::Fail
@@ -87,7 +87,7 @@ fn bus(kind: BusKind) -> &'static str {
 fn stream(op: ReplOp) -> &'static str {
     match op {
         ReplOp::HandOver(_) => "a failover is in progress",
-        ReplOp::HandOverOff => "the failover is off",
+        ReplOp::HandOverOff => "failover cancelled",
         ReplOp::TakeOver(_) => "take over",
         ReplOp::Ping
         | ReplOp::GetAck
@@ -214,7 +214,7 @@ pub(super) fn cluster(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Str
         ClusterEvent::ElectionPlanned { delay, .. } | ClusterEvent::ElectionMoved { delay } => {
             format!("election in {delay}")
         }
-        ClusterEvent::ElectionReset { .. } => "gives up its election".to_owned(),
+        ClusterEvent::ElectionReset { .. } => "abandons its election".to_owned(),
         ClusterEvent::ElectionStarted { epoch } => format!("asks for votes, epoch {epoch}"),
         ClusterEvent::ElectionWon { epoch } => format!("election won, epoch {epoch}"),
         ClusterEvent::Voted { to, .. } => format!("votes for {}", names.node(to)),
@@ -234,7 +234,7 @@ pub(super) fn cluster(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Str
             if to == node {
                 format!("takes {slots}")
             } else {
-                format!("{slots} are {}'s now", names.node(to))
+                format!("{slots} now owned by {}", names.node(to))
             }
         }
         ClusterEvent::NodeMet { peer } => format!("knows {}", names.node(peer)),
@@ -246,7 +246,7 @@ pub(super) fn cluster(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Str
             MigrationStep::Exports => format!("sends slots {slots}"),
             MigrationStep::Imports => format!("gets slots {slots}"),
             MigrationStep::Pauses => "pauses writes".to_owned(),
-            MigrationStep::Grants => format!("lets slots {slots} go"),
+            MigrationStep::Grants => format!("releases slots {slots}"),
             MigrationStep::Succeeds => format!("slots {slots} have moved"),
             MigrationStep::Fails(_) => format!("slots {slots} stay"),
             MigrationStep::Undone => format!("loses slots {slots} again"),
@@ -280,12 +280,12 @@ pub(super) fn fault(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String
         FaultKind::Pause => "process stopped".to_owned(),
         FaultKind::Slow => "process slow".to_owned(),
         FaultKind::Crash | FaultKind::Shutdown => "process crashes".to_owned(),
-        FaultKind::HostDown => "machine silent".to_owned(),
+        FaultKind::HostDown => "host down".to_owned(),
         FaultKind::Restart => return ("process up again".to_owned(), NoteLook::Healed),
-        FaultKind::HostUp => return ("machine back".to_owned(), NoteLook::Healed),
+        FaultKind::HostUp => return ("host up".to_owned(), NoteLook::Healed),
         FaultKind::Healed => {
             let what = match of {
-                FaultKind::Pause => "process goes on".to_owned(),
+                FaultKind::Pause => "process resumes".to_owned(),
                 FaultKind::Slow => "process fast again".to_owned(),
                 FaultKind::Refuse => "accepts connections".to_owned(),
                 FaultKind::Cut

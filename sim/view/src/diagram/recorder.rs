@@ -139,7 +139,7 @@ impl Recorder {
         });
         for ((client, number), kind, told) in open.collect::<Vec<_>>() {
             self.commands.insert((client, number), told);
-            let label = format!("{}: no end", labels::command(kind, Some(number)));
+            let label = format!("{}: unfinished", labels::command(kind, Some(number)));
             let detail = format!("{label} by the end of the run");
             let of = Some((client, Some(number)));
             let look = NoteLook::Bad;

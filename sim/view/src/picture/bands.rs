@@ -184,7 +184,7 @@ fn wanted(node: &Node, state: &NodeState) -> Vec<(BandKind, String)> {
             LinkState::Down => (BandKind::LinkDown, format!("{}, link down", of("replica"))),
         }
     } else {
-        (BandKind::Absent, "not there".to_owned())
+        (BandKind::Absent, "down".to_owned())
     });
     let towards = match &state.target {
         Some(target) => format!("{} to {target}", state.failover),

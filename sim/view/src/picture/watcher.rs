@@ -52,11 +52,11 @@ impl Watcher {
             Note::Stopped => self.ails = Some((BandKind::Fault, "its process is stopped")),
             Note::Dies => {
                 *self = Watcher {
-                    ails: Some((BandKind::Absent, "not there")),
+                    ails: Some((BandKind::Absent, "down")),
                     ..Watcher::default()
                 };
             }
-            Note::HostDown => self.ails = Some((BandKind::Absent, "its machine is silent")),
+            Note::HostDown => self.ails = Some((BandKind::Absent, "its host is down")),
             Note::GoesOn | Note::StartsAgain | Note::HostUp => self.ails = None,
             Note::WaitPromotion
             | Note::Promoted
@@ -100,7 +100,7 @@ impl Watcher {
         let ails = self.ails.map(|(kind, words)| (kind, words.to_owned()));
         let tilt = self
             .tilt
-            .then(|| (BandKind::Fault, "only watches (TILT)".to_owned()));
+            .then(|| (BandKind::Fault, "in TILT mode".to_owned()));
         let failover = self
             .failover
             .clone()

@@ -170,14 +170,14 @@ impl Member {
                 ClusterHealth::Starting => Some("it has just started".to_owned()),
                 ClusterHealth::NotCovered => Some("not every slot is served".to_owned()),
                 ClusterHealth::InMinority => {
-                    Some("it reaches no majority of the primaries".to_owned())
+                    Some("it cannot reach a majority of the primaries".to_owned())
                 }
             },
             election: self.election.map(|election| match election {
                 Election::Planned => "waits to ask for votes".to_owned(),
-                Election::Asks { epoch, votes: 0 } => format!("asks for votes under epoch {epoch}"),
+                Election::Asks { epoch, votes: 0 } => format!("asks for votes in epoch {epoch}"),
                 Election::Asks { epoch, votes } => {
-                    format!("asks for votes under epoch {epoch}: {votes} given")
+                    format!("asks for votes in epoch {epoch}: {votes} given")
                 }
             }),
             possibly_failing_for: by(Doubt::PossiblyFailing),
@@ -213,8 +213,8 @@ impl MemberState {
         };
         let possibly = say(
             &self.possibly_failing_for,
-            "has not heard of it (PFAIL)",
-            "have not heard of it (PFAIL)",
+            "cannot reach it (PFAIL)",
+            "cannot reach it (PFAIL)",
         );
         let failed = say(
             &self.failed_for,
@@ -236,7 +236,7 @@ impl fmt::Display for MemberState {
         }
         parts.extend(self.election.clone());
         let down = self.down.as_ref();
-        parts.extend(down.map(|why| format!("takes the cluster for down, since {why}")));
+        parts.extend(down.map(|why| format!("considers the cluster down, because {why}")));
         parts.extend(self.doubts());
         f.write_str(&parts.join(", "))
     }

@@ -188,7 +188,7 @@ impl fmt::Display for NodeState {
     /// `a replica of new, failover-in-progress to new, link down, 3 commands postponed`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.up {
-            f.write_str("not there, was ")?;
+            f.write_str("down, was ")?;
         }
         match &self.replica_of {
             Some(primary) => write!(f, "{} of {primary}", self.role)?,

@@ -49,7 +49,7 @@ fn between_demotion_and_promotion_both_are_replicas() {
     assert_eq!(
         old.to_string(),
         "replica of new, failover-in-progress to new, link down, 22 postponed; \
-         its path to new is clogged: what travels is held"
+         its path to new is clogged: packets are held"
     );
     assert!(
         new.to_string().starts_with("replica of old, link up"),

@@ -8,11 +8,11 @@ impl Phrase for ClientNote {
     fn say(self, text: &mut Text<'_>) {
         let names = text.names;
         match self {
-            ClientNote::Heard { .. } => say!(text, "hears a message"),
+            ClientNote::Heard { .. } => say!(text, "receives a message"),
             ClientNote::SubscriptionLost { channel, again } => {
                 let then = match again {
                     true => "its library subscribes again",
-                    false if names.visit().is_some() => "it gives the channel up",
+                    false if names.visit().is_some() => "it does not resubscribe",
                     false => "the application is told",
                 };
                 say!(text, "has lost its subscription to channel ");

@@ -11,7 +11,7 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
     match what {
         ClusterEvent::PossiblyFailing { peer } => {
             format!(
-                "has not heard of {} for the node time-out (PFAIL)",
+                "has not heard from {} within the node timeout (PFAIL)",
                 names.node(peer)
             )
         }
@@ -24,7 +24,7 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
         ClusterEvent::Reachable { peer } => {
             format!("marks {} as reachable again", names.node(peer))
         }
-        ClusterEvent::State { state } => format!("takes the cluster {}", health(state)),
+        ClusterEvent::State { state } => format!("considers the cluster {}", health(state)),
         ClusterEvent::CannotFailOver { why } => {
             format!("does not stand for election: {}", why.in_words())
         }
@@ -41,15 +41,15 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
         }
         ClusterEvent::ElectionReset { epoch, why } => {
             let why = why.in_words();
-            format!("gives up its election (epoch {epoch}): {why}")
+            format!("abandons its election (epoch {epoch}): {why}")
         }
-        ClusterEvent::ElectionStarted { epoch } => format!("asks for votes under epoch {epoch}"),
+        ClusterEvent::ElectionStarted { epoch } => format!("asks for votes in epoch {epoch}"),
         ClusterEvent::ElectionWon { epoch } => format!("has won the election of epoch {epoch}"),
         ClusterEvent::Voted { to, epoch } => {
-            format!("votes for {} under epoch {epoch}", names.node(to))
+            format!("votes for {} in epoch {epoch}", names.node(to))
         }
         ClusterEvent::VoteRefused { to, epoch, why } => format!(
-            "refuses {} its vote under epoch {epoch}: {}",
+            "refuses to vote for {} in epoch {epoch}: {}",
             names.node(to),
             why.in_words()
         ),
@@ -64,10 +64,10 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
         }
         ClusterEvent::ManualFailoverEnded { how } => match how {
             ManualEnd::Over => "ends the manual failover".to_owned(),
-            ManualEnd::TimedOut => "gives up the manual failover: it has timed out".to_owned(),
+            ManualEnd::TimedOut => "abandons the manual failover: it timed out".to_owned(),
         },
         ClusterEvent::EpochTaken { epoch, .. } => {
-            format!("gives itself epoch {epoch} without a vote")
+            format!("bumps its epoch to {epoch} without a vote")
         }
         ClusterEvent::SlotsMoved {
             to, epoch, count, ..
@@ -77,13 +77,13 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
                 format!("takes {slots} under epoch {epoch}")
             } else {
                 format!(
-                    "learns that {slots} are {}'s now, under epoch {epoch}",
+                    "learns that {slots} now belong to {}, under epoch {epoch}",
                     names.node(to)
                 )
             }
         }
         ClusterEvent::NodeMet { peer } => {
-            format!("counts {} among its cluster's nodes", names.node(peer))
+            format!("adds {} to its node table", names.node(peer))
         }
         ClusterEvent::NodeForgotten { peer } => format!("forgets {}", names.node(peer)),
         ClusterEvent::ShardJoined { formed_by } => {
@@ -98,22 +98,20 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
 /// How far a slot migration is at one of its ends.
 fn migration(slots: SlotRange, peer: &str, step: MigrationStep) -> String {
     match step {
-        MigrationStep::Exports => format!("begins to move slots {slots} to {peer}"),
-        MigrationStep::Imports => format!("is to take slots {slots} from {peer}"),
+        MigrationStep::Exports => format!("starts exporting slots {slots} to {peer}"),
+        MigrationStep::Imports => format!("starts importing slots {slots} from {peer}"),
         MigrationStep::Pauses => {
-            format!("pauses writes, so that {peer} gets all there is in slots {slots}")
+            format!("pauses writes, so that {peer} can catch up on slots {slots}")
         }
         MigrationStep::Grants => format!("lets {peer} take slots {slots}; writes stay paused"),
         MigrationStep::Succeeds => {
-            format!("sees the migration of slots {slots} succeed, with {peer} at the other end")
+            format!("completes the migration of slots {slots} with {peer}")
         }
         MigrationStep::Undone => {
-            format!(
-                "loses slots {slots} again, which a migration had brought: {peer} has taken them"
-            )
+            format!("loses the migrated slots {slots} again: {peer} has taken them")
         }
         MigrationStep::Fails(why) => format!(
-            "gives up the migration of slots {slots}, with {peer} at the other end: {}",
+            "abandons the migration of slots {slots} with {peer}: {}",
             why.in_words()
         ),
     }
@@ -128,8 +126,8 @@ fn go_first(replicas: u64, primaries: u64) -> String {
     };
     let primaries = match primaries {
         0 => None,
-        1 => Some("those of another failed primary go first".to_owned()),
-        _ => Some(format!("those of {primaries} failed primaries go first")),
+        1 => Some("replicas of another failed primary go first".to_owned()),
+        _ => Some(format!("replicas of {primaries} failed primaries go first")),
     };
     let parts: Vec<String> = replicas.into_iter().chain(primaries).collect();
     match parts.is_empty() {
@@ -140,10 +138,10 @@ fn go_first(replicas: u64, primaries: u64) -> String {
 
 fn health(state: ClusterHealth) -> &'static str {
     match state {
-        ClusterHealth::Ok => "for healthy",
-        ClusterHealth::Starting => "for failed until it has looked",
-        ClusterHealth::NotCovered => "for failed: not every slot is served",
-        ClusterHealth::InMinority => "for failed: it reaches no majority of the primaries",
+        ClusterHealth::Ok => "healthy",
+        ClusterHealth::Starting => "down while it starts up",
+        ClusterHealth::NotCovered => "down: not every slot is served",
+        ClusterHealth::InMinority => "down: it cannot reach a majority of the primaries",
     }
 }
 
@@ -154,7 +152,7 @@ pub(super) fn why_rejected(error: ErrorKind) -> &'static str {
     } else if error == ErrorKind::TryAgain {
         "its slot is being moved, and some of its keys have moved already"
     } else if error == ErrorKind::ClusterDownUnbound {
-        "nobody serves its slot"
+        "no node serves its slot"
     } else {
         "the node considers the cluster down"
     }

@@ -100,16 +100,20 @@ impl Phrases<'_> {
                 state, target, how, ..
             } => say!(text, words::failover(names, state, target, how)),
             NodeNote::Repeated { peer, .. } => {
-                say!(text, "carries out a write of ", host(peer));
-                say!(text, " again: its data had it already");
+                say!(text, "executes a write from ", host(peer));
+                say!(text, " again: its dataset already contains it");
             }
             NodeNote::Published { peer, channel, .. } => {
-                say!(text, "takes a message for channel ", names.channel(channel));
+                say!(
+                    text,
+                    "publishes a message on channel ",
+                    names.channel(channel)
+                );
                 say!(text, " from ", host(peer));
             }
             NodeNote::Resync { peer, how } => match how.why_full() {
-                None => say!(text, "lets ", host(peer), " go on from where it was"),
-                Some(why) => say!(text, "has to send ", host(peer), " everything: ", why),
+                None => say!(text, "accepts a partial resync from ", host(peer)),
+                Some(why) => say!(text, "starts a full resync of ", host(peer), ": ", why),
             },
             NodeNote::Cluster(what) => say!(text, cluster::event(names, node, what)),
             NodeNote::Process(what) => say!(text, process::event(names, what)),
@@ -127,7 +131,7 @@ impl Phrases<'_> {
         let stalled = client.and_then(|client| self.run.stalled(client));
         stalled.map_or(String::new(), |command| {
             format!(
-                " (nothing has come of {} #{} for {})",
+                " ({} #{} has made no progress for {})",
                 command.kind.name(),
                 command.number,
                 at.since(command.last)
@@ -199,22 +203,15 @@ impl Phrases<'_> {
     /// Says that a node looks at a peer's command.
     fn asked(&self, name: &str, peer: &str, text: &mut Text<'_>) {
         let Some(Asked { number, ask, .. }) = self.run.asked() else {
-            return say!(text, "is asked ", name, " by ", peer);
+            return say!(text, "handles ", name, " from ", peer);
         };
         match ask {
-            Ask::First => say!(text, "is asked ", name, " #", number, " by ", peer),
-            Ask::Part => say!(text, "is asked ", name, " of #", number, " by ", peer),
+            Ask::First => say!(text, "handles ", name, " #", number, " from ", peer),
+            Ask::Part => say!(text, "handles ", name, " of #", number, " from ", peer),
             Ask::Again => say!(
-                text,
-                "is asked ",
-                name,
-                " #",
-                number,
-                " by ",
-                peer,
-                " again"
+                text, "handles ", name, " #", number, " from ", peer, " again"
             ),
-            Ask::Resumed => say!(text, "looks again at ", name, " #", number, " of ", peer),
+            Ask::Resumed => say!(text, "retries ", name, " #", number, " of ", peer),
         }
     }
 
@@ -230,7 +227,7 @@ impl Phrases<'_> {
         let (node, name) = (self.run.node(id), self.names.node(id));
         let is = Believes(belief, node.is.primary);
         match verdict {
-            GateVerdict::Passed => say!(text, ": all gates let it pass"),
+            GateVerdict::Passed => say!(text, ": it passes all gates"),
             GateVerdict::Redirected(gate, to) => {
                 say!(text, ": gate ", gate.name(), " redirects it to ", to);
                 say!(text, ", because ", name, " is ", is, " and ");
@@ -318,21 +315,21 @@ fn pause_comes_after(gate: Gate, behaviour: &Behaviour) -> bool {
 /// Says the rest of why a redirect is given, after what the node is.
 fn why_redirected(gate: Gate, kind: CommandKind, belief: Belief, node: &Node, text: &mut Text<'_>) {
     if gate == Gate::ClusterRedirect {
-        return say!(text, "its table of slots says so");
+        return say!(text, "its slot table says so");
     }
-    say!(text, "the client said CLIENT CAPA redirect");
+    say!(text, "the client sent CLIENT CAPA redirect");
     if !kind.flags().any(Flags::WRITE) && kind.flags().any(Flags::READ) {
         say!(text, " and not READONLY");
     }
     if belief.failover == FailoverState::InProgress && pause_comes_after(gate, node.behaviour) {
-        say!(text, "; the pause is looked at only later");
+        say!(text, "; the pause is checked only later");
     }
 }
 
 fn why_postponed(gate: Gate, belief: Belief, node: &Node) -> &'static str {
     match gate {
         Gate::StandaloneRedirect => match belief.failover {
-            FailoverState::InProgress => "its failover is in progress and will say where to",
+            FailoverState::InProgress => "its failover is in progress",
             FailoverState::NoFailover | FailoverState::WaitForSync => {
                 "its primary has announced a failover to it"
             }
@@ -361,8 +358,8 @@ fn why_postponed(gate: Gate, belief: Belief, node: &Node) -> &'static str {
 
 fn why_rejected(gate: Gate, error: ErrorKind) -> &'static str {
     match gate {
-        Gate::Authentication => "the connection has not said AUTH",
-        Gate::UnknownCommand => "this version does not have it",
+        Gate::Authentication => "the connection is not authenticated",
+        Gate::UnknownCommand => "this version lacks the command",
         Gate::NoMulti => "it may not be queued in a transaction",
         Gate::StandaloneRedirect => "the node is a replica",
         Gate::MinReplicas => "too few replicas are connected",

@@ -14,20 +14,20 @@ pub(super) fn event(names: Names<'_>, what: ProcessEvent) -> String {
             format!("loads {what}, which takes {takes}; until then it answers -LOADING")
         }
         ProcessEvent::WaitsToShutDown { replicas } => format!(
-            "is to shut down: it pauses writes, and waits for {}",
+            "starts to shut down: it pauses writes and waits for {}",
             match replicas {
-                1 => "a replica that lacks something".to_owned(),
-                _ => format!("{replicas} replicas that lack something"),
+                1 => "a lagging replica".to_owned(),
+                _ => format!("{replicas} lagging replicas"),
             }
         ),
         ProcessEvent::ReachedBy { name } => format!(
-            "is where {} leads from now on; open connections stay",
+            "is the new target of {}; open connections stay",
             names.address(name)
         ),
         ProcessEvent::ShutsDown { lagging } => match lagging {
-            0 => "shuts down; no replica lacks anything".to_owned(),
-            1 => "shuts down; one replica lacks something".to_owned(),
-            _ => format!("shuts down; {lagging} replicas lack something"),
+            0 => "shuts down; all replicas have caught up".to_owned(),
+            1 => "shuts down; one replica still lags".to_owned(),
+            _ => format!("shuts down; {lagging} replicas still lag"),
         },
     }
 }

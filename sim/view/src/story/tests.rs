@@ -202,10 +202,10 @@ fn a_failover_says_what_each_node_is() {
             "old starts as a primary (replid-0, offset 1000)",
             "new starts as a replica of old, link up (replid-0, offset 1000)",
             "old begins a failover to new (waiting-for-sync): writes are paused until the replica \
-             has acknowledged everything",
+             catches up",
             "old answers the operator's FAILOVER TO new 6379 TIMEOUT 10000: +OK",
-            "old hands over to new (failover-in-progress): it becomes its replica and asks it to \
-             take over; writes stay paused",
+            "old hands over to new (failover-in-progress): it becomes a replica and asks the \
+             target to take over; writes stay paused",
             "old demotes itself: it is a replica of new now, link down (replid-0, offset 1000); no \
              node is a primary, since new is a replica of old",
             "new promotes itself: it is a primary now (replid-0, offset 1000)",
@@ -227,17 +227,17 @@ fn a_redirect_names_its_gate_and_why() {
         gate(OLD, (1, CommandKind::Get), redirected, handing_over()),
     ]);
     let why = "gate StandaloneRedirect redirects it to new:6379, because old is a replica of new, \
-               failover-in-progress, link down and the client said CLIENT CAPA redirect";
+               failover-in-progress, link down and the client sent CLIENT CAPA redirect";
     let lines = told(&events);
     assert_eq!(
         lines[3..],
         [
             "app/0 issues SET #0".to_owned(),
-            format!("old is asked SET #0 by app/0: {why}; the pause is looked at only later"),
+            format!("old is asked SET #0 by app/0: {why}; the pause is checked only later"),
             "app/0 issues GET #1".to_owned(),
             format!(
-                "old is asked GET #1 by app/0: {why} and not READONLY; the pause is looked at \
-                 only later"
+                "old is asked GET #1 by app/0: {why} and not READONLY; the pause is checked only \
+                 later"
             ),
         ]
     );
@@ -314,7 +314,7 @@ fn commands_that_are_served_at_once_are_counted() {
             "app/0 … 1 command served at once until 0.003000s",
             "app/0 issues GET #1",
             "old starts as a primary (replid-0, offset 1000)",
-            "old is asked GET #1 by app/0: all gates let it pass (old is a primary)",
+            "old is asked GET #1 by app/0: it passes all gates (old is a primary)",
             "app/0 GET #1 is served, 3ms after it was issued",
             "app/0 … 3 commands served at once until 0.016000s",
         ]
@@ -454,7 +454,7 @@ fn the_operator_is_told_of() {
     let all = told_by("8.0.1", &Filter::all(), &events);
     assert_eq!(
         all[0],
-        "old is asked REPLICAOF by the operator: all gates let it pass (old is a primary)"
+        "old is asked REPLICAOF by the operator: it passes all gates (old is a primary)"
     );
 }
 
@@ -493,12 +493,12 @@ fn what_a_client_does_about_silence_is_told() {
         told_records("8.0.1", &Filter::story(vec![APP]), &records),
         [
             "app/0 issues GET #0",
-            "old is asked GET #0 by app/0: all gates let it pass (old is a primary)",
+            "old is asked GET #0 by app/0: it passes all gates (old is a primary)",
             "app/0 dials old (nothing has come of GET #0 for 5s)",
             "old learns that its connection with app/0 is closed (nothing has come of GET #0 for \
              5.001s)",
-            "old is asked GET #0 by app/0 again: all gates let it pass (old is a primary)",
-            "app/0 GET #0 fails: no reply in time, 3ms after it was issued",
+            "old is asked GET #0 by app/0 again: it passes all gates (old is a primary)",
+            "app/0 GET #0 fails: the reply timed out, 3ms after it was issued",
         ]
     );
 }
@@ -552,8 +552,8 @@ fn postponed_commands_are_followed() {
             "old is asked SET #0 by app/0: gate ClientPause postpones it, because writes are \
              paused for the failover (old is a primary, waiting-for-sync)",
             "old runs 1 command again that it had postponed",
-            "old looks again at SET #0 of app/0: gate StandaloneRedirect postpones it, because \
-             its failover is in progress and will say where to (old is a replica, \
+            "old retries SET #0 of app/0: gate StandaloneRedirect postpones it, because \
+             its failover is in progress (old is a replica, \
              failover-in-progress, link down)",
         ]
     );

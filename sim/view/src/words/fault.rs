@@ -38,8 +38,8 @@ pub(crate) fn fault(kind: FaultKind, to: Option<&str>) -> String {
         None => "its network".to_owned(),
     };
     match kind {
-        FaultKind::Cut => format!("{path} is cut: what travels is lost"),
-        FaultKind::Clog => format!("{path} is clogged: what travels is held"),
+        FaultKind::Cut => format!("{path} is cut: packets are dropped"),
+        FaultKind::Clog => format!("{path} is clogged: packets are held"),
         FaultKind::Spike => format!("{path} is slower"),
         FaultKind::Loss => format!("{path} loses more segments"),
         FaultKind::Reset => format!("{path} has its connections reset"),
@@ -47,10 +47,10 @@ pub(crate) fn fault(kind: FaultKind, to: Option<&str>) -> String {
         FaultKind::Pause => "its process is stopped".to_owned(),
         FaultKind::Slow => "its process becomes slow".to_owned(),
         FaultKind::Crash => "its process crashes".to_owned(),
-        FaultKind::Shutdown => "its process ends in order".to_owned(),
+        FaultKind::Shutdown => "its process exits cleanly".to_owned(),
         FaultKind::Restart => "its process is up again".to_owned(),
-        FaultKind::HostDown => "its machine falls silent".to_owned(),
-        FaultKind::HostUp => "its machine comes back".to_owned(),
+        FaultKind::HostDown => "its host goes down".to_owned(),
+        FaultKind::HostUp => "its host comes back".to_owned(),
         FaultKind::Healed => match to {
             Some(_) => format!("{path} is healed"),
             None => "it is back to normal".to_owned(),
@@ -66,7 +66,7 @@ mod tests {
     fn faults_say_what_happens_to_what_travels() {
         assert_eq!(
             fault(FaultKind::Clog, Some("b")),
-            "its path to b is clogged: what travels is held"
+            "its path to b is clogged: packets are held"
         );
         assert_eq!(fault(FaultKind::Crash, None), "its process crashes");
     }

@@ -270,7 +270,7 @@ impl Recorder {
             }
             NodeNote::Repeated { peer, .. } => {
                 let of = self.run.client_at(peer).map(|client| (client, None));
-                let label = "carries out a write again".to_owned();
+                let label = "executes a write again".to_owned();
                 let who = (who, NoteLook::State);
                 self.push_note(StoryKind::Gate, of, who, (label, line.words));
             }

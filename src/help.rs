@@ -1,0 +1,170 @@
+//! The layout of `--help`: commands grouped by task, examples, and only the options that apply.
+
+use clap::{Arg, Command};
+
+const GROUPS: &[(&str, &[&str])] = &[
+    ("Run scenarios", &["run", "sweep", "compare", "scenarios"]),
+    (
+        "Investigate a finding",
+        &["replay", "report", "tui", "shrink", "cause", "bisect"],
+    ),
+    ("Verify at scale", &["check", "explore", "mutate", "merge"]),
+    ("Test real software", &["serve", "conform", "check-history"]),
+    (
+        "Look things up",
+        &["behaviours", "policies", "schema", "completions", "man"],
+    ),
+];
+
+/// Each example starts with the command that it belongs to.
+const EXAMPLES: &[&str] = &[
+    "run handover-slow",
+    "run my-scenario.json --behaviour 9.1 --seed 7",
+    "sweep clean-failover --seeds 0..1000",
+    "sweep anything --swarm --seeds 0..100 --keep finds",
+    "compare handover-slow --seeds 0..20 --behaviours 8.0.0-rc1,8.0.1",
+    "scenarios",
+    "scenarios clean-failover > my-scenario.json",
+    "replay handover-slow --from 1s --limit 20",
+    "replay handover-slow --format svg > run.svg",
+    "report handover-slow --open",
+    "report handover-slow --seeds 0..100 --out sweep.html",
+    "tui handover-slow",
+    "shrink handover-slow --out small.json",
+    "cause clean-failover --behaviour 8.0.0-rc1 --seed 25",
+    "bisect handover-slow --seed 1",
+    "check --scenarios my-scenarios",
+    "check --junit rebound.xml --sarif rebound.sarif",
+    "explore clean-failover --clients 1 --commands 1 --losses 1",
+    "mutate clean-failover",
+    "merge 1.json 2.json 3.json",
+    "serve clean-failover -- python3 client.py",
+    "serve clean-failover --port 7000 --pace 0.1",
+    "conform --server /usr/bin/valkey-server clean-failover",
+    "conform --list",
+    "check-history history.edn",
+    "behaviours --behaviour 9.1+target-holds",
+    "policies ioredis-cluster",
+    "schema scenario > scenario.schema.json",
+    "completions bash > ~/.local/share/bash-completion/completions/rebound",
+    "man --out man1",
+];
+
+/// Whether a global option changes what `command` does. Every command accepts all of them.
+fn applies(option: &str, command: &str) -> bool {
+    let prints_a_file = matches!(command, "schema" | "completions" | "man");
+    let is_a_listing = prints_a_file || matches!(command, "behaviours" | "policies" | "scenarios");
+    match option {
+        "format" => !prints_a_file && command != "tui",
+        "quiet" => !is_a_listing && command != "tui",
+        "git_bisect" => matches!(
+            command,
+            "run" | "sweep" | "check" | "explore" | "conform" | "serve" | "check-history"
+        ),
+        "color" => !prints_a_file && !matches!(command, "report" | "shrink" | "cause"),
+        _ => true,
+    }
+}
+
+/// Adds the command groups and the examples to the program's help.
+pub fn arrange(program: Command) -> Command {
+    let template = format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{}\
+         Start with `rebound run handover-slow`. For options and examples, run \
+         `rebound COMMAND --help`.\n\nOptions:\n{{options}}{{after-help}}",
+        command_list(&program)
+    );
+    let globals: Vec<Arg> = program.get_arguments().cloned().collect();
+    program
+        .help_template(template)
+        .mut_args(|option| describe(option, None))
+        .mut_subcommands(|command| {
+            let name = command.get_name().to_owned();
+            // A command's own copy of a global option takes the place of the inherited one.
+            let options = globals.iter().cloned();
+            let command = command.args(options.map(|option| describe(option, Some(&name))));
+            let mut after = examples(&name);
+            if let Some(notes) = command.get_after_help() {
+                after = format!("{notes}\n\n{after}");
+            }
+            command.after_help(after)
+        })
+}
+
+/// Adapts a global option to the help of `command`, or of the program itself.
+fn describe(option: Arg, command: Option<&str>) -> Arg {
+    let id = option.get_id().to_string();
+    let option = option
+        .hide(command.is_some_and(|command| !applies(&id, command)))
+        .display_order(900);
+    let help = match (id.as_str(), command) {
+        ("format", Some("replay")) => "Output format: text, json, mermaid or svg",
+        ("format", _) => "Output format: text or json",
+        ("color", _) => "When to use colour: auto, always or never; auto respects NO_COLOR",
+        _ => return option,
+    };
+    option.help(help).hide_possible_values(true)
+}
+
+fn command_list(program: &Command) -> String {
+    let mut text = String::new();
+    for (heading, names) in GROUPS {
+        text.push_str(&format!("{heading}:\n"));
+        for command in names
+            .iter()
+            .filter_map(|name| program.find_subcommand(name))
+        {
+            let about = command.get_about().map(ToString::to_string);
+            let name = command.get_name();
+            text.push_str(&format!("  {name:<15}{}\n", about.unwrap_or_default()));
+        }
+        text.push('\n');
+    }
+    text
+}
+
+fn examples(command: &str) -> String {
+    let own = (EXAMPLES.iter()).filter(|example| example.split(' ').next() == Some(command));
+    let lines: Vec<String> = own.map(|example| format!("  rebound {example}")).collect();
+    format!("Examples:\n{}", lines.join("\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli;
+
+    fn help(command: &str) -> String {
+        let parsed = cli::command().try_get_matches_from(["rebound", command, "--help"]);
+        parsed.expect_err("help").to_string()
+    }
+
+    #[test]
+    fn every_command_is_in_a_group_and_has_valid_examples() {
+        for command in cli::command().get_subcommands() {
+            let name = command.get_name();
+            let groups = GROUPS.iter().filter(|(_, names)| names.contains(&name));
+            assert_eq!(groups.count(), 1, "{name}");
+            let text = examples(name);
+            assert!(text.lines().count() > 1, "{name} has no example");
+            for line in text.lines().skip(1) {
+                let words = line.split_whitespace().take_while(|word| *word != ">");
+                if let Err(error) = cli::command().try_get_matches_from(words) {
+                    panic!("{line}: {error}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn an_option_that_does_not_apply_is_hidden_but_accepted() {
+        assert!(help("run").contains("--git-bisect"));
+        assert!(!help("run").contains("mermaid"));
+        assert!(help("replay").contains("mermaid"));
+        assert!(!help("policies").contains("--quiet"));
+        for words in [["rebound", "policies", "-q"], ["rebound", "-q", "policies"]] {
+            let matches = cli::command().try_get_matches_from(words).expect("valid");
+            assert!(matches.get_flag("quiet"));
+        }
+    }
+}
