@@ -1,4 +1,5 @@
-# Runs Rebound in a workflow of GitHub Actions; docs/ci.md explains it, docs/examples/rebound.yml
+# Runs Rebound in a workflow of GitHub Actions; docs/reference/ci-formats.md explains it,
+# docs/examples/rebound.yml
 # is a workflow to copy. Nothing is uploaded from here.
 #
 # What a caller hands in reaches the scripts as environment variables, never as text of theirs:

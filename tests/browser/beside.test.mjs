@@ -20,7 +20,7 @@ test("they share time, clients and filter", async () => {
   assert.equal(await pictures.count(), 2);
   const [broken, cured] = await page.locator(".event").allTextContents();
   assert.match(broken, /^readers\/2 receives -REDIRECT/);
-  assert.match(cured, /^1\.319855s old is asked GET #136 by readers\/2: gate StandaloneRedirect postpones it/);
+  assert.match(cured, /^1\.319855s old handles GET #136 from readers\/2: gate StandaloneRedirect postpones it/);
   const heads = page.locator("#states thead th");
   assert.deepEqual(await heads.allTextContents(), ["Who", "8.0.0-rc1", "merged"]);
   const readers = page.locator("#states tr", { hasText: "readers/2" });
@@ -52,6 +52,6 @@ test("a cluster says who is failing for whom", async () => {
   const a = page.locator("#states tr").first();
   assert.match(await a.textContent(), /5,461 slots, epoch 1, considers the cluster down, .*mark it as failed \(FAIL\)/);
   await page.locator("#canvas").hover({ position: { x: 620, y: 57 } });
-  assert.match(await page.locator("#tip").textContent(), /^a: primary, cluster down: it reaches no majority/);
+  assert.match(await page.locator("#tip").textContent(), /^a: primary, cluster down: it cannot reach a majority/);
   await close();
 });

@@ -155,12 +155,12 @@ fn the_story_of_a_bounce_is_short_and_whole() {
     ] {
         assert!(out.contains(part), "{part}: {out}");
     }
-    for part in ["REPLCONF ACK", "is asked REPLCONF"] {
+    for part in ["REPLCONF ACK", "handles REPLCONF"] {
         assert!(!out.contains(part), "{part}");
     }
     let all = lab.run(&["replay", SLOW, "--seed", "3", "--all", "--until", "1s"]);
     assert!(all.stdout.contains("receives REPLCONF ACK"));
-    assert!(all.stdout.contains("is asked REPLCONF"));
+    assert!(all.stdout.contains("handles REPLCONF"));
 }
 
 #[test]

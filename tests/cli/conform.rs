@@ -171,14 +171,14 @@ fn what_cannot_be_driven_is_named() {
     let ended = lab.run(&["conform", "--server", &server, "lossy.json"]);
     assert_eq!(ended.code, 2, "{}", ended.stderr);
     assert!(
-        ended.stderr.contains("can lose no segments"),
+        ended.stderr.contains("cannot drop segments"),
         "{}",
         ended.stderr
     );
     let list = lab.run(&["conform", "--list", "lossy.json"]);
     assert!(list.stdout.contains("cannot"), "{}", list.stdout);
     assert!(
-        list.stdout.contains("can lose no segments"),
+        list.stdout.contains("cannot drop segments"),
         "{}",
         list.stdout
     );
@@ -238,11 +238,7 @@ fn configuration_is_driven_or_refused() {
     for field in driven {
         write(field);
         let list = lab.run(&["conform", "--list", "changed.json"]);
-        assert!(
-            list.stdout.starts_with("can be"),
-            "{field}: {}",
-            list.stdout
-        );
+        assert!(list.stdout.starts_with("can  "), "{field}: {}", list.stdout);
         let ended = lab.run(&["conform", "--server", &server, "changed.json"]);
         assert!(
             ended.stderr.contains("was started"),

@@ -24,7 +24,7 @@ fn an_order_that_breaks_a_check_is_a_run() {
     let ended = lab.run(&[&before[..], &SMALL].concat());
     assert_eq!(ended.code, 1, "{}", ended.stderr);
     assert!(
-        ended.stdout.contains("bounce breaks after 4 steps"),
+        ended.stdout.contains("bounce is violated after 4 steps"),
         "{}",
         ended.stdout
     );

@@ -94,11 +94,11 @@ fn mistakes_get_one_message_each() {
         ),
         (
             &["run", CLEAN, "--behaviour", "8.0.1+merged"],
-            "8.0.1 includes \"merged\": expected another remedy behind \"8.0.1\"",
+            "8.0.1 includes \"merged\": expected another remedy after \"8.0.1\"",
         ),
         (
             &["run", CLEAN, "--behaviour", "none+merged+state-check"],
-            "\"merged\" and \"state-check\" both say what the redirect does",
+            "\"merged\" and \"state-check\" both change what the redirect does",
         ),
         (
             &["run", CLEAN, "--behaviour", "7.2+bounce-guard"],

@@ -29,7 +29,7 @@ fn a_scenario_says_which_broken_models_it_notices() {
     }
     let text = lab.run(&[&["mutate", CLEAN], FOUR].concat());
     assert_eq!((text.code, text.stderr.as_str()), (0, ""));
-    let first = "clean-failover under 8.0.1, seeds 0..2: 1 noticed, 1 unseen, 1 not reached\n";
+    let first = "clean-failover under 8.0.1, seeds 0..2: 1 detected, 1 survived, 1 not reached\n";
     assert!(text.stdout.starts_with(first), "{}", text.stdout);
     let quiet = lab.run(&[&["mutate", CLEAN, "--quiet"], FOUR].concat());
     assert_eq!(quiet.stdout, first);
@@ -47,7 +47,7 @@ fn several_scenarios_are_taken_together() {
     let ended = lab.run(&[&both, FOUR].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (0, ""));
     for part in [
-        "2 scenarios, seeds 0..2: 1 of 3 broken models noticed\n",
+        "2 scenarios, seeds 0..2: 1 of 3 defects detected\n",
         "\n  never-promoted               2, clean-failover\n",
         "\n  version-unsaid               The handshake leaves out the version.\n",
         "\n  second-vote\n",
@@ -68,9 +68,9 @@ fn a_scenario_that_cannot_fail_says_so() {
     for (scenario, part) in [
         (
             "idle.json",
-            "0 noticed, 0 unseen, 3 not reached\n  Nothing is expected",
+            "0 detected, 0 survived, 3 not reached\n  The scenario has no",
         ),
-        ("lenient.json", "0 noticed, 2 unseen, 1 not reached\n"),
+        ("lenient.json", "0 detected, 2 survived, 1 not reached\n"),
     ] {
         let ended = lab.run(&[&["mutate", scenario], FOUR].concat());
         assert_eq!(ended.code, 1, "{scenario}: {}", ended.stderr);
@@ -93,7 +93,7 @@ fn an_expectation_that_fails_without_any_defect_is_said_first() {
     assert!(
         ended
             .stdout
-            .contains("\n1 scenario, seeds 0..2: 1 of 3 broken models noticed\n")
+            .contains("\n1 scenario, seeds 0..2: 1 of 3 defects detected\n")
     );
 }
 

@@ -164,7 +164,7 @@ fn mistakes_are_named() {
     );
     let taken = TcpListener::bind("127.0.0.1:0").expect("a port");
     let taken = taken.local_addr().expect("an address");
-    assert_refused(&lab, "serve open.json", "no node asks for it");
+    assert_refused(&lab, "serve open.json", "no node requires a password");
     for (options, message) in [
         (
             &*format!("--port {}", taken.port()),

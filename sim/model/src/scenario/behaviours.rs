@@ -52,7 +52,7 @@ fn in_words(name: &str, error: &CombinationError) -> String {
             )
         }
         CombinationError::Contradiction(one, other) => format!(
-            "behaviour {whole}: \"{}\" and \"{}\" both say {}: {open_to}",
+            "behaviour {whole}: \"{}\" and \"{}\" both change {}: {open_to}",
             one.name(),
             other.name(),
             one.axis().words()
@@ -63,26 +63,26 @@ fn in_words(name: &str, error: &CombinationError) -> String {
             remedy.name()
         ),
         CombinationError::ContradictsBase(remedy, there, base) => format!(
-            "behaviour {whole}: \"{}\" and \"{}\", which {} includes, both say {}: {open_to}",
+            "behaviour {whole}: \"{}\" and \"{}\", which {} includes, both change {}: {open_to}",
             remedy.name(),
             there.name(),
             base.name(),
             remedy.axis().words()
         ),
         CombinationError::NeedsCapa(remedy, base) => format!(
-            "behaviour {whole}: \"{}\" is about redirects, and {} has no CLIENT CAPA redirect: \
+            "behaviour {whole}: \"{}\" changes redirects, but {} has no CLIENT CAPA redirect: \
              {open_to}",
             remedy.name(),
             base.name()
         ),
         CombinationError::NeedsRefusals(remedy, base) => format!(
-            "behaviour {whole}: \"{}\" is about refused votes, of which {} tells nobody \
+            "behaviour {whole}: \"{}\" needs vote refusals, which {} does not send \
              (FAILOVER_AUTH_NACK, 9.2): {open_to}",
             remedy.name(),
             base.name()
         ),
         CombinationError::NeedsMigrations(remedy, base) => format!(
-            "behaviour {whole}: \"{}\" is about CLUSTER MIGRATESLOTS, which {} does not have: \
+            "behaviour {whole}: \"{}\" needs CLUSTER MIGRATESLOTS, which {} does not have: \
              {open_to}",
             remedy.name(),
             base.name()
@@ -115,7 +115,7 @@ fn open_to(name: &str, error: &CombinationError) -> String {
     };
     let names: Vec<&str> = sound.open_to().into_iter().map(Remedy::name).collect();
     let hint = hint("remedies that can be added", wrong, &names);
-    format!("expected another remedy behind \"{}\"{hint}", sound.name)
+    format!("expected another remedy after \"{}\"{hint}", sound.name)
 }
 
 #[cfg(test)]
@@ -143,7 +143,7 @@ mod tests {
             (
                 "none+state-check+merged",
                 &[
-                    "\"state-check\" and \"merged\" both say what the redirect",
+                    "\"state-check\" and \"merged\" both change what the redirect",
                     "\"pause-first\"",
                 ],
             ),
@@ -168,7 +168,7 @@ mod tests {
             ),
             (
                 "9.1+curable-refusals",
-                &["of which 9.1 tells nobody", "\"no-late-votes\""],
+                &["which 9.1 does not send", "\"no-late-votes\""],
             ),
             (
                 "8.1+slots-told-at-once",

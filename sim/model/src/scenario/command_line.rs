@@ -6,7 +6,7 @@
 mod client;
 mod cluster;
 
-use super::nearest::{no_such, quoted};
+use super::nearest::{hint, no_such, quoted};
 use crate::valkey::{
     Addr, AddressBook, Command, CommandKind, ErrorKind, Parameter, Setting, Shutdown, WriteId,
 };
@@ -128,7 +128,7 @@ fn config_set(name: &str, value: &str) -> Result<Command, String> {
     let setting = Setting::read(*parameter, value);
     setting.map(Command::ConfigSet).map_err(|expected| {
         let (name, value) = (parameter.name(), quoted(value));
-        format!("{value} is no value of {name}: expected {expected}")
+        format!("{value} is not a valid value for {name}: expected {expected}")
     })
 }
 
@@ -239,7 +239,8 @@ fn shutdown(arguments: &[&str]) -> Result<Command, String> {
             "ABORT" => return Err("SHUTDOWN ABORT takes nothing else".to_owned()),
             _ => {
                 let known = ["NOSAVE", "NOW", "FAILOVER", "ABORT"];
-                return Err(no_such("word of SHUTDOWN", "words", word, &known));
+                let hint = hint("the options", word, &known);
+                return Err(format!("SHUTDOWN {} is not supported{hint}", quoted(word)));
             }
         };
         *flag = true;
@@ -269,7 +270,7 @@ pub(crate) fn open_transaction(commands: &[Command]) -> Option<usize> {
 pub(crate) fn fits_the_servers(command: Command, cluster: bool) -> Result<(), String> {
     if !cluster && matches!(command, Command::Shutdown(Shutdown { failover: true, .. })) {
         return Err(
-            "SHUTDOWN FAILOVER is about clusters: expected \"FAILOVER\" and then \"SHUTDOWN\""
+            "SHUTDOWN FAILOVER needs a cluster: expected \"FAILOVER\" and then \"SHUTDOWN\""
                 .to_owned(),
         );
     }
@@ -539,7 +540,7 @@ mod tests {
             ("CONFIG SET repl-timeouts 5", "nearest: \"repl-timeout\""),
             (
                 "CONFIG SET hz 0",
-                "\"0\" is no value of hz: expected a number from 1 to 500",
+                "\"0\" is not a valid value for hz: expected a number from 1 to 500",
             ),
             (
                 "CLIENT KILL",

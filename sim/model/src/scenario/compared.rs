@@ -5,7 +5,7 @@ use crate::valkey::{Base, Behaviour};
 
 impl Plan {
     /// What no real server has confirmed of a run under this behaviour, in words; none if the rules
-    /// of its versions were compared with servers in this mode. `docs/fidelity.md` has it rule by
+    /// of its versions were compared with servers in this mode. The server model page has it rule by
     /// rule.
     pub fn not_compared(&self, behaviour: &Behaviour) -> Option<String> {
         let own = self.nodes.iter().map(|node| node.behaviour);

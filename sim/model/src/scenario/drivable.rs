@@ -41,7 +41,8 @@ pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
         });
     };
     if is_never_whole(plan) {
-        let why = "a run begins when all nodes take the cluster for healthy, and with slots that nobody has they never do";
+        let why = "a live run starts when the cluster is healthy, which never happens with \
+                   unassigned slots";
         cannot("cluster.uncovered".to_owned(), why);
     }
     if let Some(sentinel) = &plan.sentinel {
@@ -57,7 +58,7 @@ pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
         }
     }
     if !plan.names.is_empty() {
-        cannot("names".to_owned(), "there are no names of real servers");
+        cannot("names".to_owned(), "live runs do not support names");
     }
     if plan.nodes.len() > MOST_NODES {
         cannot("nodes".to_owned(), "at most 8 servers are supported");
@@ -68,11 +69,14 @@ pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
         cannot("clients".to_owned(), why);
     }
     if plan.network.tcp != TcpTimers::default() {
-        cannot("network.tcp".to_owned(), "TCP's timers are the machine's");
+        cannot(
+            "network.tcp".to_owned(),
+            "TCP timers belong to the host kernel",
+        );
     }
     for (place, profile) in plan.network.profiles.iter().enumerate() {
         if profile.loss != Odds::per_million(0) {
-            cannot("network".to_owned(), "a TCP proxy can lose no segments");
+            cannot("network".to_owned(), "a TCP proxy cannot drop segments");
         }
         // The usual delay is that of hosts side by side, and real servers are as near as that.
         let drawn = !matches!(profile.latency, Distribution::Constant(_));
@@ -81,7 +85,7 @@ pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
                 0 => "network.latency",
                 _ => "network.paths",
             };
-            let why = "a proxy's delay is always the same: expected a constant latency";
+            let why = "a proxy adds a fixed delay: expected a constant latency";
             cannot(whose.to_owned(), why);
         }
     }
@@ -91,7 +95,7 @@ pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
         .flat_map(|choices| choices.choices.keys())
     {
         if !OF_THE_SCENARIO.contains(&name.what.as_str()) {
-            let why = "servers, libraries and networks decide that themselves";
+            let why = "real servers and networks make their own random choices";
             cannot(format!("choices.\"{name}\""), why);
         }
     }
@@ -180,12 +184,20 @@ fn node_cannot(node: &NodePlan) -> Vec<String> {
         persistence,
     } = &node.config;
     for (name, on, why) in [
-        ("requirepass", requirepass, "nobody logs in to real servers"),
-        ("primaryauth", primaryauth, "nobody logs in to real servers"),
+        (
+            "requirepass",
+            requirepass,
+            "live runs do not support passwords",
+        ),
+        (
+            "primaryauth",
+            primaryauth,
+            "live runs do not support passwords",
+        ),
         (
             "dual-channel-replication-enabled",
             dual_channel_replication_enabled,
-            "a proxy does not know the second connection of a resynchronization",
+            "the proxies do not support dual-channel replication",
         ),
     ] {
         if *on {
@@ -202,11 +214,11 @@ fn node_cannot(node: &NodePlan) -> Vec<String> {
         ("dataset-load", dataset_load, usual.dataset_load),
     ] {
         if *own != usual {
-            found.push(format!("{name} is the machine's"));
+            found.push(format!("{name} depends on the machine"));
         }
     }
     if *persistence == Persistence::Everything {
-        found.push("a killed server has only what it has saved".to_owned());
+        found.push("a killed server keeps only what it has saved".to_owned());
     }
     for (name, span) in [
         ("repl-timeout", repl_timeout),
@@ -241,13 +253,13 @@ fn action_cannot(plan: &Plan, action: &Action) -> Option<String> {
             let why = said.err()?.reason();
             Some(format!("{}: {why}", command.kind().name()))
         }),
-        Action::Point(..) => Some("there are no names of real servers to move".to_owned()),
+        Action::Point(..) => Some("live runs do not support names".to_owned()),
         Action::Sentinel(_, SentinelAction::HostDown(_)) => {
             Some("Sentinels run on this machine, which cannot be taken down".to_owned())
         }
         Action::Sentinel(..) => None,
         Action::Paths(_, PathFault::Loss(_), _) => {
-            Some("a TCP proxy can lose no segments".to_owned())
+            Some("a TCP proxy cannot drop segments".to_owned())
         }
         Action::Paths(paths, PathFault::Cut(_) | PathFault::Clog(_) | PathFault::Spike(_), _)
         | Action::Reset(paths) => paths_cannot(plan, paths),

@@ -374,7 +374,9 @@ impl JsonSchema for BehaviourName {
             Defect::BUT
         );
         json_schema!({
-            "description": "A server's version (any release of it), or a version with remedies joined by + (see `rebound behaviours`); behind ` but ` a defect (see `docs/mutate.md`).",
+            "description": "A server's version (any release of it), or a version with remedies \
+                            joined by + (see `rebound behaviours`); ` but DEFECT` injects a \
+                            defect (see `rebound mutate`).",
             "anyOf": [
                 {"enum": names},
                 {"type": "string", "pattern": combination}

@@ -285,7 +285,9 @@ pub(super) const V8_0_1: Behaviour = Behaviour {
 pub(super) const V8_0_9: Behaviour = Behaviour {
     name: "8.0.9",
     aliases: &["8.0.5"],
-    summary: "as 8.0.1; in a cluster a new manual failover, or another node's later epoch, resets an election (PR 1274, PR 1339), and who is refused for old slots is told whose they are (PR 2178)",
+    summary: "as 8.0.1; in a cluster a new manual failover, or another node's later epoch, resets \
+              an election (PR 1274, PR 1339), and a candidate with stale slot epochs gets an \
+              UPDATE (PR 2178)",
     source: "8.0.9 cluster_legacy.c; recordings of 8.0.9 in cluster mode",
     base: Base::V8_0_9,
     cluster: ClusterRules::V8_0_9,
@@ -295,7 +297,9 @@ pub(super) const V8_0_9: Behaviour = Behaviour {
 pub(super) const V8_1_1: Behaviour = Behaviour {
     name: "8.1.1",
     aliases: &["8.1.0"],
-    summary: "as 8.0.9; in a cluster replicas of several failed primaries wait for each other (PR 1018), primaries vote again at once (PR 1305), and all are told at once who is primary (PR 1295); who is refused for old slots is told nothing",
+    summary: "as 8.0.9; in a cluster replicas of several failed primaries wait for each other (PR \
+              1018), primaries vote again at once (PR 1305), and role changes are broadcast at \
+              once (PR 1295); a candidate with stale slot epochs gets no UPDATE",
     source: "8.1.1 cluster_legacy.c",
     base: Base::V8_1_1,
     cluster: ClusterRules::V8_1_1,
@@ -307,7 +311,8 @@ pub(super) const V8_1_1: Behaviour = Behaviour {
 pub(super) const V8_1: Behaviour = Behaviour {
     name: "8.1",
     aliases: &["8.1.8"],
-    summary: "as 8.1.1; CLIENT UNBLOCK leaves postponed clients alone (PR 2117); in a cluster who is refused for old slots is told whose they are (PR 2178)",
+    summary: "as 8.1.1; CLIENT UNBLOCK leaves postponed clients alone (PR 2117); in a cluster a \
+              candidate with stale slot epochs gets an UPDATE (PR 2178)",
     source: "recordings of 8.1.8; 8.0.1 server.c:3808, whose rules it keeps; 8.1.7 cluster_legacy.c",
     base: Base::V8_1,
     postponed_unblock: PostponedUnblock::Refused,
@@ -319,7 +324,10 @@ pub(super) const V8_1: Behaviour = Behaviour {
 pub(super) const V9_0: Behaviour = Behaviour {
     name: "9.0",
     aliases: &["9.0.0", "9.0.5"],
-    summary: "as 8.1, and redirects blocked clients when its failover has succeeded, or at REPLICAOF (PR 2329); loads the snapshot of a full resynchronization at its next replicationCron (PR 1784); in a cluster elects after a thirtieth of the node time-out (PR 2449)",
+    summary: "as 8.1, and redirects blocked clients when its failover has succeeded, or at \
+              REPLICAOF (PR 2329); loads the snapshot of a full resync at its next \
+              replicationCron (PR 1784); in a cluster elects after a thirtieth of the node \
+              timeout (PR 2449)",
     source: "measurements of 9.0.0; blocked.c of 9.x, disconnectOrRedirectAllBlockedClients; replication.c of 9.x, clearFailoverState and handleBioThreadFinishedRDBDownload",
     base: Base::V9_0,
     blocked_clients: BlockedClients::RedirectAtCompletion,
@@ -334,7 +342,8 @@ pub(super) const V9_0: Behaviour = Behaviour {
 pub(super) const V9_1: Behaviour = Behaviour {
     name: "9.1",
     aliases: &["9.1.0", "9.1.1", "9.1.2"],
-    summary: "as 9.0; a failover that ends in a dual-channel resynchronization succeeds (PR 2659); in a cluster the best replica elects itself at once (PR 2227)",
+    summary: "as 9.0; a failover that ends in a dual-channel resync succeeds (PR 2659); in a \
+              cluster the best replica elects itself at once (PR 2227)",
     source: "recordings of 9.1.0, 9.1.1 and 9.1.2; blocked.c and replication.c of 9.x",
     base: Base::V9_1,
     wording: Wording::V9_1,
@@ -348,7 +357,8 @@ pub(super) const V9_1: Behaviour = Behaviour {
 pub(super) const V9_2: Behaviour = Behaviour {
     name: "9.2",
     aliases: &["9.2.0"],
-    summary: "as 9.1; in a cluster primaries say that they refuse a vote (PR 3833), and replicas redirect commands without keys (PR 3505); read in the source, not measured",
+    summary: "as 9.1; in a cluster primaries send vote refusals (PR 3833), and replicas redirect \
+              commands without keys (PR 3505); read in the source, not measured",
     source: "cluster_legacy.c and server.c of the development branch of September 2026",
     base: Base::V9_2,
     cluster: ClusterRules::V9_2,
@@ -374,7 +384,8 @@ pub(super) const V7_2_7: Behaviour = Behaviour {
 pub(super) const V6_2_7: Behaviour = Behaviour {
     name: "6.2.7",
     aliases: &["6.2.0", "6.2.6"],
-    summary: "as 6.2; in a cluster writes that a manual failover has paused wait for ten seconds, however soon it ends (PR 9676)",
+    summary: "as 6.2; in a cluster writes that a manual failover has paused wait for ten seconds, \
+              even if it ends sooner (PR 9676)",
     source: "6.2.7 cluster.c resetManualFailover; compared with 6.2.5",
     base: Base::V6_2_7,
     redis: RedisRules::V6_2_7,
@@ -385,7 +396,9 @@ pub(super) const V6_2_7: Behaviour = Behaviour {
 pub(super) const V6_2: Behaviour = Behaviour {
     name: "6.2",
     aliases: &["6.2.8", "6.2.14"],
-    summary: "as 7.2.7, but a node disconnects its replicas when it gets a primary, replicas of a restarted primary need everything, one pause serves CLIENT PAUSE and FAILOVER, and SHUTDOWN waits for nobody",
+    summary: "as 7.2.7, but a node disconnects its replicas when it gets a primary, replicas of a \
+              restarted primary need a full resync, CLIENT PAUSE and FAILOVER share one pause, \
+              and SHUTDOWN does not wait for replicas",
     source: "6.2.14 server.c:4002 processCommand, networking.c, replication.c; compared with 6.2.14",
     base: Base::V6_2,
     gates: gate::ORDER_6_2,
@@ -440,14 +453,19 @@ pub static BEHAVIOURS: &[Behaviour] = &[
     Behaviour {
         name: "unblock-at-completion",
         aliases: &["8.0.1+unblock-at-completion"],
-        summary: "8.0.1, but unblocks blocked clients with an error when its failover has succeeded: then they have a primary to go to, and an abort does not affect them; they still get UNBLOCKED and lose their connection, and they wait in vain if the failover does not end",
+        summary: "8.0.1, but unblocks blocked clients with an error when its failover has \
+                  succeeded: then they have a primary to go to, and an abort does not affect \
+                  them; they still get UNBLOCKED and lose their connection, and they wait forever \
+                  if the failover does not end",
         source: "first commit of PR 848, closed unmerged; 8.0.1 with that change",
         ..V8_0_1.with(Remedy::UnblockAtCompletion)
     },
     Behaviour {
         name: "redirect-at-completion",
         aliases: &["8.0.1+redirect-at-completion"],
-        summary: "8.0.1, but redirects blocked clients when its failover has succeeded, or at REPLICAOF: with the capability, no error and no lost connection; without it, and in WAIT, still UNBLOCKED; all wait in vain if the failover does not end",
+        summary: "8.0.1, but redirects blocked clients when its failover has succeeded, or at \
+                  REPLICAOF: with the capability, no error and no lost connection; without it, \
+                  and in WAIT, still UNBLOCKED; all wait forever if the failover does not end",
         source: "PR 2329, merged, blocked.c of 9.x disconnectOrRedirectAllBlockedClients; 8.0.1 with that change",
         ..V8_0_1.with(Remedy::RedirectAtCompletion)
     },

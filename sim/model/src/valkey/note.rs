@@ -126,11 +126,11 @@ impl VoteRefusal {
             VoteRefusal::OldEpoch => "that epoch is over",
             VoteRefusal::AlreadyVoted => "it has voted already",
             VoteRefusal::NotAReplica => "the requester is not a replica",
-            VoteRefusal::PrimaryIsUp => "its primary is not failed",
+            VoteRefusal::PrimaryIsUp => "its primary has not failed",
             VoteRefusal::VotedLately => {
-                "it has voted about that primary within twice the node time-out"
+                "it voted for a replica of that primary within twice the node timeout"
             }
-            VoteRefusal::OldSlots => "another has its slots under a higher epoch",
+            VoteRefusal::OldSlots => "another node owns its slots under a higher epoch",
             VoteRefusal::JustStarted => "it has just started and does not know the cluster yet",
         }
     }
@@ -204,7 +204,7 @@ impl ElectionReset {
         match self {
             ElectionReset::EpochTaken => "another node has that epoch or a later one",
             ElectionReset::ManualFailover => "there is a new manual failover",
-            ElectionReset::Refused => "too many have refused their vote",
+            ElectionReset::Refused => "too many voters have refused",
         }
     }
 }
@@ -430,11 +430,13 @@ impl Resync {
     pub fn why_full(self) -> Option<&'static str> {
         match self {
             Resync::Partial => None,
-            Resync::NoHistory => Some("it asks for no history"),
-            Resync::OtherHistory => Some("its history is another one"),
-            Resync::AheadOfHistory => Some("it has more of their common history"),
+            Resync::NoHistory => Some("it has no replication ID to resume from"),
+            Resync::OtherHistory => Some("its replication ID does not match"),
+            Resync::AheadOfHistory => {
+                Some("its offset is past the point where the histories diverged")
+            }
             Resync::NoBacklog => Some("there is no backlog"),
-            Resync::NotInBacklog => Some("the backlog does not have what it lacks"),
+            Resync::NotInBacklog => Some("its offset is no longer in the backlog"),
         }
     }
 }

@@ -2,7 +2,7 @@
 //! in a failover, each as one change of one rule, side by side.
 //!
 //! What a remedy changes is in [`Behaviour`](super::Behaviour)'s fields, which the model asks;
-//! what follows from it is measured in `docs/remedies.md`.
+//! what follows from it is measured in `reports/remedies.md`.
 
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
@@ -145,12 +145,12 @@ impl Axis {
             Axis::Demotion => "when the old primary demotes itself",
             Axis::Promotion => "how a repeated promotion is answered",
             Axis::PromotionCheck => "what a promotion depends on",
-            Axis::RedirectEpoch => "what a redirect says",
+            Axis::RedirectEpoch => "what a redirect contains",
             Axis::ClientGuard => "what clients do about redirects that lead back",
-            Axis::LostElection => "when refusals make an election a lost one",
+            Axis::LostElection => "when refusals end an election",
             Axis::CountedRefusals => "which refusals count",
-            Axis::LateVotes => "what becomes of late votes",
-            Axis::SlotNews => "when others hear that slots have moved",
+            Axis::LateVotes => "whether late votes count",
+            Axis::SlotNews => "when a slot migration is announced",
             Axis::FailoverInMigration => "manual failovers at the end of a slot migration",
             Axis::JoiningReplica => "a replica that has joined another shard",
         }
@@ -241,32 +241,36 @@ impl Remedy {
                 "the old primary demotes itself when the hand-over connection is ready for PSYNC"
             }
             Remedy::IdempotentPromotion => {
-                "a repeated PSYNC FAILOVER succeeds, and silence makes the old primary ask again"
+                "a repeated PSYNC FAILOVER succeeds, and silence makes the old primary retry"
             }
             Remedy::CheckedPromotion => {
                 "PSYNC FAILOVER promotes a node only while its link to its primary is up"
             }
             Remedy::EpochRedirect => {
-                "a redirect carries an epoch, and clients ignore one that is older than they know"
+                "a redirect carries an epoch, and clients ignore one with an older epoch than \
+                 they know"
             }
             Remedy::BounceGuard => {
-                "clients wait before they follow a redirect back to where they were redirected"
+                "clients wait before they follow a redirect back to a node that already \
+                 redirected them"
             }
             Remedy::AnswersByVoter => {
-                "a replica gives up an election when its votes and the voters who can still vote are no majority"
+                "a replica abandons an election only when its votes and the remaining voters \
+                 cannot form a majority"
             }
             Remedy::CurableRefusals => {
                 "refusals count against an election only if the next epoch can change them"
             }
-            Remedy::NoLateVotes => "a vote counts only while votes are asked for",
+            Remedy::NoLateVotes => "votes for an abandoned election are discarded",
             Remedy::SlotsToldAtOnce => {
-                "the target of a slot migration tells everybody at once that it has the slots"
+                "the target of a slot migration broadcasts its new slots at once"
             }
             Remedy::FailoverAfterSlots => {
-                "a manual failover waits until the primary knows who has the slots that it let go"
+                "a manual failover waits until the primary knows the new owner of the slots that \
+                 it exported"
             }
             Remedy::StandsWhenSynced => {
-                "a replica that has joined another shard is elected only once it has had its data"
+                "a replica that has joined another shard can be elected only after it has synced"
             }
         }
     }
@@ -280,7 +284,7 @@ impl Remedy {
             }
             Remedy::Merged => "the bounce in a slow hand-over",
             Remedy::UnblockAtCompletion => {
-                "UNBLOCKED for nothing: an abort does not affect clients"
+                "needless UNBLOCKED errors: an abort does not affect clients"
             }
             Remedy::RedirectAtCompletion => {
                 "UNBLOCKED and the lost connection, for clients with the capability"
@@ -297,16 +301,18 @@ impl Remedy {
             }
             Remedy::EpochRedirect => "bounces of any cause, including REPLICAOF by hand",
             Remedy::BounceGuard => "storms: thousands of redirects become tens",
-            Remedy::AnswersByVoter => "elections that are given up though they can be won",
+            Remedy::AnswersByVoter => "abandoned elections that could have been won",
             Remedy::CurableRefusals => {
-                "elections that are held again without a pause, thousands in a second"
+                "elections that repeat without a pause, thousands in a second"
             }
             Remedy::NoLateVotes => {
                 "elections won with votes of an earlier one, and two nodes with one epoch"
             }
-            Remedy::SlotsToldAtOnce => "slots that go back to their source, with what was written",
+            Remedy::SlotsToldAtOnce => {
+                "slots that return to their source, and the writes lost with them"
+            }
             Remedy::FailoverAfterSlots => "the same, where an operator asks for the failover",
-            Remedy::StandsWhenSynced => "a shard's keys lost to another's data",
+            Remedy::StandsWhenSynced => "the loss of a shard's keys",
         }
     }
 
@@ -322,7 +328,8 @@ impl Remedy {
                 "an entry in the replication stream; reads at the target wait in waiting-for-sync too"
             }
             Remedy::DemoteWhenConnected => {
-                "without TIMEOUT up to a second more of waiting, since PINGs go on while it dials"
+                "without TIMEOUT up to a second more of waiting, because PINGs continue while it \
+                 connects"
             }
             Remedy::IdempotentPromotion => {
                 "an old primary whose target dies after the request waits for ABORT, without a primary"
@@ -336,12 +343,12 @@ impl Remedy {
             Remedy::BounceGuard => "up to half a second of back-off after a promotion",
             Remedy::AnswersByVoter => "nothing that was measured",
             Remedy::CurableRefusals => {
-                "an election that such refusals have lost is held again after four node time-outs"
+                "after a temporary refusal, the next election waits four node timeouts"
             }
             Remedy::NoLateVotes => "nothing that was measured",
             Remedy::SlotsToldAtOnce => "nothing that was measured",
             Remedy::FailoverAfterSlots => "a manual failover that begins up to 0.1 s later",
-            Remedy::StandsWhenSynced => "a shard without a primary until somebody decides",
+            Remedy::StandsWhenSynced => "a shard without a primary until an operator acts",
         }
     }
 
@@ -368,10 +375,10 @@ impl Remedy {
             Remedy::EpochRedirect => "old libraries, and the first redirect of a new client",
             Remedy::BounceGuard => "more than one redirect for a command",
             Remedy::AnswersByVoter => "refusals that a new epoch cannot change",
-            Remedy::CurableRefusals => "elections that are given up though they can be won",
+            Remedy::CurableRefusals => "abandoned elections that could have been won",
             Remedy::NoLateVotes => "epochs that nodes take without a vote",
             Remedy::SlotsToldAtOnce => "failovers whose replica does not hear of it",
-            Remedy::FailoverAfterSlots => "failovers that nobody asked for",
+            Remedy::FailoverAfterSlots => "automatic failovers",
             Remedy::StandsWhenSynced => {
                 "clusters with cluster-replica-validity-factor 0, and CLUSTER FAILOVER FORCE"
             }

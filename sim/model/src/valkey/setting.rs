@@ -150,10 +150,10 @@ impl Setting {
         };
         let expected = || match written {
             Written::YesNo => "yes or no".to_owned(),
-            Written::Number(least, u32::MAX) => format!("a number from {least} on"),
+            Written::Number(least, u32::MAX) => format!("a number, at least {least}"),
             Written::Number(least, most) => format!("a number from {least} to {most}"),
-            Written::Seconds(least) => format!("seconds, from {least} on"),
-            Written::Millis(least) => format!("milliseconds, from {least} on"),
+            Written::Seconds(least) => format!("seconds, at least {least}"),
+            Written::Millis(least) => format!("milliseconds, at least {least}"),
             Written::Bytes(_) => "bytes, such as 16384 or 1mb, below 4gb".to_owned(),
         };
         value

@@ -119,10 +119,10 @@ impl MigrationFailure {
         match self {
             MigrationFailure::Refused => "the target refuses",
             MigrationFailure::Disconnected => "the connection is lost",
-            MigrationFailure::Silent => "nothing has come for repl-timeout",
-            MigrationFailure::PauseOver => "the pause is over before the target has asked for them",
+            MigrationFailure::Silent => "nothing arrived for repl-timeout",
+            MigrationFailure::PauseOver => "the pause ended before the target requested the slots",
             MigrationFailure::Unconfirmed => {
-                "the pause is over, and the target has not said whether it has taken them"
+                "the pause ended before the target confirmed that it took the slots"
             }
             MigrationFailure::OwnerChanged => "the slots have another owner",
             MigrationFailure::Demoted => "the target is a replica now",

@@ -306,7 +306,7 @@ fn what_takes_long_begins_and_ends_in_rows_of_its_own() {
             "departs app/0 -> old: SET #0",
             "new: runs 2 commands held",
             "arrives app/0 -> old: SET #0",
-            "app/0: SET #0: no end",
+            "app/0: SET #0: unfinished",
         ]
     );
 }

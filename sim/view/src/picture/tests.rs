@@ -205,7 +205,7 @@ fn a_cluster_that_is_cut_shows_who_holds_whom_for_failed() {
     let [(_, down, [from, until])] = of_a(BandKind::PrimaryDown)[..] else {
         panic!("a is in the minority once");
     };
-    assert!(down.contains("no majority"), "{down}");
+    assert!(down.contains("cannot reach a majority"), "{down}");
     let fails = of_a(BandKind::Doubted);
     let all = fails
         .iter()

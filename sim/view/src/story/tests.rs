@@ -233,10 +233,10 @@ fn a_redirect_names_its_gate_and_why() {
         lines[3..],
         [
             "app/0 issues SET #0".to_owned(),
-            format!("old is asked SET #0 by app/0: {why}; the pause is checked only later"),
+            format!("old handles SET #0 from app/0: {why}; the pause is checked only later"),
             "app/0 issues GET #1".to_owned(),
             format!(
-                "old is asked GET #1 by app/0: {why} and not READONLY; the pause is checked only \
+                "old handles GET #1 from app/0: {why} and not READONLY; the pause is checked only \
                  later"
             ),
         ]
@@ -314,7 +314,7 @@ fn commands_that_are_served_at_once_are_counted() {
             "app/0 … 1 command served at once until 0.003000s",
             "app/0 issues GET #1",
             "old starts as a primary (replid-0, offset 1000)",
-            "old is asked GET #1 by app/0: it passes all gates (old is a primary)",
+            "old handles GET #1 from app/0: it passes all gates (old is a primary)",
             "app/0 GET #1 is served, 3ms after it was issued",
             "app/0 … 3 commands served at once until 0.016000s",
         ]
@@ -447,14 +447,14 @@ fn the_operator_is_told_of() {
         told(&events),
         [
             "old answers the operator's REPLICAOF: +OK",
-            "old is asked SET by the operator: gate ClientPause postpones it, because of CLIENT \
+            "old handles SET from the operator: gate ClientPause postpones it, because of CLIENT \
              PAUSE (old is a primary)",
         ]
     );
     let all = told_by("8.0.1", &Filter::all(), &events);
     assert_eq!(
         all[0],
-        "old is asked REPLICAOF by the operator: it passes all gates (old is a primary)"
+        "old handles REPLICAOF from the operator: it passes all gates (old is a primary)"
     );
 }
 
@@ -493,11 +493,11 @@ fn what_a_client_does_about_silence_is_told() {
         told_records("8.0.1", &Filter::story(vec![APP]), &records),
         [
             "app/0 issues GET #0",
-            "old is asked GET #0 by app/0: it passes all gates (old is a primary)",
-            "app/0 dials old (nothing has come of GET #0 for 5s)",
-            "old learns that its connection with app/0 is closed (nothing has come of GET #0 for \
+            "old handles GET #0 from app/0: it passes all gates (old is a primary)",
+            "app/0 dials old (GET #0 has made no progress for 5s)",
+            "old learns that its connection with app/0 is closed (GET #0 has made no progress for \
              5.001s)",
-            "old is asked GET #0 by app/0 again: it passes all gates (old is a primary)",
+            "old handles GET #0 from app/0 again: it passes all gates (old is a primary)",
             "app/0 GET #0 fails: the reply timed out, 3ms after it was issued",
         ]
     );
@@ -519,8 +519,8 @@ fn a_gate_knows_which_command_it_looks_at() {
     let lines = told_by("8.0.1", &Filter::all(), &events);
     let asked: Vec<_> = lines
         .iter()
-        .filter_map(|line| line.strip_prefix("old is asked "))
-        .filter_map(|line| line.split_once(" by app/0"))
+        .filter_map(|line| line.strip_prefix("old handles "))
+        .filter_map(|line| line.split_once(" from app/0"))
         .map(|(what, _)| what)
         .collect();
     assert_eq!(asked, ["SET #1", "MULTI of #2", "EXEC #2"]);
@@ -549,7 +549,7 @@ fn postponed_commands_are_followed() {
     assert_eq!(
         told(&events)[1..],
         [
-            "old is asked SET #0 by app/0: gate ClientPause postpones it, because writes are \
+            "old handles SET #0 from app/0: gate ClientPause postpones it, because writes are \
              paused for the failover (old is a primary, waiting-for-sync)",
             "old runs 1 command again that it had postponed",
             "old retries SET #0 of app/0: gate StandaloneRedirect postpones it, because \

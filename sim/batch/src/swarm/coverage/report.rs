@@ -81,7 +81,7 @@ fn phase_in_words(phase: Phase) -> &'static str {
         Phase::InProgress => "while failover-in-progress",
         Phase::Election => "during an election",
         Phase::TooFewPrimaries => "without a primary",
-        Phase::TooManyPrimaries => "with a primary too many",
+        Phase::TooManyPrimaries => "with an extra primary",
     }
 }
 
@@ -138,13 +138,13 @@ fn fault_in_words(kind: FaultKind) -> &'static str {
         FaultKind::Spike => "a spike",
         FaultKind::Loss => "a loss",
         FaultKind::Reset => "a reset",
-        FaultKind::Refuse => "a refusal of connections",
+        FaultKind::Refuse => "refused connections",
         FaultKind::Pause => "a pause",
         FaultKind::Slow => "a slow process",
         FaultKind::Crash => "a crash",
         FaultKind::Restart => "a restart",
-        FaultKind::HostDown => "the loss of a machine",
-        FaultKind::HostUp => "the return of a machine",
+        FaultKind::HostDown => "a host going down",
+        FaultKind::HostUp => "a host coming back",
         FaultKind::Healed => "the end of a fault",
         FaultKind::Shutdown => "a shutdown",
     }

@@ -13,7 +13,8 @@ pub(super) const REDIS_RS_CLUSTER: Preset = Preset {
     name: "redis-rs-cluster",
     aliases: &[],
     id: "C9",
-    represents: "redis-rs' blocking cluster client: 16 attempts, and no limit for a reply; it waits 1.28 s or more before it tries again",
+    represents: "redis-rs' blocking cluster client: 16 attempts, and no reply timeout; it waits \
+                 1.28 s or more before it tries again",
     source: "redis-rs/redis-rs redis-1.6.0",
     release: Some("redis-rs 1.6.0"),
     read: &[
@@ -44,7 +45,8 @@ pub(super) const REDIS_RS_ASYNC_CLUSTER: Preset = Preset {
     name: "redis-rs-async-cluster",
     aliases: &[],
     id: "C9",
-    represents: "redis-rs' asynchronous cluster client: the same, but a READONLY is tried again as soon as the map is renewed",
+    represents: "redis-rs' asynchronous cluster client: the same, but a READONLY is tried again \
+                 as soon as the slot map is refreshed",
     source: "redis-rs/redis-rs redis-1.6.0",
     release: Some("redis-rs 1.6.0"),
     read: &[
@@ -68,7 +70,8 @@ pub(super) const NODE_REDIS_CLUSTER: Preset = Preset {
     name: "node-redis-cluster",
     aliases: &[],
     id: "C10",
-    represents: "node-redis' cluster client: 16 redirects; each MOVED renews the map first",
+    represents: "node-redis' cluster client: 16 redirects; each MOVED refreshes the slot map \
+                 first",
     source: "redis/node-redis redis@6.2.1",
     release: Some("node-redis 6.2.1"),
     read: &[
@@ -116,7 +119,7 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: Preset = Preset {
     name: "stackexchange-redis-cluster",
     aliases: &[],
     id: "C12",
-    represents: "StackExchange.Redis: follows once; a time-out leaves the connection open",
+    represents: "StackExchange.Redis: follows once; a timeout leaves the connection open",
     source: "StackExchange/StackExchange.Redis 3.1.31",
     release: Some("StackExchange.Redis 3.1.31"),
     read: &[
@@ -138,7 +141,8 @@ pub(super) const FRED_CLUSTER: Preset = Preset {
     name: "fred-cluster",
     aliases: &[],
     id: "C13",
-    represents: "fred with its default ReconnectPolicy: five redirects, three attempts, no limit for a reply; CLUSTERDOWN ends the connection",
+    represents: "fred with its default ReconnectPolicy: five redirects, three attempts, no reply \
+                 timeout; CLUSTERDOWN ends the connection",
     source: "aembke/fred.rs v10.1.0",
     release: Some("fred 10.1.0"),
     read: &[
@@ -161,7 +165,8 @@ pub(super) const LIBVALKEY_CLUSTER: Preset = Preset {
     name: "libvalkey-cluster",
     aliases: &[],
     id: "C14",
-    represents: "libvalkey's blocking cluster API: five repetitions in all, without a pause; a lost connection fails the command",
+    represents: "libvalkey's blocking cluster API: five retries in all, without a pause; a lost \
+                 connection fails the command",
     source: "valkey-io/libvalkey 0.5.0",
     release: Some("libvalkey 0.5.0"),
     read: &[

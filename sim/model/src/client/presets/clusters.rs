@@ -15,7 +15,8 @@ pub(super) const WARM_CLUSTER: Preset = Preset {
     name: "warm-cluster",
     aliases: &[],
     id: "C0",
-    represents: "a neutral client of a cluster: follows at once, without limit, corrects the slot and asks for the topology",
+    represents: "a neutral cluster client: follows at once, without limit, corrects the slot and \
+                 asks for the topology",
     source: "none: the simplest client of a cluster",
     release: None,
     read: &[],
@@ -26,7 +27,8 @@ pub(super) const VALKEY_GO_CLUSTER: Preset = Preset {
     name: "valkey-go-cluster",
     aliases: &["rueidis-cluster"],
     id: "C1",
-    represents: "valkey-go's cluster client: follows without limit; its map is renewed at most once a second",
+    represents: "valkey-go's cluster client: follows without limit; its slot map is refreshed at \
+                 most once a second",
     source: "valkey-io/valkey-go 016fdfe: cluster.go (redirectOrNew, lazyRefresh, shouldRefreshRetry); 57e4802: retry.go:11-27, valkey.go:55, 313-317, 512-513",
     release: Some("valkey-go 1.0.76"),
     read: &[
@@ -45,7 +47,8 @@ pub(super) const JEDIS_CLUSTER: Preset = Preset {
     name: "jedis-cluster",
     aliases: &["valkey-java-cluster"],
     id: "C2",
-    represents: "JedisCluster: five attempts within 10 s; each MOVED renews the map, asked of the node that gave it",
+    represents: "JedisCluster: five attempts within 10 s; each MOVED refreshes the slot map from \
+                 the node that sent it",
     source: "redis/jedis 0c6ed23: ClusterCommandExecutor; 9bcb5c6: JedisCluster:37-42",
     release: Some("jedis 8.0.0-beta1, commit 9bcb5c6"),
     read: &[
@@ -65,7 +68,8 @@ pub(super) const LETTUCE_CLUSTER: Preset = Preset {
     name: "lettuce-cluster",
     aliases: &[],
     id: "C3",
-    represents: "lettuce 7's cluster client: five redirects; redirects and persistent reconnects renew its map, at most every 5 s",
+    represents: "lettuce 7's cluster client: five redirects; redirects and persistent reconnects \
+                 refresh its slot map, at most every 5 s",
     source: "redis/lettuce 7.7.0.RELEASE",
     release: Some("lettuce 7.7.0"),
     read: &[
@@ -88,7 +92,8 @@ pub(super) const LETTUCE_6_CLUSTER: Preset = Preset {
     name: "lettuce-6-cluster",
     aliases: &[],
     id: "C3",
-    represents: "lettuce's cluster client up to 6, with its defaults: five redirects, and a map that is never renewed",
+    represents: "lettuce's cluster client up to 6, with its defaults: five redirects, and a slot \
+                 map that is never refreshed",
     source: "redis/lettuce b0bcdd8: ClusterClientOptions:48, ClusterCommand:33-50; ClusterDistributionChannelWriter, ClusterTopologyRefreshScheduler",
     release: Some("lettuce 6"),
     read: &[
@@ -109,7 +114,8 @@ pub(super) const GO_REDIS_CLUSTER: Preset = Preset {
     name: "go-redis-cluster",
     aliases: &[],
     id: "C4",
-    represents: "go-redis' ClusterClient: three redirects; its map is renewed at most every 200 ms",
+    represents: "go-redis' ClusterClient: three redirects; its slot map is refreshed at most \
+                 every 200 ms",
     source: "redis/go-redis 216593c: osscluster.go:213-217, 1293-1388 (process, LazyReload)",
     release: Some("go-redis 9.22.0"),
     read: &[
@@ -129,7 +135,8 @@ pub(super) const REDIS_PY_CLUSTER: Preset = Preset {
     name: "redis-py-cluster",
     aliases: &[],
     id: "C5",
-    represents: "redis-py's RedisCluster: sixteen sendings; every fifth MOVED renews the map",
+    represents: "redis-py's RedisCluster: sixteen attempts; every fifth MOVED refreshes the slot \
+                 map",
     source: "redis/redis-py 34817ce: cluster.py:396, 1923 (reinitialize_steps), _defaults.py:37-39",
     release: Some("redis-py, commit 34817ce"),
     read: &[
@@ -167,7 +174,8 @@ pub(super) const IOREDIS_CLUSTER: Preset = Preset {
     name: "ioredis-cluster",
     aliases: &["iovalkey-cluster"],
     id: "C6",
-    represents: "ioredis' Cluster: sixteen redirects; MOVED corrects the slot and renews the map",
+    represents: "ioredis' Cluster: sixteen redirects; MOVED corrects the slot and refreshes the \
+                 slot map",
     source: "redis/ioredis 6.0: ClusterOptions.ts:278-296; cluster/index.ts:647-681, 898-909",
     release: Some("ioredis 6.0.0"),
     read: &[
@@ -189,7 +197,9 @@ pub(super) const GLIDE_CLUSTER: Preset = Preset {
     name: "glide-cluster",
     aliases: &["valkey-glide-cluster"],
     id: "C7",
-    represents: "valkey-glide's cluster client: three redirects within 250 ms; MOVED corrects the slot, or the shard after a failover; the map is renewed at most every 15 s",
+    represents: "valkey-glide's cluster client: three redirects within 250 ms; MOVED corrects the \
+                 slot, or the shard after a failover; the slot map is refreshed at most every 15 \
+                 s",
     source: "valkey-io/valkey-glide 7d61630: glide-core client/mod.rs:53-56, 2331; redis-rs cluster_async/mod.rs:143-190, 1437-1476, cluster_topology.rs",
     release: Some("valkey-glide 2.6 (in preparation), commit 7d61630"),
     read: &[
@@ -213,7 +223,7 @@ pub(super) const VALKEY_CLI_CLUSTER: Preset = Preset {
     name: "valkey-cli-cluster",
     aliases: &[],
     id: "C8",
-    represents: "valkey-cli -c: no map; it sends to the node at which it is, and goes where MOVED points",
+    represents: "valkey-cli -c: no map; it sends to its current node, and goes where MOVED points",
     source: "valkey-io/valkey 8.0.1: valkey-cli.c (cliReadReply, cluster_reissue_command)",
     release: Some("valkey 8.0.1"),
     read: &[

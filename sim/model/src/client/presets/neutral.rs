@@ -12,7 +12,7 @@ pub(super) const WARM: Preset = Preset {
     name: "warm",
     aliases: &[],
     id: "P5",
-    represents: "a neutral client: follows at once, without limit, by warm connections",
+    represents: "a neutral client: follows at once, without limit, over open connections",
     source: "none: the simplest client that follows redirects",
     release: None,
     read: &[],

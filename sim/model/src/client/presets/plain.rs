@@ -11,7 +11,8 @@ pub(super) const GO_REDIS: Preset = Preset {
     name: "go-redis",
     aliases: &[],
     id: "P6",
-    represents: "go-redis: no capability; READONLY and other errors that pass are retried three times at the same address",
+    represents: "go-redis: no capability; READONLY and other transient errors are retried three \
+                 times at the same address",
     source: "redis/go-redis 216593c: options.go:485-563, internal.go:8-26, error.go:128",
     release: Some("go-redis 9.22.0"),
     read: &[
@@ -30,7 +31,8 @@ pub(super) const IOREDIS: Preset = Preset {
     name: "ioredis",
     aliases: &["iovalkey"],
     id: "P6",
-    represents: "ioredis: waits for a reply as long as the connection lives, and sends again what had none when it is lost",
+    represents: "ioredis: waits for a reply as long as the connection lives, and resends \
+                 unanswered commands after a disconnect",
     source: "redis/ioredis v6.0.0",
     release: Some("ioredis 6.0.0"),
     read: &[
@@ -52,7 +54,7 @@ pub(super) const JEDIS: Preset = Preset {
     name: "jedis",
     aliases: &[],
     id: "P6",
-    represents: "jedis: a pool whose commands fail at the first time-out or lost connection",
+    represents: "jedis: a pool whose commands fail at the first timeout or lost connection",
     source: "redis/jedis v7.5.3",
     release: Some("jedis 7.5.3"),
     read: &[
@@ -129,7 +131,8 @@ pub(super) const REDIS_PY: Preset = Preset {
     name: "redis-py",
     aliases: &[],
     id: "P6",
-    represents: "redis-py, blocking or with asyncio: tries again ten times after a time-out or a lost connection",
+    represents: "redis-py, blocking or with asyncio: tries again ten times after a timeout or a \
+                 lost connection",
     source: "redis/redis-py 8.2.1",
     release: Some("redis-py 8.2.1"),
     read: &[
@@ -147,7 +150,7 @@ pub(super) const REDIS_RS: Preset = Preset {
     name: "redis-rs",
     aliases: &[],
     id: "P6",
-    represents: "redis-rs' blocking connection: no limit for a reply, and one attempt at everything",
+    represents: "redis-rs' blocking connection: no reply timeout, and one attempt at everything",
     source: "redis-rs/redis-rs redis-1.8.5",
     release: Some("redis-rs 1.8.5"),
     read: &[
@@ -162,7 +165,8 @@ pub(super) const FRED: Preset = Preset {
     name: "fred",
     aliases: &[],
     id: "P6",
-    represents: "fred with its default ReconnectPolicy: connects again after a second; three attempts, no limit for a reply",
+    represents: "fred with its default ReconnectPolicy: connects again after a second; three \
+                 attempts, no reply timeout",
     source: "aembke/fred.rs v10.1.0",
     release: Some("fred 10.1.0"),
     read: &[
@@ -180,7 +184,7 @@ pub(super) const HIREDIS: Preset = Preset {
     name: "hiredis",
     aliases: &[],
     id: "P6",
-    represents: "hiredis' blocking API: no limit for a reply, and one attempt at everything",
+    represents: "hiredis' blocking API: no reply timeout, and one attempt at everything",
     source: "redis/hiredis v0.14.1",
     release: Some("hiredis 0.14.1"),
     read: &[

@@ -115,7 +115,8 @@ pub(super) const NODE_REDIS: Preset = Preset {
     name: "node-redis-sentinel",
     aliases: &[],
     id: "S3",
-    represents: "node-redis with Sentinel: looks again each second, and a second after a Sentinel has told of a change",
+    represents: "node-redis with Sentinel: looks again each second, and a second after a Sentinel \
+                 announces a change",
     source: "redis/node-redis 6.3.1: packages/client/lib/sentinel/index.ts",
     release: Some("node-redis 6.3.1"),
     read: &[
@@ -150,7 +151,8 @@ pub(super) const GO_REDIS: Preset = Preset {
     name: "go-redis-sentinel",
     aliases: &[],
     id: "S4",
-    represents: "go-redis with Sentinel: each dial asks, and +switch-master closes what leads elsewhere",
+    represents: "go-redis with Sentinel: each dial asks, and +switch-master closes connections to \
+                 the old primary",
     source: "redis/go-redis 00332b25: sentinel.go",
     release: Some("go-redis, commit 00332b25"),
     read: &[
@@ -272,7 +274,8 @@ pub(super) const VALKEY_GO: Preset = Preset {
     name: "valkey-go-sentinel",
     aliases: &["rueidis-sentinel"],
     id: "S5",
-    represents: "valkey-go with Sentinel: dials the same address until a Sentinel tells of another",
+    represents: "valkey-go with Sentinel: dials the same address until a Sentinel announces \
+                 another",
     source: "valkey-io/valkey-go 016fdfe4: sentinel.go",
     release: Some("valkey-go, commit 016fdfe4"),
     read: &[

@@ -145,7 +145,7 @@ fn migrate_slots(what: &[&str], addresses: &AddressBook) -> Result<Command, Stri
     };
     for (word, known) in [(slotsrange, "SLOTSRANGE"), (node, "NODE")] {
         if !word.eq_ignore_ascii_case(known) {
-            let what = "word of CLUSTER MIGRATESLOTS";
+            let what = "CLUSTER MIGRATESLOTS keyword";
             return Err(no_such(what, "words", word, &["SLOTSRANGE", "NODE"]));
         }
     }

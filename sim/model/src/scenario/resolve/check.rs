@@ -41,7 +41,10 @@ pub fn between(path: impl Into<String>, found: u64, least: u64, most: u64) -> Re
 pub(crate) fn positive(path: impl Into<String>, span: Duration) -> Result<()> {
     let path = path.into();
     if span == Duration::ZERO {
-        return Err(Problem::new(path, "0 is too short: expected more"));
+        return Err(Problem::new(
+            path,
+            "0 is too short: expected a longer duration",
+        ));
     }
     not_longer_than_a_run(path, span)
 }

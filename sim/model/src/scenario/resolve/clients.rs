@@ -233,7 +233,7 @@ fn check_workload(path: &str, workload: &Workload) -> Result<()> {
         sum += u64::from(weight);
     }
     if sum == 0 {
-        let message = "every command has frequency 0: expected at least one above";
+        let message = "every command has frequency 0: expected at least one above 0";
         return Err(Problem::new(at("mix"), message));
     }
     check::between(at("keys"), workload.keys.into(), 1, KEYS.into())?;

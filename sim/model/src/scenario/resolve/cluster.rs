@@ -23,7 +23,8 @@ pub fn cluster(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Option<Cluster
             None => Ok(None),
             Some(index) if scenario.nodes[index].alone => Err(Problem::new(
                 format!("nodes[{index}].alone"),
-                "only a cluster's nodes know each other: expected \"cluster\": {} next to \"nodes\"",
+                "\"alone\" applies only to cluster nodes: expected \"cluster\": {} next to \
+                 \"nodes\"",
             )),
             Some(index) => Err(Problem::new(
                 format!("nodes[{index}].slots"),
@@ -71,7 +72,8 @@ pub(crate) fn hostnames(
         };
         let path = format!("nodes[{index}].hostname");
         if scenario.cluster.is_none() {
-            let message = "only a cluster's nodes announce one: expected \"cluster\": {} next to \
+            let message = "only cluster nodes announce a hostname: expected \"cluster\": {} next \
+                           to \
                            \"nodes\", or REPLICAOF with the name in the timeline";
             return Err(Problem::new(path, message));
         }
@@ -122,7 +124,7 @@ fn alone(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Vec<bool>> {
         };
         return Err(Problem::new(
             format!("nodes[{index}].alone"),
-            format!("{what}: expected nothing of the kind at a node that begins alone"),
+            format!("{what}: not allowed for a node that starts alone"),
         ));
     }
     Ok(scenario.nodes.iter().map(|node| node.alone).collect())

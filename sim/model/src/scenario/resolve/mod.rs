@@ -56,7 +56,7 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
     let names = Names::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
-        let message = "no node asks for it: expected \"requirepass\": true in \"config\"";
+        let message = "no node requires a password: expected \"requirepass\": true in \"config\"";
         return Err(Problem::new("password", message));
     }
     let led = nodes::named(scenario, &names, &mut addresses)?;
@@ -121,7 +121,7 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
         && let Some(step) = undrivable(&plan).into_iter().next()
     {
         let message = format!(
-            "cannot be driven on real servers ({}), but the scenario says \"live\": true",
+            "cannot run on real servers ({}), but the scenario says \"live\": true",
             step.why
         );
         return Err(Problem::new(step.place, message));

@@ -146,7 +146,7 @@ fn of_a_node(path: String, name: &BehaviourName) -> Result<&'static Behaviour> {
         ClientGuard::AsLibrary => Ok(behaviour),
         ClientGuard::Everywhere => Err(Problem::new(
             path,
-            "\"bounce-guard\" is a rule of clients: expected it in the scenario's behaviour, or in \
+            "\"bounce-guard\" is a client rule: expected it in the scenario's behaviour, or in \
              a client's policy",
         )),
     }

@@ -98,13 +98,14 @@ pub(super) fn command(path: &str, text: &str, sentinels: &SentinelPlan) -> Resul
             Ok(SentinelCommand::Failover(Way::Coordinated))
         }
         ["SENTINEL", "FAILOVER", _, other] if other != "COORDINATED" => refuse(no_such(
-            "word of SENTINEL FAILOVER",
+            "SENTINEL FAILOVER option",
             "words",
             other,
             &["COORDINATED"],
         )),
         ["SENTINEL", "FAILOVER" | "RESET", _, ..] => refuse(format!(
-            "\"{text}\": expected \"{MONITORED}\", the only name that Sentinels watch, and nothing unknown behind it"
+            "\"{text}\": expected \"{MONITORED}\", the only name that Sentinels watch, and no \
+             unknown arguments after it"
         )),
         ["SENTINEL", "FAILOVER" | "RESET"] => refuse(format!(
             "\"{text}\" without a name: expected \"{MONITORED}\""
@@ -113,7 +114,8 @@ pub(super) fn command(path: &str, text: &str, sentinels: &SentinelPlan) -> Resul
             refuse(no_such("command of Sentinel", "commands", other, &KNOWN))
         }
         _ => refuse(format!(
-            "\"{text}\" is no command for a Sentinel: expected one such as \"SENTINEL FAILOVER {MONITORED}\""
+            "\"{text}\" is not a Sentinel command: expected one such as \"SENTINEL FAILOVER \
+             {MONITORED}\""
         )),
     }
 }

@@ -49,7 +49,7 @@ fn names_that_do_not_exist() {
         /nodes/1/replica_of | "odl" | nodes[1].replica_of | no node "odl" (nearest: "old"; nodes are "old", "new")
         /behaviour | "8.0.1+target-hold" | behaviour | no remedy "target-hold" & nearest: "target-holds"
         /behaviour | "8.0.1+merged" | behaviour | 8.0.1 includes "merged"
-        /nodes/1/behaviour | "8.0.1+bounce-guard" | nodes[1].behaviour | a rule of clients
+        /nodes/1/behaviour | "8.0.1+bounce-guard" | nodes[1].behaviour | a client rule
         /expect/- | {"verdict": "clean", "behaviours": ["none+state-check+pause-first", "combined"]} | expect[0].behaviours[1] | second expectation for "combined"
         /nodes/1/behaviour | "pause" | nodes[1].behaviour | nearest: "pause-first"
         /nodes/1/config | {"repl_timeout": "1s"} | nodes[1].config.repl_timeout | nearest: "repl-timeout"
@@ -57,7 +57,7 @@ fn names_that_do_not_exist() {
         /clients/0/start | "nwe" | clients[0].start | nearest: "new"
         /names | [{"name": "db", "leads_to": "odl"}] | names[0].leads_to | nearest: "old"
         /names | [{"name": "new", "leads_to": "old"}] | names[0].name | already the name of nodes[1]
-        /nodes/1/hostname | "db" | nodes[1].hostname | only a cluster's nodes announce one
+        /nodes/1/hostname | "db" | nodes[1].hostname | only cluster nodes announce a hostname
         /timeline/- | {"at": "1s", "do": {"point": {"name": "db", "to": "new"}}} | timeline[0].do.point.name | no name "db"
         /clients/0/start | ["old", "app"] | clients[0].start[1] | no node "app"
         /clients/0/policy | "valkey_goo" | clients[0].policy | no policy & nearest: "valkey-go"
@@ -208,7 +208,7 @@ fn numbers_out_of_range() {
         /timeline/- | {"at": "1s", "do": {"loss": {"from": "old", "to": "new", "loss_ppm": 900000, "lasts": "1s"}}} | timeline[0].do.loss.loss_ppm | "cut"
         /faults/may/- | {"chance_ppm": 1000001, "between": ["1s", "2s"], "do": {"crash": {"node": "old"}}} | faults.may[0].chance_ppm | expected 0 to 1000000
         /phases | {"load_until": "60m"} | phases | an hour
-        /checks | {"thundering-herd": {"within": "0"}} | checks.thundering-herd.within | 0 is too short & expected more
+        /checks | {"thundering-herd": {"within": "0"}} | checks.thundering-herd.within | 0 is too short & expected a longer
         /phases | {"load_until": "0"} | phases.load_until | too short
         /budget | {"max_events": 4000000001} | budget.max_events | 4000000000
         /budget | {"max_backlog": 0} | budget.max_backlog | expected 1
@@ -328,7 +328,7 @@ fn what_is_said_to_sentinels() {
             "nearest: \"COORDINATED\"",
         ),
         ("SENTINEL FAILOVER mymaster COORDINATED", "is new in 9.0"),
-        ("FAILOVER", "is no command for a Sentinel"),
+        ("FAILOVER", "is not a Sentinel command"),
     ] {
         let error = say("sentinel/2", text);
         assert!(error.contains(problem), "{text}: {error}");

@@ -32,10 +32,10 @@ pub enum Defect {
     /// Whether a replica may write is checked before the redirect.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
     ReadOnlyBeforeRedirect,
-    /// A replica redirects nobody.
+    /// A replica never redirects.
     #[strum(message = "processCommand, 8.0.1 server.c:3942")]
     RedirectMissing,
-    /// A replica carries out writes.
+    /// A replica executes writes.
     #[strum(message = "processCommand, 8.0.1 server.c:3808")]
     ReplicaWrites,
     /// No pause holds a command.
@@ -72,16 +72,16 @@ pub enum Defect {
     IncompleteTransactionRuns,
 
     // Clients in a blocking command.
-    /// Blocked clients are thrown out when the failover has succeeded, and not when it begins.
+    /// Blocked clients are disconnected when the failover succeeds instead of when it starts.
     #[strum(message = "replicationSetPrimary, 8.0.1 replication.c:3754")]
     ThrownOutLate,
-    /// Blocked clients are thrown out when the failover begins, and not redirected at its end.
+    /// Blocked clients are disconnected when the failover begins, and not redirected at its end.
     #[strum(message = "disconnectOrRedirectAllBlockedClients, 9.0 blocked.c (PR 2329)")]
     ThrownOutEarly,
     /// Blocked clients stay with a node that becomes a replica.
     #[strum(message = "disconnectAllBlockedClients, 8.0.1 blocked.c:279")]
     BlockedForgotten,
-    /// `WAIT` waits for nobody.
+    /// `WAIT` returns at once.
     #[strum(message = "waitCommand, 8.0.1 replication.c:4314")]
     WaitReturnsAtOnce,
 
@@ -92,7 +92,7 @@ pub enum Defect {
     /// The failover's pause never ends.
     #[strum(message = "clearFailoverState, 8.0.1 replication.c:4772")]
     PauseNeverLifted,
-    /// Who was postponed by a failover is never served.
+    /// Commands postponed by a failover never run.
     #[strum(message = "unblockPostponedClients, 8.0.1 networking.c:4508")]
     PostponedForgotten,
     /// A failover and `CLIENT PAUSE` share one pause.
@@ -100,7 +100,7 @@ pub enum Defect {
     OnePauseForAll,
 
     // Failovers.
-    /// The old primary hands over before the target has everything.
+    /// The old primary hands over before the target has caught up.
     #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
     OffsetUnchecked,
     /// `FAILOVER TO` hands over to the first replica, whichever is named.
@@ -124,7 +124,7 @@ pub enum Defect {
     /// A hand-over whose connection fails is given up at once.
     #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3333")]
     NothingRetried,
-    /// An old primary whose hand-over is not answered asks again.
+    /// An old primary retries an unanswered hand-over.
     #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3564")]
     AskedAgain,
     /// The target promotes itself before `PSYNC … FAILOVER` asks for it.
@@ -147,19 +147,19 @@ pub enum Defect {
     /// A promoted node forgets the replication id that it had.
     #[strum(message = "shiftReplicationId, 8.0.1 replication.c:1836")]
     SecondReplidForgotten,
-    /// A replica with writes that the new primary lacks goes on from where it is.
+    /// A replica with writes that the new primary lacks gets a partial resync.
     #[strum(message = "primaryTryPartialResynchronization, 8.0.1 replication.c:830")]
     DivergenceAccepted,
-    /// A replica whose link breaks needs everything anew.
+    /// A replica whose link breaks always needs a full resync.
     #[strum(message = "replicationCachePrimary, 8.0.1 replication.c")]
     PlaceForgotten,
-    /// A node that gets a primary disconnects its replicas and forgets its history.
+    /// A node that gets a primary disconnects its replicas and forgets its replication ID.
     #[strum(message = "replicationSetPrimary, 8.0.1 replication.c:3754 (PR 9323)")]
     HistoryDropped,
     /// Writes are acknowledged and not replicated.
     #[strum(message = "replicationFeedReplicas, 8.0.1 replication.c:525")]
     WritesNotReplicated,
-    /// A replica carries out each write twice.
+    /// A replica applies each write twice.
     #[strum(message = "processInputBuffer, 8.0.1 networking.c")]
     WritesReplicatedTwice,
     /// A replica loses the writes that come while it is paused.
@@ -173,7 +173,7 @@ pub enum Defect {
     /// `SHUTDOWN` waits for no replica.
     #[strum(message = "prepareForShutdown, 8.0.1 server.c (PR 9872)")]
     ShutdownHurries,
-    /// A primary that starts again does not know the history of its data.
+    /// A restarted primary forgets the replication ID of its data.
     #[strum(message = "loadDataFromDisk, 8.0.1 server.c (PR 8015)")]
     HistoryNotLoaded,
     /// `CONFIG REWRITE` does not save whose replica the node is.
@@ -193,7 +193,7 @@ pub enum Defect {
     /// All replicas of a failed primary stand for election at once.
     #[strum(message = "clusterGetReplicaRank, 8.0.1 cluster_legacy.c:4391")]
     RankIgnored,
-    /// A node that cannot reach another takes it for failed, whatever the others say.
+    /// A node that cannot reach another marks it failed without a majority.
     #[strum(message = "markNodeAsFailingIfNeeded, 8.0.1 cluster_legacy.c")]
     FailedByOne,
     /// A node gives its slots to whoever claims them, under whatever epoch.
@@ -202,22 +202,22 @@ pub enum Defect {
     /// Two primaries with the same epoch both keep it.
     #[strum(message = "clusterHandleConfigEpochCollision, 8.0.1 cluster_legacy.c")]
     EpochShared,
-    /// A replica goes on with an election whose epoch another node has taken.
+    /// A replica continues an election whose epoch another node has taken.
     #[strum(message = "clusterProcessPacket, 8.0.9 cluster_legacy.c (PR 1339)")]
     TakenEpochIgnored,
     /// Slots lose their owner when it says that it is a replica now.
     #[strum(message = "clusterProcessPacket, 8.0.1 cluster_legacy.c:3069")]
     SlotsFallWithRole,
-    /// `CLUSTER FAILOVER` does not wait until the replica has everything.
+    /// `CLUSTER FAILOVER` does not wait for the replica to catch up.
     #[strum(message = "clusterHandleManualFailover, 8.0.1 cluster_legacy.c")]
     ManualOffsetUnchecked,
     /// `MOVED` names the node that had the slot at first.
     #[strum(message = "clusterRedirectClient, 8.0.1 cluster.c")]
     MovedToFirstOwner,
-    /// A node that gives a slot away does not say `ASK` for keys that are gone.
+    /// A node that is migrating a slot does not answer `ASK` for missing keys.
     #[strum(message = "getNodeByQuery, 8.0.1 cluster.c:978")]
     AskUnsaid,
-    /// A node serves though it takes the cluster for down.
+    /// A node serves commands although it considers the cluster down.
     #[strum(message = "getNodeByQuery, 8.0.1 cluster.c:978")]
     DownClusterServes,
 }
