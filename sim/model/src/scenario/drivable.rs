@@ -184,16 +184,8 @@ fn node_cannot(node: &NodePlan) -> Vec<String> {
         persistence,
     } = &node.config;
     for (name, on, why) in [
-        (
-            "requirepass",
-            requirepass,
-            "live runs do not support passwords",
-        ),
-        (
-            "primaryauth",
-            primaryauth,
-            "live runs do not support passwords",
-        ),
+        ("requirepass", requirepass, "passwords are not supported"),
+        ("primaryauth", primaryauth, "passwords are not supported"),
         (
             "dual-channel-replication-enabled",
             dual_channel_replication_enabled,
