@@ -63,6 +63,10 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<Row> {
     let columns = &scenario.behaviours;
     let mut rows = Vec::new();
     for metric in Metric::ALL {
+        // An earlier release did not measure every figure, and a zero would be a false claim.
+        if !(columns.iter()).all(|column| column.figures.contains_key(metric.name())) {
+            continue;
+        }
         let spread = |column: &BehaviourColumn| spread(column, metric);
         let unit = metric.unit();
         let mut row = |what: &str, cell: &dyn Fn(&BehaviourColumn) -> (f64, String)| {

@@ -59,6 +59,18 @@ fn the_checkpoints_of_every_release_keep_their_figures() {
 }
 
 #[test]
+fn a_figure_that_a_release_did_not_measure_is_not_shown_as_zero() {
+    for (release, measured) in [("d236899", false), ("5b112ed", true)] {
+        let merged = Release::named(release).expect("merge compare-state.json", &[0]);
+        assert_eq!(
+            merged.stdout.contains("full resyncs"),
+            measured,
+            "{release}"
+        );
+    }
+}
+
+#[test]
 fn the_detail_of_a_version_1_checkpoint_survives() {
     let release = Release::named("d236899");
     let mut state = release.json("sweep-state.json");

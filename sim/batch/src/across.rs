@@ -41,7 +41,9 @@ pub struct Sighting {
 impl Sightings {
     fn new(scenario: &str, model: &str, runs: u64, found: BTreeMap<Same, Sighting>) -> Sightings {
         let is_current = |same: &Same| {
+            // The cause of a surfaced error is its code, which no model version renames.
             model == MODEL
+                || same.check == CheckId::ErrorSurfaced
                 || Cause::all()
                     .any(|cause| cause.check() == same.check && cause.name() == same.cause)
         };
@@ -264,6 +266,24 @@ mod tests {
             assert_eq!(courses(earlier, &[]), [Course::Resolved]);
         }
         assert_eq!(courses(other, &[one]), [Course::New, Course::Resolved]);
+    }
+
+    #[test]
+    fn another_error_code_is_new_across_model_versions() {
+        let errors = |model, code: &str| {
+            let same = Same {
+                cause: code.to_owned(),
+                ..unrecorded(CheckId::ErrorSurfaced)
+            };
+            let seen = Sighting {
+                runs: 1,
+                of: 1,
+                seed: "7".to_owned(),
+            };
+            Sightings::new("s", model, 1, BTreeMap::from([(same, seen)]))
+        };
+        let followed = follow(&[errors("1", "READONLY")], &errors(MODEL, "LOADING"));
+        assert_eq!(followed[0].course, Course::New);
     }
 
     #[test]

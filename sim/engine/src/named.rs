@@ -166,7 +166,12 @@ impl Recording {
     }
 
     /// Counts a question that gets its default answer, and returns that answer.
-    pub fn note_default(&mut self, subject: Subject, topic: Topic, question: Question) -> u64 {
+    pub(crate) fn note_default(
+        &mut self,
+        subject: Subject,
+        topic: Topic,
+        question: Question,
+    ) -> u64 {
         question.calm_at(self.counts.place(subject, topic).number)
     }
 
@@ -305,7 +310,7 @@ impl Question {
     }
 
     /// Returns the answer `offset` above the lowest one, or the highest one if that is lower.
-    pub fn at_offset(&self, offset: u64) -> u64 {
+    pub(crate) fn at_offset(&self, offset: u64) -> u64 {
         self.range.0.saturating_add(offset).min(self.range.1)
     }
 

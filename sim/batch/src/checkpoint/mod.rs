@@ -87,7 +87,7 @@ pub(crate) struct CheckpointFile {
 
 impl CheckpointFile {
     /// A checkpoint from which a `job` continues.
-    pub fn to_resume(path: &Path, job: &str) -> CheckpointFile {
+    pub(crate) fn to_resume(path: &Path, job: &str) -> CheckpointFile {
         CheckpointFile {
             path: path.to_owned(),
             purpose: "resume from",
@@ -96,7 +96,7 @@ impl CheckpointFile {
     }
 
     /// A checkpoint to merge with the one at `first`.
-    pub fn to_merge(path: &Path, first: &Path) -> CheckpointFile {
+    pub(crate) fn to_merge(path: &Path, first: &Path) -> CheckpointFile {
         CheckpointFile {
             path: path.to_owned(),
             purpose: "merge",
@@ -105,7 +105,7 @@ impl CheckpointFile {
     }
 
     /// A checkpoint whose finished seeds are to be reported.
-    pub fn to_report(path: &Path) -> CheckpointFile {
+    pub(crate) fn to_report(path: &Path) -> CheckpointFile {
         CheckpointFile {
             purpose: "report",
             ..CheckpointFile::to_merge(path, path)
@@ -169,7 +169,7 @@ impl CheckpointFile {
     ///
     /// # Errors
     /// If the origins differ.
-    pub fn check_origin(&self, theirs: &Origin, ours: &Origin) -> Result<(), Error> {
+    pub(crate) fn check_origin(&self, theirs: &Origin, ours: &Origin) -> Result<(), Error> {
         if theirs == ours {
             return Ok(());
         }
@@ -203,7 +203,7 @@ impl CheckpointFile {
     ///
     /// # Errors
     /// The first that differs.
-    pub fn check_flags(&self, flags: [(&str, bool, bool); 2]) -> Result<(), Error> {
+    pub(crate) fn check_flags(&self, flags: [(&str, bool, bool); 2]) -> Result<(), Error> {
         match flags.into_iter().find(|(_, theirs, ours)| theirs != ours) {
             None => Ok(()),
             Some((flag, theirs, _)) => {

@@ -107,7 +107,7 @@ impl SavedComparisons {
     ///
     /// # Errors
     /// If one has not.
-    pub fn check_sums(&self, kept: &CheckpointFile) -> Result<(), Error> {
+    pub(crate) fn check_sums(&self, kept: &CheckpointFile) -> Result<(), Error> {
         let mut scenarios = self.scenarios.iter();
         let checked = scenarios.try_for_each(|one| one.figures.check(self.behaviours.len()));
         checked.map_err(|why| kept.refusal(&why))

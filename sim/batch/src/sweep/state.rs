@@ -127,7 +127,7 @@ impl SavedSweep {
     ///
     /// # Errors
     /// If it does not.
-    pub fn check_sums(&self, kept: &CheckpointFile) -> Result<(), Error> {
+    pub(crate) fn check_sums(&self, kept: &CheckpointFile) -> Result<(), Error> {
         if !self.finished.in_order() || self.finished.count() != self.tally.verdicts().total() {
             return Err(kept.refusal("its seeds and its sums do not agree"));
         }
