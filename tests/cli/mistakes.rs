@@ -59,7 +59,7 @@ fn mistakes_get_one_message_each() {
     lab.write("list.json", "[1]");
     for (arguments, part) in [
         (&["run"][..], "required arguments"),
-        (&[], "subcommand"),
+        (&[], "Run scenarios:"),
         (&["rum"], "'run'"),
         (
             &["run", "missing.json"],
