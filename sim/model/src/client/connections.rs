@@ -249,8 +249,13 @@ impl Client {
 
     /// Leaves the connections to a node that is the primary no more.
     pub(super) fn leave(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, addr: Addr) {
+        // Until a search finds another primary, a displaced command dials `addr` again. Closing
+        // that new connection too would displace the command again, forever.
+        let existing = self.conns.dialled();
         let mut passed = 0;
-        while let Some(slot) = self.conns.next_pooled(&mut passed) {
+        while let Some(slot) = self.conns.next_pooled(&mut passed)
+            && passed <= existing
+        {
             if self.conns.at(slot).addr != addr {
                 continue;
             }

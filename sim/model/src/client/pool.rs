@@ -285,6 +285,11 @@ impl Conns {
         (self.pool).partition_point(|slot| self.table[*slot as usize].number.0 < number)
     }
 
+    /// The number of connections that the client has dialled so far.
+    pub(super) fn dialled(&self) -> u32 {
+        self.index.0.dialled
+    }
+
     /// The pool's next connection after the first `passed` that were dialled, which is then passed as
     /// well. The pool may change from one step to the next.
     pub(super) fn next_pooled(&self, passed: &mut u32) -> Option<u32> {

@@ -30,6 +30,10 @@ pub(super) const OLD: Addr = Addr(0);
 pub(super) const NEW: Addr = Addr(1);
 pub(super) const RTT: Duration = Duration::millis(1);
 
+/// The most inputs that a rig handles. Without it, a client that never settles would fill the
+/// memory with its log instead of failing the test.
+const MAX_INPUTS: u64 = 1_000_000;
+
 pub(super) const KEYS_PER_TAG: u32 = 10;
 
 /// A cluster of two nodes: the lower half of the slots is one's, the upper half the other's.
@@ -133,6 +137,7 @@ pub(super) struct Rig {
     pub log: Vec<(Time, Effect)>,
     queue: BTreeMap<(Time, u64), (Option<u64>, Input)>,
     serial: u64,
+    inputs: u64,
     /// Connections by slot: where to, and a number of their own.
     conns: BTreeMap<u32, (Addr, u64)>,
     /// Addresses that refuse connections.
@@ -174,6 +179,7 @@ impl Rig {
             log: Vec::new(),
             queue: BTreeMap::new(),
             serial: 0,
+            inputs: 0,
             conns: BTreeMap::new(),
             down: Vec::new(),
             without_routine: false,
@@ -187,6 +193,12 @@ impl Rig {
 
     /// Hands the client an input; what it wants is noted down and returned.
     pub(super) fn input(&mut self, input: Input) -> Vec<Effect> {
+        self.inputs += 1;
+        assert!(
+            self.inputs <= MAX_INPUTS,
+            "the client is still busy after {MAX_INPUTS} inputs; its last effects: {:?}",
+            &self.log[self.log.len().saturating_sub(20)..]
+        );
         let mut effects = Vec::new();
         self.client.handle(
             &self.spec,

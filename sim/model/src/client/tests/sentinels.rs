@@ -65,3 +65,34 @@ fn node_redis_dials_a_lost_node_while_it_asks() {
     });
     assert_eq!((dials_of_old(&rig), rig.count(CommandKind::Set)), (2, 1));
 }
+
+/// The client closes its connections to a node that answers `ROLE` as a replica. A command that
+/// waited for one of them dials the same node, because the client knows no other primary yet.
+#[test]
+fn a_command_survives_when_the_known_primary_turns_out_to_be_a_replica() {
+    let closes_replicas = |preset: &&Preset| {
+        let sentinel = preset.policy().sentinel;
+        sentinel.is_some_and(|policy| policy.close_replica)
+    };
+    let presets: Vec<_> = PRESETS.iter().filter(closes_replicas).collect();
+    assert!(!presets.is_empty());
+    for preset in presets {
+        // Each blocking pop opens a connection, so one of them is always being dialled.
+        let mut workload = busy(1, Mix { blpop: 1, ..sets() }, 100);
+        workload.pace = Pace::Open {
+            every: Duration::micros(300),
+            max_open: 100,
+        };
+        let mut rig = Rig::new(preset.policy(), workload);
+        rig.run(ms(60_000), |addr, command, now| {
+            let is_demoted = addr == OLD && now >= ms(10);
+            match command {
+                Command::Sentinel(_) if now >= ms(50) => Does::Reply(named(NEW, false)),
+                Command::Role if is_demoted => Does::Reply(role(Role::Replica, Some(NEW))),
+                Command::Set(..) | Command::BlPop { .. } if is_demoted => Does::Hangs,
+                _ => served(command),
+            }
+        });
+        assert_eq!(rig.ended().len(), 100, "{}", preset.name);
+    }
+}
