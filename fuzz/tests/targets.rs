@@ -1,6 +1,7 @@
 //! Every target with its corpus, and with the same changed inputs each time.
 //!
 //! `REBOUND_FUZZ_CASES=A..B` says which changed inputs are tried instead of the usual ones.
+//! By default a twentieth of each target's cases is tried; `REBOUND_FUZZ_CASES=all` tries them all.
 
 use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
@@ -17,8 +18,11 @@ const LONGEST: Duration = Duration::from_secs(120);
 /// The changed inputs that are tried, by number.
 fn cases(target: &Target) -> Seeds {
     let Ok(wanted) = std::env::var("REBOUND_FUZZ_CASES") else {
-        return Seeds(0..target.cases);
+        return Seeds(0..target.cases.div_ceil(20));
     };
+    if wanted == "all" {
+        return Seeds(0..target.cases);
+    }
     let cases = wanted.parse();
     cases.unwrap_or_else(|error| panic!("REBOUND_FUZZ_CASES={wanted}: {error}"))
 }

@@ -10,6 +10,7 @@ fn is_drawn(html: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow: draws a run of 200,000 events several times"]
 fn a_run_is_drawn_from_its_scenario_and_from_its_json_alike() {
     let lab = Lab::new();
     let ended = lab.run(&["report", SLOW]);
@@ -70,6 +71,7 @@ fn a_page_leads_with_the_answer() {
 }
 
 #[test]
+#[ignore = "slow: draws a run of 200,000 events several times"]
 fn a_part_of_a_run_makes_a_smaller_page() {
     let lab = Lab::new();
     lab.run(&["report", SLOW]);

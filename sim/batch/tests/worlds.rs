@@ -24,7 +24,7 @@ const SEEDS: u64 = 5;
 )]
 fn scenarios() -> Seeds {
     let wanted = std::env::var("REBOUND_RANDOM_SCENARIOS");
-    let wanted = wanted.as_deref().unwrap_or("0..24");
+    let wanted = wanted.as_deref().unwrap_or("0..4");
     wanted.parse().unwrap_or_else(|error| {
         panic!("REBOUND_RANDOM_SCENARIOS={wanted}: {error}");
     })

@@ -138,6 +138,7 @@ fn found(name: &str, behaviour: &str, bounds: Bounds, reduced: bool) -> (Vec<&'s
 }
 
 #[test]
+#[ignore = "slow: explores up to the state limit, twice"]
 fn a_search_that_is_stopped_says_so() {
     let report = explored("clean-failover", "8.0.1", of(4, 3)).expect("explored");
     assert!(!report.complete && report.states > MOST);

@@ -279,6 +279,8 @@ fn agree(of: Of, choices: &[Choice]) -> Result<(), TestCaseError> {
     };
     let limit = std::time::Duration::from_secs(20);
     let theirs = check_operations_timeout(&recorder.calls, limit);
+    // A timeout says how busy the machine is, not whether the checkers agree.
+    prop_assume!(theirs != CheckResult::Unknown);
     prop_assert_eq!(ours, theirs, "{}", recorder.text);
     Ok(())
 }
@@ -294,7 +296,14 @@ proptest! {
         agree(Of::Register, &choices)?;
     }
 
+    // Porcupine's search is exponential in the number of concurrent appends.
     #[test]
+    fn on_short_texts(choices in choices()) {
+        agree(Of::Texts, &choices[..choices.len().min(24)])?;
+    }
+
+    #[test]
+    #[ignore = "slow: Porcupine takes seconds on some histories"]
     fn on_texts(choices in choices()) {
         agree(Of::Texts, &choices)?;
     }

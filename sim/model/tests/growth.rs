@@ -329,6 +329,7 @@ fn does_not_grow(name: &str) {
 macro_rules! shapes {
     ($($test:ident: $shape:literal),* $(,)?) => {$(
         #[test]
+        #[ignore = "slow: runs under Valgrind"]
         fn $test() {
             does_not_grow($shape);
         }

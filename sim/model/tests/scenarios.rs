@@ -107,6 +107,15 @@ fn the_canary_is_flagged_under_every_behaviour() {
 /// A run is fixed by scenario, behaviour and seed, whatever the world has run before; and no seed
 /// breaks what is expected of every run.
 #[test]
+fn every_scenario_runs_the_same_twice_under_its_first_behaviour() {
+    for plan in files().iter().map(|path| plan_of(path)) {
+        let expectation = &plan.expect[0];
+        run_twice(&plan, expectation, expectation.behaviours[0]);
+    }
+}
+
+#[test]
+#[ignore = "slow: runs every scenario under every expected behaviour"]
 fn every_scenario_runs_the_same_twice() {
     let plans: Vec<Arc<Plan>> = files().iter().map(|path| plan_of(path)).collect();
     let work: Vec<(&Arc<Plan>, &Expectation, &'static Behaviour)> = plans

@@ -243,6 +243,7 @@ fn nothing_reaches_the_initiator_before_it_is_connected() {
         let start = bench.agenda.now();
         let conn = bench.connect();
         while bench.wire.log.is_empty() {
+            assert!(bench.agenda.now().since(start) < Duration::secs(10));
             bench.run_to(bench.agenda.now().nanos() / 1_000_000 + 1);
         }
         bench

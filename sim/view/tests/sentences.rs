@@ -235,11 +235,22 @@ fn plans() -> Vec<Arc<Plan>> {
 }
 
 #[test]
+fn every_sentence_about_a_sample_of_scenarios_is_whole() {
+    assert_sentences_are_whole(25);
+}
+
+#[test]
+#[ignore = "slow: describes every event of several hundred runs"]
 fn every_sentence_about_every_scenario_is_whole() {
+    assert_sentences_are_whole(1);
+}
+
+/// Checks one in `step` of the scenarios.
+fn assert_sentences_are_whole(step: usize) {
     let plans = plans();
     let epochs = Behaviour::named(EPOCHS).expect("a behaviour");
     let mut work: Vec<(&Arc<Plan>, &'static Behaviour)> = Vec::new();
-    for (number, plan) in plans.iter().enumerate() {
+    for (number, plan) in plans.iter().enumerate().step_by(step) {
         let expected = plan.expect.iter().flat_map(|expect| &expect.behaviours);
         let mut behaviours: Vec<_> = expected.copied().collect();
         behaviours.sort_by_key(|behaviour| behaviour.name);

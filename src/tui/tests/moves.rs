@@ -88,6 +88,7 @@ fn findings_are_met_one_after_the_other() {
             break;
         }
         met.push(found(&app));
+        assert!(met.len() as u64 <= total, "`n` goes past the last finding");
         let is_hop = matches!(record(&app).event, Event::Client(_, ClientNote::Hop { .. }));
         assert_eq!(
             is_hop,

@@ -78,6 +78,7 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
     let was_exhaustive = with_keyword(&promised, "exhaustive");
     let is_exhaustive = with_keyword(current, "exhaustive");
     let variants = with_keyword(current, "variant");
+    let is_new_type = |path: &str| !known.contains(path) && !variants.contains(path);
     let mut exhaustive_new_types = BTreeSet::new();
     for line in current.difference(&promised) {
         let (subject, keyword, _) = parts(line);
@@ -99,10 +100,8 @@ fn breaks(released: &BTreeSet<String>, current: &BTreeSet<String>, changelog: &s
                     ));
                 }
             }
-            "variant" | "field" if !known.contains(owner) && !variants.contains(owner) => {
-                if is_exhaustive.contains(owner) {
-                    exhaustive_new_types.insert(owner);
-                }
+            "variant" | "field" if is_exhaustive.contains(owner) && is_new_type(owner) => {
+                exhaustive_new_types.insert(owner);
             }
             _ => {}
         }

@@ -161,8 +161,11 @@ fn a_collector_that_breaks_stops_the_work() {
             |job, stop| {
                 begun.fetch_add(1, Ordering::Relaxed);
                 // As a long job does: nothing else ends this one.
+                let mut waited = 0;
                 while job > 10 && !stop.is_set() {
-                    std::thread::yield_now();
+                    waited += 1;
+                    assert!(waited < 60_000, "job {job} is never stopped");
+                    std::thread::sleep(std::time::Duration::from_millis(1));
                 }
                 Outcome::Done(job)
             },

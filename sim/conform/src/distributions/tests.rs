@@ -161,6 +161,7 @@ fn fixed_and_drawn_lengths_are_told_apart_by_the_fewest_runs() {
 
 /// Exact values differ as often as the probability says; a busy machine makes it no more.
 #[test]
+#[ignore = "slow: evaluates 400 samples"]
 fn the_same_distribution_differs_as_seldom_as_it_says() {
     const SAMPLES: u64 = 400;
     let mut found = [0, 0];

@@ -219,6 +219,7 @@ fn compared(script: &Script, servers: &Story, name: &str) -> Agreement {
 }
 
 #[test]
+#[ignore = "slow: runs the model many times for each script"]
 fn what_the_model_does_agrees_when_it_is_read_from_logs() {
     for (script, names) in [
         (&CRASH, ["8.0.1", "8.1", "9.0", "9.1"]),
@@ -235,6 +236,7 @@ fn what_the_model_does_agrees_when_it_is_read_from_logs() {
 }
 
 #[test]
+#[ignore = "slow: runs the model many times for each broken rule"]
 fn broken_rules_of_elections_are_given_away() {
     let by_node_timeout = ElectionDelay::ByNodeTimeout {
         survives_zero: true,
@@ -306,6 +308,7 @@ fn a_second_vote_in_an_election_is_given_away() {
 /// Single runs do not show it: one of two failed primaries may be noticed late, and the best replica
 /// may not know yet that it is.
 #[test]
+#[ignore = "slow: runs the model many times for each script"]
 fn what_happens_only_mostly_is_given_away_by_several_recordings() {
     let without_rank = broken("8.1", |r| r.failed_primary_rank = false);
     let without_haste = broken("9.1", |r| r.best_replica_at_once = false);

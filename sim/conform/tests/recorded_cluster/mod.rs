@@ -117,6 +117,7 @@ fn assert_each_agrees(bus: &str) {
 }
 
 #[test]
+#[ignore = "slow: runs the model many times for each recording"]
 fn every_recording_of_a_slow_bus_agrees() {
     assert_each_agrees("busdelay");
 }

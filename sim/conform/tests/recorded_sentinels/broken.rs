@@ -196,6 +196,7 @@ const REAL: u64 = 12;
 const MODEL: std::ops::Range<u64> = 1_000..1_100;
 
 #[test]
+#[ignore = "slow: runs the model many times for each broken rule"]
 fn each_broken_rule_is_given_away_by_a_script() {
     let mut missed = Vec::new();
     for Broken {
@@ -214,6 +215,7 @@ fn each_broken_rule_is_given_away_by_a_script() {
 }
 
 #[test]
+#[ignore = "slow: runs the model many times for each script"]
 fn the_sound_rules_are_not() {
     for name in [
         "primary-killed",

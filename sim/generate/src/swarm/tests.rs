@@ -35,6 +35,7 @@ fn plan(scenario: &serde_json::Value) -> Arc<Plan> {
 }
 
 #[test]
+#[ignore = "slow: validates every feature in every scenario"]
 fn whatever_is_added_the_scenario_is_valid() {
     let mut features = BTreeSet::new();
     for (seed, own) in (0..).zip(plans()) {

@@ -168,6 +168,22 @@ static EXAMINED: LazyLock<Examined> = LazyLock::new(|| {
 });
 
 #[test]
+fn findings_of_each_scenarios_first_run_say_only_what_it_shows() {
+    let mut examined = 0;
+    for plan in plans() {
+        let mut seen = Seen::new(plan.clone());
+        let report = Runner::new(plan.clone(), plan.behaviour).run(0, &mut seen);
+        seen.end = Time(report.virtual_ns);
+        for finding in &report.findings {
+            assert_eq!(examine(&seen, finding).err(), None, "{}", plan.name);
+            examined += 1;
+        }
+    }
+    assert!(examined > 100, "only {examined} findings");
+}
+
+#[test]
+#[ignore = "slow: examines several thousand runs"]
 fn findings_say_only_what_the_run_shows() {
     println!("examined: {:?}", EXAMINED.findings);
     assert!(!EXAMINED.findings.is_empty());
@@ -178,6 +194,7 @@ fn findings_say_only_what_the_run_shows() {
 }
 
 #[test]
+#[ignore = "slow: examines several thousand runs"]
 fn the_oracle_refutes_what_is_not_so() {
     assert_eq!(EXAMINED.alive, [""; 0], "of {} mutants", MUTANTS.len());
 }

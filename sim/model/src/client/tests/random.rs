@@ -125,6 +125,18 @@ proptest! {
     }
 
     #[test]
+    fn the_same_inputs_give_the_same_effects(
+        preset in 0usize..64, pick in 0u8..3, dice in prop::collection::vec(any::<u8>(), 0..200)
+    ) {
+        prop_assert_eq!(live(preset, pick, &dice).log, live(preset, pick, &dice).log);
+    }
+}
+
+proptest! {
+    // Each case runs every preset twice.
+    #![proptest_config(ProptestConfig::with_cases(20))]
+
+    #[test]
     fn the_routine_does_what_the_general_rules_do(
         dice in prop::collection::vec(prop_oneof![any::<u8>(), Just(255)], 0..100),
         think in prop::sample::select(vec![2, 300_000, 30_000_000]),
@@ -148,13 +160,6 @@ proptest! {
             });
             prop_assert_eq!(with, without, "{}", preset.name);
         }
-    }
-
-    #[test]
-    fn the_same_inputs_give_the_same_effects(
-        preset in 0usize..64, pick in 0u8..3, dice in prop::collection::vec(any::<u8>(), 0..200)
-    ) {
-        prop_assert_eq!(live(preset, pick, &dice).log, live(preset, pick, &dice).log);
     }
 }
 

@@ -113,7 +113,10 @@ impl Bench {
 
     pub(super) fn input(&mut self, id: SentinelId, input: Input) {
         self.inputs.push_back((id, input));
+        let mut handled = 0;
         while let Some((id, input)) = self.inputs.pop_front() {
+            handled += 1;
+            assert!(handled < 100_000, "the Sentinels never come to rest");
             let watcher = &mut self.watchers[usize::from(id.0)];
             if !watcher.alive {
                 continue;
@@ -271,7 +274,8 @@ impl Bench {
 
     pub(super) fn run(&mut self, span: Duration) {
         let end = self.now + span;
-        loop {
+        for wakes in 0.. {
+            assert!(wakes < 1_000_000, "the Sentinels wake without end");
             let watchers = self.watchers.iter().enumerate();
             let next = watchers.min_by_key(|(_, watcher)| watcher.wake);
             let Some((id, wake)) = next.map(|(id, watcher)| (id, watcher.wake)) else {

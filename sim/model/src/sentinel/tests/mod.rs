@@ -188,6 +188,7 @@ fn a_primary_that_has_loaded_in_time_stays() {
     bench.node(A).run_id = 1;
     bench.node(A).loading = true;
     while bench.when(Note::Reboot).is_none() {
+        assert!(bench.now < Time::ZERO + Duration::secs(60), "no reboot");
         bench.run(Duration::millis(500));
     }
     bench.node(A).loading = false;

@@ -23,7 +23,9 @@ fn candidate(version: &str) -> Alone {
 /// Waits until it has asked for votes once more.
 fn asks_again(node: &mut Alone) {
     let before = node.sent(BusKind::FailoverAuthRequest).len();
+    let deadline = node.now + Duration::secs(600);
     while node.sent(BusKind::FailoverAuthRequest).len() == before {
+        assert!(node.now < deadline, "the replica does not ask again");
         node.now += Duration::millis(100);
         node.turn(Cluster::handle_replica_failover);
     }
