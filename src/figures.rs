@@ -26,7 +26,7 @@ pub fn grouped(n: u64) -> String {
 
 /// `text` broken into indented lines that fit the terminal.
 pub fn wrapped(text: &str, indent: &str) -> String {
-    broken(text, indent, width::text())
+    wrapped_to(text, indent, width::text())
 }
 
 /// `text` broken into lines that fit the terminal when each is indented by `behind` columns. Without a
@@ -35,14 +35,15 @@ pub fn hanging(text: &str, behind: usize) -> Cow<'_, str> {
     let room = width::table().saturating_sub(behind);
     match room < SOME_WORDS || text.len() <= room || text.chars().count() <= room {
         true => Cow::Borrowed(text),
-        false => Cow::Owned(broken(text, "", room)),
+        false => Cow::Owned(wrapped_to(text, "", room)),
     }
 }
 
 /// In fewer columns, lines would be single words.
 const SOME_WORDS: usize = 24;
 
-fn broken(text: &str, indent: &str, width: usize) -> String {
+/// Breaks `text` into indented lines of at most `width` columns.
+pub fn wrapped_to(text: &str, indent: &str, width: usize) -> String {
     let mut lines = String::new();
     let mut line = indent.to_owned();
     for word in text.split_whitespace() {
@@ -108,6 +109,63 @@ pub fn row(label: &str, value: &str) -> String {
 pub fn long_row(label: &str, value: &str) -> String {
     let lines = wrapped(value, &" ".repeat(LABEL));
     row(label, lines.trim())
+}
+
+/// Returns the rows of a run's or a sweep's figures. Unless `all` is set, rows of zeros are left out.
+pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
+    let rows = [
+        (
+            "clients",
+            figures.clients.flagged,
+            bounced_clients(figures.clients),
+        ),
+        (
+            "commands",
+            figures.commands.issued,
+            commands(figures.commands),
+        ),
+        (
+            "writes",
+            figures.writes.lost + figures.writes.duplicated,
+            writes(figures.writes),
+        ),
+        (
+            "redirects",
+            figures.hops.total,
+            redirects(figures.hops, figures.bounces),
+        ),
+        (
+            "errors",
+            figures.errors.len() as u64,
+            counts(figures.errors),
+        ),
+        (
+            "resyncs",
+            figures.resyncs.values().map(Resyncs::full).sum(),
+            resyncs(figures.resyncs),
+        ),
+    ];
+    let mut text = String::new();
+    for (label, amount, value) in rows {
+        if all || amount > 0 {
+            text.push_str(&long_row(label, &value));
+        }
+        if all && label == "redirects" {
+            text.push_str(&row("per command", &histogram(figures.hops)));
+        }
+    }
+    text
+}
+
+/// The figures that a run and a sweep have in common.
+pub struct Figures<'a> {
+    pub clients: &'a Clients,
+    pub commands: &'a Commands,
+    pub writes: &'a Writes,
+    pub hops: &'a Hops,
+    pub bounces: &'a Bounces,
+    pub errors: &'a BTreeMap<String, u64>,
+    pub resyncs: &'a BTreeMap<String, Resyncs>,
 }
 
 /// Whose rules no real server has confirmed; nothing if all were compared.

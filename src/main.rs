@@ -35,6 +35,7 @@ mod serve;
 mod service;
 mod shrink;
 mod since;
+mod summary;
 mod sweep;
 mod tui;
 mod visible;

@@ -67,5 +67,5 @@ fn compared(
     }
     warn_if_other_model("the result", &report.model);
     let summary = arguments.formats.summary_alone()?;
-    arguments.table.print(report, summary, out)
+    arguments.table.print(report, &[], summary, out)
 }

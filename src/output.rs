@@ -97,6 +97,11 @@ impl Output {
         self.global.quiet
     }
 
+    /// Returns whether every finding and figure is wanted.
+    pub fn verbose(&self) -> bool {
+        self.global.verbose
+    }
+
     /// Whether nobody reads any more.
     pub fn closed(&self) -> bool {
         self.closed

@@ -6,19 +6,20 @@ use clap::Args;
 use rebound_batch::verify::Case;
 use rebound_engine::Duration;
 use rebound_sim::check::RunHistory;
-use rebound_sim::results::{Finding, RunReport, Verdict};
-use rebound_sim::scenario::{ExpectedVerdict, shell_path};
+use rebound_sim::results::{Alike, CheckId, Finding, RunReport, StepReport, Verdict};
+use rebound_sim::scenario::{ExpectedVerdict, shell_path, shell_word};
 use rebound_sim::trace::{NoTrace, Sink};
 
 use crate::arguments::{OneRun, session};
 use crate::exit::{Exit, Failure};
 use crate::figures::{
-    about, bounced_clients, chain, commands, counts, from_source, grouped, histogram, instant,
-    long_row, redirects, resyncs, row, verdict, wrapped, writes,
+    Figures, about, chain, figure_rows, from_source, grouped, instant, long_row, row, verdict,
 };
 use crate::output::{Output, Style};
 use crate::progress;
 use crate::service;
+use crate::summary::warnings::{self, Versions};
+use crate::summary::{Answer, Layout, paragraph};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -49,7 +50,15 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         out.json(&report)?;
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
-        let text = text(out, &report, "", &replay, arguments.verify);
+        let requested = arguments.run.behaviour.behaviour.as_ref();
+        let context = Context {
+            replay: &replay,
+            next: next_command(&case, &report),
+            warnings: &warnings(&case, requested, &report),
+            verified: arguments.verify,
+            ..Context::default()
+        };
+        let text = text(out, &report, &context);
         out.text(&text)?;
     }
     Ok(report.verdict.into())
@@ -114,61 +123,211 @@ fn replay_line(case: &Case, schedule: Option<&Path>) -> String {
     format!("{}{schedule}", case.replay())
 }
 
-/// A run in words. `more` follows its figures, and `replay` its findings.
-pub fn text(out: &Output, report: &RunReport, more: &str, replay: &str, verified: bool) -> String {
-    let mut text = format!(
+/// Returns the warnings about a run. `requested` is the behaviour that the command line named.
+pub fn warnings(case: &Case, requested: Option<&String>, report: &RunReport) -> Vec<String> {
+    let versions = Versions {
+        simulated: &[case.behaviour],
+        requested: requested.map_or(&[], std::slice::from_ref),
+    };
+    let mut all = warnings::of_scenario(&case.plan, versions);
+    all.extend(warnings::of_result(
+        &case.plan,
+        &report.groups,
+        &report.writes,
+    ));
+    all
+}
+
+/// Suggests the command to run after this one.
+fn next_command(case: &Case, report: &RunReport) -> Option<String> {
+    // A schedule or a session fixes the run, and only `replay` can follow it.
+    if case.schedule.is_some() || case.plan.visit.is_some() {
+        return None;
+    }
+    let (path, behaviour) = (shell_path(&case.plan.path), shell_word(case.behaviour.name));
+    let run = format!("{path} --seed {} --behaviour {behaviour}", case.seed);
+    match report.verdict {
+        Verdict::Flagged => Some(format!(
+            "Next, see it in a diagram:\n  rebound report {run} --open\n"
+        )),
+        Verdict::Clean => Some(format!(
+            "Next, try other timings:\n  rebound sweep {path} --seeds 0..100 --behaviour {behaviour}\n"
+        )),
+        Verdict::Inconclusive if report.stopped.is_some() => None,
+        Verdict::Inconclusive => Some(format!("Next, see the events:\n  rebound replay {run}\n")),
+    }
+}
+
+/// The parts of a run's text that its report does not determine.
+#[derive(Default)]
+pub struct Context<'a> {
+    /// The command that replays the run. It is the last line of a flagged run.
+    pub replay: &'a str,
+    /// The command to try next, with its heading.
+    pub next: Option<String>,
+    /// Text that follows the figures.
+    pub more: &'a str,
+    pub warnings: &'a [String],
+    /// Whether the run was repeated with the same result.
+    pub verified: bool,
+}
+
+/// The most lines of a run's text without `--verbose`.
+const LINES: usize = 40;
+
+/// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
+pub fn text(out: &Output, report: &RunReport, context: &Context<'_>) -> String {
+    let mut layout = Layout::default();
+    layout.required(format!(
         "{} under {}, seed {}: {}\n",
         report.scenario,
         report.behaviour,
         report.seed,
         verdict(out, report.verdict)
-    );
+    ));
     if !out.quiet() {
-        text.push_str(&summary(report, verified));
-        text.push_str(&service::table(&report.groups));
-        text.push_str(more);
-        text.push_str(&findings(out, report));
+        add_body(&mut layout, out, report, context);
+    } else if report.verdict == Verdict::Inconclusive {
+        let caveats = Answer::of_run(report).caveats;
+        layout.required(
+            caveats
+                .first()
+                .map_or(String::new(), |it| paragraph(it, "")),
+        );
     }
     if report.verdict == Verdict::Flagged {
-        if !out.quiet() {
-            text.push('\n');
-        }
-        text.push_str(replay);
-        text.push('\n');
+        let gap = if out.quiet() { "" } else { "\n" };
+        layout.required(format!("{gap}{}\n", context.replay));
     }
-    text
+    layout.fit(if out.verbose() { usize::MAX } else { LINES })
 }
 
-fn summary(report: &RunReport, verified: bool) -> String {
-    let trace = if verified || report.verdict == Verdict::Flagged {
-        format!("{} (reproduced)", report.trace_hash)
+fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Context<'_>) {
+    let answer = Answer::of_run(report);
+    layout.required(
+        answer
+            .paragraphs()
+            .map(|it| paragraph(it, ""))
+            .collect::<String>(),
+    );
+    if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
+        layout.optional(
+            1,
+            paragraph("Fix the step, or allow this with \"may_fail\": true.", ""),
+        );
+    }
+    if out.verbose() {
+        layout.required(findings(out, report));
     } else {
-        report.trace_hash.clone()
+        add_causes(layout, out, report);
+    }
+    if let Some(next) = &context.next {
+        layout.required(format!("\n{next}"));
+    }
+    if !context.warnings.is_empty() {
+        layout.required("\n");
+    }
+    for warning in context.warnings {
+        layout.optional(0, warnings::text(out, warning));
+    }
+    layout.required("\n");
+    let figures = Figures {
+        clients: &report.clients,
+        commands: &report.commands,
+        writes: &report.writes,
+        hops: &report.hops,
+        bounces: &report.bounces,
+        errors: &report.errors,
+        resyncs: &report.resyncs,
     };
+    layout.optional(3, figure_rows(out.verbose(), &figures));
+    layout.required(from_source(report.not_compared.as_deref()));
+    layout.required(unmet(&report.unmet_choices));
+    if out.verbose() {
+        layout.required(details(report));
+    } else {
+        layout.optional(4, service::outages(&report.groups));
+    }
+    layout.required(context.more);
+    if out.verbose() {
+        layout.required(format!("\n{}", row("scenario", &report.scenario_hash)));
+    } else {
+        layout.optional(
+            1,
+            long_row("more", "--verbose prints all findings and figures"),
+        );
+    }
+    let reproduced = if context.verified || report.verdict == Verdict::Flagged {
+        " (reproduced)"
+    } else {
+        ""
+    };
+    layout.required(row("trace", &format!("{}{reproduced}", report.trace_hash)));
+}
+
+/// Adds the worst finding of the most important cause, and a line for the other checks.
+fn add_causes(layout: &mut Layout, out: &Output, report: &RunReport) {
+    let mut causes = report.by_cause();
+    // The answer has already said that the run is incomplete.
+    causes.retain(|alike| alike.findings[0].check != CheckId::BudgetExceeded);
+    let Some((main, others)) = causes.split_first() else {
+        return;
+    };
+    layout.required(shortened(&explain(out, main.worst_first()[0])));
+    let name = |alike: &Alike<'_>| {
+        let finding = alike.findings[0];
+        format!("{} ({})", finding.check.name(), finding.cause)
+    };
+    if !others.is_empty() {
+        let names: Vec<String> = others.iter().map(name).collect();
+        layout.optional(
+            0,
+            paragraph(&format!("Also found: {}.", names.join(", ")), ""),
+        );
+    }
+    let mut checks = vec![main.findings[0].check];
+    for alike in others {
+        let finding = alike.worst_first()[0];
+        if !checks.contains(&finding.check) {
+            checks.push(finding.check);
+            layout.optional(5, explain(out, finding));
+        }
+    }
+}
+
+/// Cuts an explanation that would crowd out the rest of the text.
+fn shortened(explanation: &str) -> String {
+    const LONGEST: usize = 14;
+    if explanation.lines().count() <= LONGEST {
+        return explanation.to_owned();
+    }
+    let kept: String = explanation
+        .split_inclusive('\n')
+        .take(LONGEST - 1)
+        .collect();
+    kept + "  … (--verbose prints the rest)\n"
+}
+
+/// Returns the figures that only `--verbose` prints.
+fn details(report: &RunReport) -> String {
     let events = format!(
         "{} in {} of virtual time",
         grouped(report.events),
         Duration(report.virtual_ns)
     );
-    [
-        row("events", &events),
-        row("clients", &bounced_clients(&report.clients)),
-        long_row("commands", &commands(&report.commands)),
-        row("writes", &writes(&report.writes)),
-        long_row("redirects", &redirects(&report.hops, &report.bounces)),
-        row("per command", &histogram(&report.hops)),
-        long_row("errors", &counts(&report.errors)),
-        row(
-            "connections",
-            &format!("{} opened", grouped(report.connections_opened)),
-        ),
-        long_row("resyncs", &resyncs(&report.resyncs)),
-        from_source(report.not_compared.as_deref()),
-        unmet(&report.unmet_choices),
-        row("scenario", &report.scenario_hash),
-        row("trace", &trace),
-    ]
-    .concat()
+    let mut text = row("events", &events);
+    text += &row(
+        "connections",
+        &format!("{} opened", grouped(report.connections_opened)),
+    );
+    for step in &report.steps {
+        let outcome = step.reason.as_deref().unwrap_or("took effect");
+        text += &long_row(
+            &format!("timeline[{}]", step.index),
+            &format!("{}: {outcome}", step.action),
+        );
+    }
+    text + &service::table(&report.groups)
 }
 
 /// The choices that the run was given and nothing asked for, if there are any.
@@ -196,7 +355,8 @@ fn findings(out: &Output, report: &RunReport) -> String {
     for alike in report.by_cause() {
         let printed = alike.findings.len().min(PRINTED_PER_CAUSE);
         for finding in &alike.findings[..printed] {
-            text.push_str(&tell(out, finding));
+            text.push_str(&explain(out, finding));
+            text.push_str(&chain(out, &finding.chain));
         }
         let Some(count) = alike.count else {
             continue;
@@ -213,14 +373,13 @@ fn findings(out: &Output, report: &RunReport) -> String {
     text
 }
 
-fn tell(out: &Output, finding: &Finding) -> String {
+/// Returns a finding's heading and its explanation, after a blank line.
+pub fn explain(out: &Output, finding: &Finding) -> String {
     let who: String = about(finding).map(|part| format!(", {part}")).collect();
-    let mut text = format!(
+    format!(
         "\n{} at {}{who}\n{}",
         out.paint(Style::Bold, finding.check.name()),
         instant(finding.at_ns),
-        wrapped(&finding.why, "  ")
-    );
-    text.push_str(&chain(out, &finding.chain));
-    text
+        paragraph(&finding.why, "  ")
+    )
 }

@@ -37,6 +37,33 @@ pub fn table(groups: &[GroupReport]) -> String {
     text
 }
 
+/// Returns a row for each group of clients that had an outage.
+pub fn outages(groups: &[GroupReport]) -> String {
+    let mut text = String::new();
+    for group in groups {
+        let kinds = [("writes", &group.writes), ("reads", &group.reads)];
+        let kinds = kinds.iter().filter(|(_, it)| it.clients_with_outage > 0);
+        let outages = kinds.map(|(kind, service)| {
+            let (longest, clients) = (service.longest_outage_ns, service.clients_with_outage);
+            format!(
+                "{kind} {} ({} of {})",
+                short_span(longest),
+                grouped(clients),
+                count(group.clients, "client")
+            )
+        });
+        let outages: Vec<String> = outages.collect();
+        if !outages.is_empty() {
+            let label = if text.is_empty() { "outages" } else { "" };
+            text.push_str(&long_row(
+                label,
+                &format!("{}: {}", group.group, outages.join(", ")),
+            ));
+        }
+    }
+    text
+}
+
 type Row = [String; 8];
 
 /// The widest cell of a column.

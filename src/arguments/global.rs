@@ -12,6 +12,9 @@ pub struct Global {
     /// Print only verdicts and problems; no progress
     #[arg(long, short, global = true)]
     pub quiet: bool,
+    /// Print every finding and figure (run, sweep, compare, merge, serve)
+    #[arg(long, short, global = true, conflicts_with = "quiet")]
+    pub verbose: bool,
     /// Exit as `git bisect run` wants it: 0 clean, 1 flagged, 125 for all that is neither
     #[arg(long, global = true)]
     pub git_bisect: bool,

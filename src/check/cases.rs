@@ -41,12 +41,13 @@ fn broken(item: &Item, error: &Error) -> Case {
 
 fn case(item: &Item, judged: &Judged) -> Case {
     let found = &judged.item;
-    let differs = found.outcome != CheckOutcome::Passed;
+    let differs = matches!(found.outcome, CheckOutcome::Drifted | CheckOutcome::Failed);
     Case {
         ending: match found.outcome {
             CheckOutcome::Passed => Ending::Passed,
             CheckOutcome::Drifted => Ending::Drifted,
             CheckOutcome::Failed => Ending::Failed,
+            CheckOutcome::NotJudged => Ending::NotJudged,
         },
         expected: found.expected.clone(),
         found: found.found.clone(),

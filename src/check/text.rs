@@ -1,5 +1,6 @@
 //! The report of all checks for people.
 
+use rebound_batch::CheckOptions;
 use rebound_sim::results::{CheckKind, CheckOutcome, CheckReport, CheckTotals};
 use rebound_sim::scenario::plain;
 
@@ -16,6 +17,8 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
             CheckOutcome::Passed => (Style::Good, "passed "),
             CheckOutcome::Drifted => (Style::Doubtful, "drifted"),
             CheckOutcome::Failed => (Style::Bad, "FAILED "),
+            CheckOutcome::NotJudged if out.quiet() => continue,
+            CheckOutcome::NotJudged => (Style::Doubtful, "not judged"),
         };
         let kind = match item.kind {
             CheckKind::Regression => "seed",
@@ -29,12 +32,20 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
             item.seeds,
             plain(&item.expected)
         ));
-        if let Some(replay) = &item.replay {
+        if let Some(replay) = &item.replay
+            && item.outcome != CheckOutcome::NotJudged
+        {
             text.push_str(&format!(
                 "         found   {}\n         replay  {replay}\n",
                 item.found
             ));
         }
+    }
+    if report.totals.not_judged > 0 && !out.quiet() {
+        let seeds = CheckOptions::SEEDS_PER_SCENARIO;
+        text.push_str(&format!(
+            "Shares and min_max_chain are judged from --seeds-per-scenario {seeds} on.\n"
+        ));
     }
     text.push_str(&totals(&report.totals));
     text.push('\n');
@@ -43,8 +54,12 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
 
 /// How many items ended how.
 pub fn totals(totals: &CheckTotals) -> String {
+    let not_judged = match totals.not_judged {
+        0 => String::new(),
+        some => format!(", {} not judged", grouped(some)),
+    };
     format!(
-        "{} passed, {} drifted, {} failed",
+        "{} passed, {} drifted, {} failed{not_judged}",
         grouped(totals.passed),
         grouped(totals.drifted),
         grouped(totals.failed)

@@ -82,8 +82,8 @@ fn exit(report: &HistoriesReport) -> Exit {
         all.any(|history| history.verdict == verdict)
     };
     if report.histories.iter().all(HistoryReport::is_empty) {
-        // An empty history has an order, but who expects operations must hear of it.
-        complain("there is no operation in any history");
+        complain("nothing to check: there is no operation that took effect in any history");
+        return Exit::NothingRan;
     }
     if any(HistoryVerdict::NotLinearizable) {
         Exit::Flagged

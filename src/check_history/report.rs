@@ -36,7 +36,7 @@ pub enum HistoryVerdict {
     Linearizable,
     /// There is none.
     NotLinearizable,
-    /// That is not known within the bounds of the search.
+    /// The search reached its bounds, or no operation took effect.
     Undecided,
 }
 
@@ -122,6 +122,11 @@ impl HistoryReport {
     /// Judges a history.
     pub fn new(path: &Path, history: &History, guessed: bool, reading: &Reading) -> HistoryReport {
         let (verdict, misfits, why) = match history.judge() {
+            // Such a history is trivially linearizable, which says nothing about the system.
+            Judgement::Linearizable if history.counts.ok == 0 => {
+                let why = "no operation is known to have taken effect".to_owned();
+                (HistoryVerdict::Undecided, Vec::new(), Some(why))
+            }
             Judgement::Linearizable => (HistoryVerdict::Linearizable, Vec::new(), None),
             Judgement::NotLinearizable(misfits) => (HistoryVerdict::NotLinearizable, misfits, None),
             Judgement::Undecided(why) => (HistoryVerdict::Undecided, Vec::new(), Some(why)),
@@ -144,9 +149,9 @@ impl HistoryReport {
         }
     }
 
-    /// Whether it has no operations.
+    /// Returns whether the history gave nothing to check.
     pub fn is_empty(&self) -> bool {
-        self.operations.total == 0
+        self.operations.ok == 0 && self.verdict == HistoryVerdict::Undecided
     }
 }
 

@@ -32,6 +32,7 @@ fn heading(out: &Output, history: &HistoryReport) -> String {
     let (style, verdict) = match history.verdict {
         HistoryVerdict::Linearizable => (Style::Good, "linearizable"),
         HistoryVerdict::NotLinearizable => (Style::Bad, "not linearizable"),
+        HistoryVerdict::Undecided if history.is_empty() => (Style::Doubtful, "nothing to check"),
         HistoryVerdict::Undecided => (Style::Doubtful, "undecided"),
     };
     format!("{}: {}\n", history.file, out.paint(style, verdict))

@@ -151,6 +151,8 @@ pub enum Ending {
     Inconclusive,
     /// It could not be checked at all.
     Broken,
+    /// Too few seeds were run to judge it.
+    NotJudged,
 }
 
 impl From<Verdict> for Ending {
@@ -172,6 +174,7 @@ impl Ending {
             Ending::Failed => "failed",
             Ending::Inconclusive => "inconclusive",
             Ending::Broken => "broken",
+            Ending::NotJudged => "not judged",
         }
     }
 }
@@ -199,7 +202,8 @@ impl Case {
     /// the checks that flagged it say more.
     fn rule(&self) -> Option<Rule> {
         match (self.ending, self.subject) {
-            (Ending::Passed, _) | (Ending::Failed | Ending::Drifted, Subject::Verdict) => None,
+            (Ending::Passed | Ending::NotJudged, _)
+            | (Ending::Failed | Ending::Drifted, Subject::Verdict) => None,
             (_, Subject::Check(check)) => Some(Rule::Check(check)),
             (_, Subject::File) => Some(Rule::File),
             (Ending::Broken, _) | (_, Subject::Command) => Some(Rule::Command),

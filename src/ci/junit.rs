@@ -70,6 +70,11 @@ fn for_gitlab() -> bool {
 fn status(case: &Case) -> TestCaseStatus {
     let kind = match case.ending {
         Ending::Passed => return TestCaseStatus::success(),
+        Ending::NotJudged => {
+            let mut status = TestCaseStatus::skipped();
+            status.set_message(case.message());
+            return status;
+        }
         Ending::Failed | Ending::Drifted => NonSuccessKind::Failure,
         Ending::Inconclusive | Ending::Broken => NonSuccessKind::Error,
     };

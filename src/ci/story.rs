@@ -116,8 +116,7 @@ struct Picked {
 
 impl<'a> Telling<'a> {
     fn new(case: &'a Case, finding: &'a Finding) -> Telling<'a> {
-        let client = finding.client.as_deref();
-        let client = client.and_then(|client| case.names().client_named(client).ok());
+        let client = finding.client_id();
         Telling {
             finding,
             plan: &case.plan,

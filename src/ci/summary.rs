@@ -74,13 +74,13 @@ fn problem(case: &Case) -> String {
 
 /// How many cases of each scenario ended how, folded away.
 fn totals(checked: &Checked) -> String {
-    let mut scenarios: Vec<(&str, [u64; 5])> = Vec::new();
+    let mut scenarios: Vec<(&str, [u64; 6])> = Vec::new();
     for case in &checked.cases {
         let place = scenarios
             .iter()
             .position(|(name, _)| *name == case.scenario);
         let place = place.unwrap_or_else(|| {
-            scenarios.push((&case.scenario, [0; 5]));
+            scenarios.push((&case.scenario, [0; 6]));
             scenarios.len() - 1
         });
         scenarios[place].1[column(case.ending)] += 1;
@@ -88,14 +88,20 @@ fn totals(checked: &Checked) -> String {
     if scenarios.is_empty() {
         return String::new();
     }
+    // The last column appears only if it has something to count.
+    let all_judged = checked
+        .cases
+        .iter()
+        .all(|case| case.ending != Ending::NotJudged);
+    let columns = ENDINGS.len() - usize::from(all_judged);
     let rows: Vec<_> = scenarios
         .iter()
         .map(|(name, counts)| {
-            let counts = counts.iter().map(|n| grouped(*n));
+            let counts = counts[..columns].iter().map(|n| grouped(*n));
             [words(name)].into_iter().chain(counts).collect()
         })
         .collect();
-    let names = ENDINGS.map(Ending::name);
+    let names = ENDINGS.map(Ending::name).into_iter().take(columns);
     let head: Vec<_> = ["scenario"].into_iter().chain(names).collect();
     format!(
         "\n<details><summary>{} of {}</summary>\n\n{}\n</details>\n",
@@ -106,12 +112,13 @@ fn totals(checked: &Checked) -> String {
 }
 
 /// The columns of the totals.
-const ENDINGS: [Ending; 5] = [
+const ENDINGS: [Ending; 6] = [
     Ending::Passed,
     Ending::Drifted,
     Ending::Failed,
     Ending::Inconclusive,
     Ending::Broken,
+    Ending::NotJudged,
 ];
 
 /// The place of an ending in [`ENDINGS`].
@@ -122,6 +129,7 @@ const fn column(ending: Ending) -> usize {
         Ending::Failed => 2,
         Ending::Inconclusive => 3,
         Ending::Broken => 4,
+        Ending::NotJudged => 5,
     }
 }
 

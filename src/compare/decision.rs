@@ -9,6 +9,7 @@ use rebound_sim::results::Verdicts;
 
 use super::cells::{Row, change, spread, sum};
 use crate::figures::{count, counts, grouped};
+use crate::summary::step_count;
 
 /// Of a figure's mean, so much makes no difference to anybody.
 pub const NEGLIGIBLE: f64 = 0.01;
@@ -49,6 +50,38 @@ pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<Row> {
         }
     };
     checks(scenario).into_iter().map(row).collect()
+}
+
+/// Says which behaviours are clean, and which checks flag the others.
+pub fn conclusion(scenario: &ScenarioComparison) -> String {
+    let names = |select: fn(&Verdicts) -> bool| {
+        let columns = scenario.behaviours.iter().filter(|it| select(&it.verdicts));
+        columns
+            .map(|it| it.behaviour.as_str())
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let clean = names(|it| it.clean == it.total());
+    let flagged = names(|it| it.flagged > 0);
+    let inconclusive = names(|it| it.flagged == 0 && it.inconclusive > 0);
+    let mut sentences = vec![if clean.is_empty() {
+        "No behaviour is clean in every run.".to_owned()
+    } else {
+        format!("Every run is clean under {clean}.")
+    }];
+    if !flagged.is_empty() {
+        let checks = checks(scenario).join(", ");
+        sentences.push(format!("Runs are flagged under {flagged} (by {checks})."));
+    }
+    if !inconclusive.is_empty() {
+        sentences.push(format!("Runs are inconclusive under {inconclusive}."));
+    }
+    let steps = scenario.behaviours.iter().flat_map(|column| {
+        let failed = column.steps.iter().filter(|step| step.failed > 0);
+        failed.map(move |step| format!("Under {}: {}", column.behaviour, step_count(step)))
+    });
+    sentences.extend(steps.take(1));
+    sentences.join(" ")
 }
 
 /// The sentences on each behaviour, in the order of the comparison.

@@ -1,5 +1,6 @@
 //! `rebound compare`: behaviours side by side on the same seeds.
 
+mod brief;
 pub mod cells;
 pub mod decision;
 mod table;
@@ -9,7 +10,10 @@ use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
 use rebound_batch::CompareOptions;
-use rebound_batch::compare::{CompareOutcome, CompareReport, check_behaviours};
+use rebound_batch::compare::{
+    CompareOutcome, CompareReport, Metric, ScenarioComparison, check_behaviours,
+};
+use rebound_sim::results::Writes;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -18,6 +22,7 @@ use crate::ci::SummaryArgument;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, complain};
 use crate::progress;
+use crate::summary::warnings::{self, Versions};
 
 /// The default behaviours of a comparison: the defect, and everything that was proposed.
 pub const COMPARED: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
@@ -95,9 +100,35 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             return Ok(Exit::Inconclusive);
         }
     };
-    let exit = arguments.table.print(&report, &arguments.summary, out)?;
+    let versions = Versions {
+        simulated: &options.behaviours,
+        requested: &arguments.behaviours,
+    };
+    let scenarios = options.plans.iter().zip(&report.scenarios);
+    let warnings: Vec<Vec<String>> = scenarios
+        .map(|(plan, scenario)| warnings_of(plan, versions, scenario))
+        .collect();
+    let exit = arguments
+        .table
+        .print(&report, &warnings, &arguments.summary, out)?;
     compared.saved?;
     Ok(exit)
+}
+
+fn warnings_of(plan: &Plan, versions: Versions<'_>, scenario: &ScenarioComparison) -> Vec<String> {
+    let mut all = warnings::of_scenario(plan, versions);
+    for column in &scenario.behaviours {
+        let writes = Writes {
+            lost: cells::sum(column, Metric::LostWrites),
+            duplicated: cells::sum(column, Metric::DuplicateWrites),
+        };
+        for warning in warnings::of_result(plan, &column.groups, &writes) {
+            if !all.contains(&warning) {
+                all.push(warning);
+            }
+        }
+    }
+    all
 }
 
 impl TableArgument {
@@ -121,6 +152,7 @@ impl TableArgument {
     pub fn print(
         self,
         report: &CompareReport,
+        warnings: &[Vec<String>],
         summary: &SummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
@@ -129,7 +161,7 @@ impl TableArgument {
         } else {
             let text = match self.table {
                 Layout::Terminal if out.quiet() => table::verdicts(report),
-                Layout::Terminal => table::terminal(out, report),
+                Layout::Terminal => table::terminal(out, report, warnings),
                 Layout::Markdown => table::markdown(report),
                 Layout::Csv => table::csv(report),
             };

@@ -3,10 +3,11 @@
 use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison};
 use rebound_sim::results::SeedList;
 
+use super::brief;
 use super::cells::{Row, differences, figures};
 use super::decision::{flagged_by, sentences};
 use crate::ci::markdown::words;
-use crate::figures::{from_source, grouped, share, wrapped};
+use crate::figures::{grouped, share, wrapped};
 use crate::output::{Output, Style};
 use crate::width;
 
@@ -32,20 +33,26 @@ fn names(scenario: &ScenarioComparison) -> Vec<&str> {
     columns.map(|column| column.behaviour.as_str()).collect()
 }
 
-/// For a terminal.
-pub fn terminal(out: &Output, report: &CompareReport) -> String {
+/// Returns the text for a terminal. `warnings` has a list for each scenario, or is empty.
+pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) -> String {
     let mut text = String::new();
-    for scenario in &report.scenarios {
+    for (index, scenario) in report.scenarios.iter().enumerate() {
         if !text.is_empty() {
             text.push('\n');
         }
         let title = format!("{}, seeds {}", scenario.scenario, seeds(report));
-        text.push_str(&out.paint(Style::Bold, &title));
-        text.push_str("\n\n");
+        let warnings = warnings.get(index).map_or(&[][..], Vec::as_slice);
+        text.push_str(&brief::text(out, &title, scenario, warnings));
+        if !out.verbose() {
+            continue;
+        }
+        text.push('\n');
         let names = names(scenario);
         text.push_str(&aligned(out, "", &names, &figures(scenario)));
-        for column in &scenario.behaviours {
-            text.push_str(&from_source(column.not_compared.as_deref()));
+        let flagged_by = flagged_by(scenario);
+        if !flagged_by.is_empty() {
+            text.push('\n');
+            text.push_str(&aligned(out, FLAGGED_BY, &names, &flagged_by));
         }
         let differences = differences(scenario);
         if let Some((first, others)) = names.split_first()
@@ -70,17 +77,6 @@ pub fn terminal(out: &Output, report: &CompareReport) -> String {
             text.push('\n');
             text.push_str(&out.paint(Style::Faint, wrapped(&method(report), "").trim_end()));
             text.push('\n');
-        }
-        text.push('\n');
-        text.push_str(&out.paint(Style::Bold, "In short"));
-        text.push('\n');
-        let flagged_by = flagged_by(scenario);
-        if !flagged_by.is_empty() {
-            text.push_str(&aligned(out, FLAGGED_BY, &names, &flagged_by));
-            text.push('\n');
-        }
-        for (behaviour, words) in sentences(scenario) {
-            text.push_str(&wrapped(&format!("{behaviour}: {words}"), "  "));
         }
     }
     text
@@ -125,7 +121,7 @@ fn first_seeds(seeds: &SeedList) -> String {
 
 /// Rows with their cells one under the other, right-aligned; `names` is the head. There are as many
 /// tables as the terminal's width asks for.
-fn aligned(out: &Output, corner: &str, names: &[&str], rows: &[Row]) -> String {
+pub(super) fn aligned(out: &Output, corner: &str, names: &[&str], rows: &[Row]) -> String {
     let label = rows.iter().map(|row| row.label.chars().count());
     let label = label.chain([corner.chars().count()]).max().unwrap_or(0);
     let columns = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);

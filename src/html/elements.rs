@@ -11,6 +11,23 @@ pub fn heading(title: &str, below: &Markup) -> Markup {
     )
 }
 
+/// The opening of a page: what limits the result, and the result.
+pub fn answer(caveats: &[String], result: &str) -> Markup {
+    markup!(
+        "<div class=\"answer\">\n{}<p>{}</p>\n</div>\n",
+        self::caveats(caveats),
+        result
+    )
+}
+
+/// Paragraphs that a reader must not overlook.
+pub fn caveats(caveats: &[String]) -> Markup {
+    let caveats = caveats.iter();
+    caveats
+        .map(|text| markup!("<p class=\"caveat\">{}</p>\n", text))
+        .collect()
+}
+
 /// A list of names and values.
 pub fn facts(facts: &[(&str, Markup)]) -> Markup {
     let facts = facts.iter();

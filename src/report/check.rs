@@ -25,7 +25,8 @@ pub fn page(report: &CheckReport) -> String {
             part("passed", "clean", totals.passed),
             part("drifted", "inconclusive", totals.drifted),
             part("failed", "flagged", totals.failed),
-        ],
+            part("not judged", "inconclusive", totals.not_judged),
+        ][..3 + usize::from(totals.not_judged > 0)],
     );
     let body = [
         html::heading("Check", &below),
@@ -53,6 +54,8 @@ pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
         (Verdict::Flagged, "failed")
     } else if totals.drifted > 0 {
         (Verdict::Inconclusive, "drifted")
+    } else if totals.not_judged > 0 {
+        (Verdict::Inconclusive, "partly not judged")
     } else {
         (Verdict::Clean, "passed")
     }
@@ -118,6 +121,7 @@ const fn name(outcome: CheckOutcome) -> &'static str {
         CheckOutcome::Passed => "passed",
         CheckOutcome::Drifted => "drifted",
         CheckOutcome::Failed => "failed",
+        CheckOutcome::NotJudged => "unjudged",
     }
 }
 
@@ -126,7 +130,8 @@ const fn rank(outcome: CheckOutcome) -> u8 {
     match outcome {
         CheckOutcome::Failed => 0,
         CheckOutcome::Drifted => 1,
-        CheckOutcome::Passed => 2,
+        CheckOutcome::NotJudged => 2,
+        CheckOutcome::Passed => 3,
     }
 }
 
@@ -175,7 +180,9 @@ fn tell((number, item): Numbered<'_>) -> Markup {
     };
     let found = match item.outcome {
         CheckOutcome::Passed => None,
-        CheckOutcome::Drifted | CheckOutcome::Failed => Some(markup!("{}", item.found)),
+        CheckOutcome::Drifted | CheckOutcome::Failed | CheckOutcome::NotJudged => {
+            Some(markup!("{}", item.found))
+        }
     };
     let facts = [
         ("found", found),

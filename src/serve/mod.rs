@@ -235,7 +235,13 @@ fn judge(
             None => "With --record FILE, `rebound replay FILE` tells the whole story.".to_owned(),
         };
         let gap = if out.quiet() { "" } else { "\n" };
-        let text = crate::run::text(out, &report.run, &text::wire(&report), &replay, true);
+        let context = crate::run::Context {
+            replay: &replay,
+            more: &text::wire(&report),
+            verified: true,
+            ..Default::default()
+        };
+        let text = crate::run::text(out, &report.run, &context);
         out.text(&format!("{gap}{text}"))?;
     }
     kept?;

@@ -12,6 +12,7 @@ use crate::ci::{Case, Checked, Ending, Place, Shown, Subject};
 use crate::figures::{bounced_clients, commands, count, counts, grouped, redirects, share, writes};
 use crate::report::Document;
 use crate::since;
+use crate::summary::step_count;
 
 /// Adds the sweep.
 pub fn add(checked: &mut Checked, over: &Over<'_>) {
@@ -105,6 +106,7 @@ impl Over<'_> {
                 | CheckId::ThunderingHerd
                 | CheckId::EarlyUnblock
                 | CheckId::StaleRead
+                | CheckId::OrphanedReplica
                 | CheckId::Linearizability => Ending::Failed,
             },
             expected,
@@ -127,6 +129,7 @@ impl Over<'_> {
     fn verdict(&self) -> Case {
         let inconclusive = || self.report.inconclusive_seeds.first.first()?.parse().ok();
         let seed = story_worth(self.report).or_else(inconclusive);
+        let failed_steps = self.report.steps.iter().filter(|step| step.failed > 0);
         Case {
             ending: self.judged().into(),
             expected: "every run clean".to_owned(),
@@ -135,7 +138,9 @@ impl Over<'_> {
                 seeds_done(self.report, self.seeds),
                 verdicts(self.report)
             ),
-            details: worst(self.report).map(worst_line).into_iter().collect(),
+            details: (worst(self.report).map(worst_line).into_iter())
+                .chain(failed_steps.map(|step| ("step", step_count(step))))
+                .collect(),
             shown_by: seed.and_then(|seed| self.shown(seed, CheckId::ALL.to_vec())),
             ..self.blank(Subject::Verdict)
         }
@@ -168,6 +173,7 @@ impl Over<'_> {
             | CheckId::EarlyUnblock
             | CheckId::StaleRead
             | CheckId::Linearizability
+            | CheckId::OrphanedReplica
             | CheckId::BudgetExceeded => Vec::new(),
         }
     }

@@ -95,6 +95,7 @@ fn printed(
     let swept = progress::sweep(&options, out)?;
     let over = Over {
         timing: arguments.timing,
+        requested: arguments.behaviour.behaviour.clone(),
         ..Over::new(&options, &swept.report, Some(&swept.progress), &earlier)
     };
     over.print(checked, out)?;

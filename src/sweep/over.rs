@@ -22,6 +22,8 @@ pub struct Over<'a> {
     pub plan: Option<&'a Arc<Plan>>,
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
+    /// The behaviour's name on the command line, if it was given there.
+    pub requested: Option<String>,
     /// The seeds that were wanted.
     pub seeds: &'a Seeds,
     /// What was found.
@@ -45,6 +47,7 @@ impl<'a> Over<'a> {
         Over {
             plan: Some(&options.plan),
             behaviour: options.behaviour,
+            requested: None,
             seeds: &options.seeds,
             report,
             progress,
@@ -58,6 +61,7 @@ impl<'a> Over<'a> {
         Over {
             plan: sweep.plan.as_ref(),
             behaviour: sweep.behaviour,
+            requested: None,
             seeds: &sweep.seeds,
             report: &sweep.report,
             progress: None,

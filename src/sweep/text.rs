@@ -1,17 +1,22 @@
 //! A sweep's report for people.
 
+use std::sync::Arc;
+
+use rebound_batch::verify::Case;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_engine::Duration;
-use rebound_sim::results::{ChainLengths, SeedList, SweepReport};
+use rebound_sim::results::{ChainLengths, CheckId, Finding, MODEL, SeedList, SweepReport, Verdict};
+use rebound_sim::scenario::{Plan, shell_path, shell_word};
+use rebound_sim::trace::NoTrace;
 
 use super::over::Over;
 use crate::figures::{
-    bounced_clients, commands, count, counts, from_source, grouped, histogram, long_row, rate,
-    redirects, resyncs, row, share, verdict, writes,
+    Figures, count, figure_rows, from_source, grouped, long_row, rate, row, share, verdict,
 };
 use crate::output::{Output, Style};
-use crate::width;
-use crate::{service, since};
+use crate::summary::warnings::{self, Versions};
+use crate::summary::{Answer, paragraph};
+use crate::{run, service, since, width};
 
 /// The whole report; the last line of a flagged one is the command that tells the story of its
 /// worst seed.
@@ -25,11 +30,10 @@ pub fn text(out: &Output, over: &Over<'_>) -> String {
         verdict(out, over.judged())
     );
     if !out.quiet() {
-        text.push_str(&summary(out, over));
-        text.push_str(&service::table(&report.groups));
-        text.push_str(&findings(report));
-        text.push_str(&since::text(&over.followed));
-        text.push_str(&longest_chains(report));
+        text.push_str(&body(out, over));
+    } else if over.judged() == Verdict::Inconclusive {
+        let caveats = Answer::of_sweep(report).caveats;
+        text.extend(caveats.first().map(|caveat| paragraph(caveat, "")));
     }
     if let Some(seed) = story_worth(report) {
         if !out.quiet() {
@@ -41,32 +45,124 @@ pub fn text(out: &Output, over: &Over<'_>) -> String {
     text
 }
 
-/// What the runs come to.
+/// Returns the answer, its cause, the next command and the figures.
+fn body(out: &Output, over: &Over<'_>) -> String {
+    let report = over.report;
+    let mut text = String::new();
+    if report.seeds.done < over.seeds.count() {
+        let done = seeds_done(report, over.seeds);
+        text += &paragraph(&format!("The sweep is incomplete ({done})."), "");
+    }
+    text.extend(
+        Answer::of_sweep(report)
+            .paragraphs()
+            .map(|it| paragraph(it, "")),
+    );
+    text.extend(main_finding(over).map(|finding| run::explain(out, &finding)));
+    let inconclusive = || report.inconclusive_seeds.first.first()?.parse().ok();
+    if let (Some(seed), Some(plan)) = (
+        story_worth(report).or_else(inconclusive),
+        current_plan(over),
+    ) {
+        text += &format!(
+            "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} --behaviour {}\n",
+            shell_path(&plan.path),
+            shell_word(over.behaviour.name)
+        );
+    }
+    let versions = Versions {
+        simulated: &[over.behaviour],
+        requested: over.requested.as_slice(),
+    };
+    let mut warnings = Vec::new();
+    if let Some(plan) = over.plan {
+        warnings = warnings::of_scenario(plan, versions);
+        warnings.extend(warnings::of_result(plan, &report.groups, &report.writes));
+    }
+    if !warnings.is_empty() {
+        text.push('\n');
+    }
+    text.extend(warnings.iter().map(|warning| warnings::text(out, warning)));
+    text += &findings(out, report);
+    text += &since::text(&over.followed);
+    text.push('\n');
+    text += &figures(out, over);
+    if out.verbose() {
+        text += &service::table(&report.groups);
+        text += &longest_chains(report);
+        text.push('\n');
+    } else {
+        text += &service::outages(&report.groups);
+        text += &long_row("more", "--verbose prints all figures");
+    }
+    text + &hashes(out, report)
+}
+
+/// Returns the scenario if this build can reproduce the sweep's runs.
+fn current_plan<'a>(over: &Over<'a>) -> Option<&'a Arc<Plan>> {
+    over.plan.filter(|_| over.report.model == MODEL)
+}
+
+/// Repeats the seed that the text points to, since a sweep keeps no explanations.
+fn main_finding(over: &Over<'_>) -> Option<Finding> {
+    let seed = story_worth(over.report)?;
+    let case = Case {
+        plan: Arc::clone(current_plan(over)?),
+        behaviour: over.behaviour,
+        seed,
+        schedule: None,
+    };
+    let report = case.run(&mut NoTrace).ok()?;
+    let mut findings = report.worst_first().into_iter();
+    findings
+        .find(|it| it.check != CheckId::BudgetExceeded)
+        .cloned()
+}
+
+/// Returns the figures and hashes of the runs.
 pub fn summary(out: &Output, over: &Over<'_>) -> String {
+    figures(out, over) + &hashes(out, over.report)
+}
+
+fn figures(out: &Output, over: &Over<'_>) -> String {
     let (report, seeds) = (over.report, over.seeds);
     let mut done = seeds_done(report, seeds);
     if report.seeds.done < seeds.count() {
         done = out.paint(Style::Doubtful, &done);
     }
     let speed = over.progress.filter(|progress| progress.seeds > 0);
+    let figures = Figures {
+        clients: &report.clients,
+        commands: &report.commands,
+        writes: &report.writes,
+        hops: &report.hops,
+        bounces: &report.bounces,
+        errors: &report.errors,
+        resyncs: &report.resyncs,
+    };
+    let steps = report.steps.iter().map(|step| {
+        let (applied, runs) = (grouped(step.applied), count(step.runs, "seed"));
+        let text = format!("{}: took effect in {applied} of {runs}", step.action);
+        long_row(&format!("timeline[{}]", step.index), &text)
+    });
     [
         row("seeds", &done),
         long_row("verdicts", &verdicts(report)),
-        row("clients", &bounced_clients(&report.clients)),
-        long_row("commands", &commands(&report.commands)),
-        row("writes", &writes(&report.writes)),
-        long_row("redirects", &redirects(&report.hops, &report.bounces)),
-        row("per command", &histogram(&report.hops)),
-        long_row("errors", &counts(&report.errors)),
-        long_row("resyncs", &resyncs(&report.resyncs)),
+        steps.collect(),
+        figure_rows(out.verbose(), &figures),
         speed.map_or(String::new(), |progress| {
             long_row("speed", &speed_of(progress))
         }),
         from_source(report.not_compared.as_deref()),
-        row("scenario", &report.scenario_hash),
-        row("digest", &report.digest),
     ]
     .concat()
+}
+
+fn hashes(out: &Output, report: &SweepReport) -> String {
+    let scenario = out
+        .verbose()
+        .then(|| row("scenario", &report.scenario_hash));
+    scenario.unwrap_or_default() + &row("digest", &report.digest)
 }
 
 /// How fast this process was.
@@ -119,7 +215,7 @@ pub fn worst(report: &SweepReport) -> Option<String> {
     Some(format!("{worst}: seed (longest chain)"))
 }
 
-fn findings(report: &SweepReport) -> String {
+fn findings(out: &Output, report: &SweepReport) -> String {
     let mut text = String::new();
     if !report.findings.is_empty() {
         text.push_str(&format!(
@@ -148,7 +244,7 @@ fn findings(report: &SweepReport) -> String {
     }
     let mut lists = list("flagged", &report.flagged_seeds);
     lists.push_str(&list("inconclusive", &report.inconclusive_seeds));
-    if let Some(worst) = worst(report) {
+    if let Some(worst) = worst(report).filter(|_| out.verbose()) {
         lists.push_str(&long_row("worst", &worst));
     }
     if !lists.is_empty() {

@@ -469,12 +469,8 @@ impl<'a> App<'a> {
     }
 
     fn follow_flagged(&mut self) {
-        let names = self.recording.names();
-        let named = self.recording.report().findings.iter();
-        let named = named.filter_map(|finding| finding.client.as_deref());
-        let mut flagged: Vec<ClientId> = named
-            .filter_map(|name| names.client_named(name).ok())
-            .collect();
+        let findings = self.recording.report().findings.iter();
+        let mut flagged: Vec<ClientId> = findings.filter_map(|it| it.client_id()).collect();
         flagged.sort_unstable();
         let next = flagged.iter().find(|client| Some(**client) > self.followed);
         match next.or(flagged.first()) {

@@ -159,8 +159,7 @@ impl<'a> Recording<'a> {
 
     /// Whom the finding of this number is about.
     pub fn client_of(&self, number: usize) -> Option<ClientId> {
-        let client = self.finding(&self.findings[number]).client.as_deref()?;
-        self.names.client_named(client).ok()
+        self.finding(&self.findings[number]).client_id()
     }
 
     /// The number of the most important finding that is kept: of this client, if it has one.
@@ -377,8 +376,7 @@ impl<'a> Recording<'a> {
         if at < self.kept.window.from || at >= self.kept.window.until || full {
             return None;
         }
-        let client = finding.client.as_deref();
-        let client = client.and_then(|name| self.names.client_named(name).ok());
+        let client = finding.client_id();
         let about = |place: &usize| {
             let record = &self.records()[*place];
             // A client that follows a redirect may dial at the same instant, which shows less.

@@ -99,7 +99,7 @@ fn a_flagged_run_shows_the_chain_and_how_to_see_it_again() {
         (&false.into(), &true.into())
     );
 
-    let text = lab.run(&["run", SLOW, "--seed", "3"]);
+    let text = lab.run(&["run", SLOW, "--seed", "3", "--verbose"]);
     assert_eq!((text.code, text.stderr.as_str()), (1, ""));
     let out = &text.stdout;
     let hash = report["trace_hash"].as_str().expect("a hash");

@@ -97,7 +97,15 @@ fn figures_are_those_of_the_runs() {
 fn tables_are_laid_out_for_people_documents_and_spreadsheets() {
     let lab = Lab::new();
     let with = |layout| {
-        let fixed = ["compare", SLOW, "--seeds", "0..2", "--table", layout];
+        let fixed = [
+            "compare",
+            SLOW,
+            "--seeds",
+            "0..2",
+            "--table",
+            layout,
+            "--verbose",
+        ];
         let ended = lab.run(&[&fixed[..], &PAIR].concat());
         assert_eq!((ended.code, ended.stderr.as_str()), (0, ""), "{layout}");
         ended.stdout
@@ -109,7 +117,7 @@ fn tables_are_laid_out_for_people_documents_and_spreadsheets() {
         "Difference from 8.0.0-rc1\n",
         "-100.0%",
         "paired\npercentile bootstrap",
-        "In short\n",
+        "runs flagged by",
         "  merged: no finding in 2 runs. Its price against 8.0.0-rc1: ",
     ] {
         assert!(terminal.contains(part), "{part}: {terminal}");

@@ -253,7 +253,9 @@ fn other_commands_refuse_to_draw() {
 #[test]
 fn a_sweep_ends_with_a_histogram_of_the_longest_chains() {
     let lab = Lab::new();
-    let swept = lab.run(&["sweep", CLEAN, "--seeds", "0..10"]).stdout;
+    let swept = lab
+        .run(&["sweep", CLEAN, "--seeds", "0..10", "--verbose"])
+        .stdout;
     let (_, histogram) = swept
         .split_once("the longest chain of each seed\n")
         .expect("one");

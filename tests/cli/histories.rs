@@ -186,7 +186,7 @@ fn what_is_no_history_is_refused_with_its_place() {
     }
     lab.write("empty.edn", "[]");
     let empty = lab.run(&["check-history", "empty.edn"]);
-    assert_eq!(empty.code, 0);
+    assert_eq!(empty.code, 4);
     assert!(
         empty.stderr.contains("there is no operation"),
         "{}",
@@ -295,7 +295,9 @@ fn assert_published(published: &[(PathBuf, bool)], more: &[&str]) {
     let judged = report["histories"].as_array().expect("a list");
     assert_eq!(judged.len(), published.len());
     for (judged, (path, fine)) in judged.iter().zip(published) {
-        let expected = if *fine {
+        let expected = if *fine && judged["operations"]["ok"] == 0 {
+            "undecided"
+        } else if *fine {
             "linearizable"
         } else {
             "not-linearizable"

@@ -30,4 +30,5 @@ mod swarm;
 mod sweeps;
 mod tui;
 mod validators;
+mod verdicts;
 mod widths;

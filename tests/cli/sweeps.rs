@@ -45,7 +45,7 @@ fn a_sweep_is_valid_and_its_seeds_are_in_order() {
     assert_eq!(report["finding_first"]["bounce"], "3");
     assert_eq!(report["finding_seeds"]["bounce"], 12);
 
-    let text = lab.run(&[&["sweep", CANARY][..], &seeds].concat());
+    let text = lab.run(&[&["sweep", CANARY, "--verbose"][..], &seeds].concat());
     assert_eq!((text.code, text.stderr.as_str()), (1, ""));
     let out = &text.stdout;
     for part in [

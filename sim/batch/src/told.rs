@@ -25,10 +25,7 @@ pub(crate) fn story(case: &Case, finding: &Finding) -> Result<Vec<StoryLine>, Er
             self.lines.extend(lines);
         }
     }
-    let client = finding
-        .client
-        .as_deref()
-        .and_then(|name| case.names().client_named(name).ok());
+    let client = finding.client_id();
     let mut telling = Telling {
         run: Run::new(&case.plan, case.behaviour),
         story: Story::default(),

@@ -16,7 +16,7 @@ pub(crate) fn timeline(servers: &Servers, times: Times, draw: &mut Draw) -> Valu
         let at = draw.millis(times.faults_until / 10, times.faults_until * 6 / 10);
         let (node, first) = failover(servers, draw);
         let command = json!({"command": {"node": node, "run": [first]}});
-        items.push(json!({"at": format!("{at}ms"), "do": command}));
+        items.push(json!({"at": format!("{at}ms"), "do": command, "may_fail": true}));
         begins = Some(at);
     }
     for _ in 0..draw.between(0, 4) {
@@ -116,6 +116,7 @@ fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -
         }
     }
     add("do", action);
+    add("may_fail", json!(true));
     Value::Object(item)
 }
 

@@ -4,6 +4,7 @@ mod allocations;
 mod defects;
 mod determinism;
 mod growth;
+mod healthy;
 mod scenarios;
 mod sentinels;
 mod truth;

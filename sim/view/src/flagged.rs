@@ -6,6 +6,9 @@ use rebound_sim::scenario::Names;
 
 /// The first client that a finding of `report` names.
 pub fn first_flagged(names: Names<'_>, report: &RunReport) -> Option<ClientId> {
-    let mut named = report.findings.iter().filter_map(|f| f.client.as_deref());
-    named.find_map(|client| names.client_named(client).ok())
+    report.findings.iter().find_map(|finding| {
+        // A report that was read from JSON has names only.
+        let by_name = || names.client_named(finding.client.as_deref()?).ok();
+        finding.client_id().or_else(by_name)
+    })
 }

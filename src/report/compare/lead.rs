@@ -3,9 +3,9 @@
 
 use rebound_batch::compare::{CheckFound, CompareReport, ScenarioComparison};
 
-use crate::compare::decision::{checks, sentences};
+use crate::compare::decision::{checks, conclusion, sentences};
 use crate::figures::{grouped, share};
-use crate::html::{Cell, Markup, Table, anchor, command, markup};
+use crate::html::{self, Cell, Markup, Table, anchor, command, markup};
 use crate::report::replay;
 
 /// All scenarios at a glance, if there are several: how many runs are flagged under each behaviour.
@@ -13,7 +13,9 @@ pub fn scenarios(report: &CompareReport) -> Markup {
     let [first, _, ..] = &report.scenarios[..] else {
         return Markup::default();
     };
-    let mut table = Table::new("Flagged runs of each scenario").text("Scenario");
+    let mut table = Table::new("Flagged runs of each scenario")
+        .text("Scenario")
+        .wide();
     for column in &first.behaviours {
         table = table.number(&column.behaviour);
     }
@@ -43,8 +45,9 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
     ))
     .text("Behaviour")
     .text("Check")
-    .number("Findings")
     .number("Seed")
+    .number("Findings in that seed")
+    .number("In all runs")
     .text("Its story");
     let mut shown = 0;
     for (column, (behaviour, said)) in scenario.behaviours.iter().zip(sentences(scenario)) {
@@ -66,7 +69,8 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
         0 => Markup::default(),
         _ => markup!("<h3>Worst runs</h3>\n{}", worst.render()),
     };
-    markup!("{}{}", table.render(), worst)
+    let answer = html::answer(&[], &conclusion(scenario));
+    markup!("{}{}{}", answer, table.render(), worst)
 }
 
 fn worst_run(
@@ -81,8 +85,13 @@ fn worst_run(
     vec![
         Cell::html(markup!("<span id=\"{}\">{}</span>", id, behaviour)),
         Cell::text(check),
-        Cell::number(&grouped(found.findings), found.findings as f64),
         Cell::text(seed),
+        found
+            .worst_seed_findings
+            .map_or(Cell::text("not recorded"), |most| {
+                Cell::number(&grouped(most), most as f64)
+            }),
+        Cell::number(&grouped(found.findings), found.findings as f64),
         Cell::html(command(&line)),
     ]
 }

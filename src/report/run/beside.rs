@@ -100,9 +100,10 @@ fn under(run: &Drawn) -> Markup {
     let report = &run.report;
     let story = run.shown.as_ref().map(|shown| lead::story(&shown.story));
     markup!(
-        "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}</section>\n",
+        "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}{4}</section>\n",
         report.behaviour,
         report.verdict.name(),
+        lead::answer(report),
         lead::told(run),
         story.unwrap_or_default()
     )

@@ -8,7 +8,7 @@ use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use rebound_view::Picture;
 
-use crate::figures::grouped;
+use crate::figures::{grouped, instant};
 use crate::html::{Markup, markup};
 
 /// Styles of the diagram.
@@ -36,9 +36,10 @@ pub fn section(picture: Result<&Picture, &String>) -> Markup {
             let left_out = match picture.left_out {
                 0 => Markup::default(),
                 n => markup!(
-                    "<p class=\"note\">The diagram has the first {} events. {} more happened: \
+                    "<p class=\"note\">The diagram has {} events from {} on. {} more happened: \
                      --from and --until choose another part.</p>\n",
                     grouped(u64::from(picture.events.len())),
+                    instant(picture.window.from),
                     grouped(n)
                 ),
             };

@@ -15,6 +15,7 @@ use crate::arguments::{WindowArguments, behaviour_named, load};
 use crate::diagram::{self, FirstTroubled};
 use crate::exit::Failure;
 use crate::library::BuiltIn;
+use crate::run;
 use rebound_batch::verify::Case;
 
 /// A run's report, and what can be shown of it.
@@ -33,6 +34,8 @@ pub struct Shown {
     pub description: Option<String>,
     /// Where it comes from.
     pub source: Option<String>,
+    /// Warnings about the scenario and its presets.
+    pub warnings: Vec<String>,
     /// The story of the client that met the worst.
     pub story: Story,
     /// The whole run.
@@ -70,21 +73,56 @@ pub fn draw(case: &Case, window: Window) -> Result<Drawn, Failure> {
     let mut troubled = FirstTroubled::default();
     let report = case.run(&mut Both(&mut painter, &mut troubled))?;
     let worst = report.worst_first();
-    let mut named = worst.iter().filter_map(|finding| finding.client.as_deref());
-    let worst = named.find_map(|client| case.names().client_named(client).ok());
+    let worst = worst.iter().find_map(|finding| finding.client_id());
     let client = worst.or_else(|| troubled.client(case));
     let written = |field: &str| case.plan.written[field].as_str().map(str::to_owned);
     let shown = Shown {
         description: written("description"),
         source: written("source"),
+        warnings: run::warnings(case, None, &report),
         story: story(case, client, &report)?,
-        picture: painter.finish(&report),
+        picture: with_main_finding(case, painter.finish(&report), &report)?,
     };
     Ok(Drawn {
         report,
         shown: Ok(shown),
         cause: None,
     })
+}
+
+/// Returns `picture`, or a later part of the run if `picture` is full before the main finding.
+fn with_main_finding(
+    case: &Case,
+    picture: Picture,
+    report: &RunReport,
+) -> Result<Picture, Failure> {
+    let Window { from, until } = picture.window;
+    let main = report
+        .worst_first()
+        .first()
+        .map(|finding| finding.shows_at());
+    let last_event = |picture: &Picture| picture.events.since_last.iter().sum::<u64>();
+    let last = last_event(&picture);
+    let Some(main) = main else {
+        return Ok(picture);
+    };
+    let is_whole_run = from == 0 && until.is_none();
+    if !is_whole_run || picture.left_out == 0 || main <= last {
+        return Ok(picture);
+    }
+    // The first picture shows how much time fits. A third of that leads up to the finding. If the
+    // events are denser there, the picture starts at the finding.
+    let mut picture = picture;
+    for lead in [last / 3, 0] {
+        let from = main - lead;
+        let mut painter = Painter::new(&case.plan, case.behaviour, Window { from, until });
+        let report = case.run(&mut painter)?;
+        picture = painter.finish(&report);
+        if picture.left_out == 0 || last_event(&picture) >= main {
+            break;
+        }
+    }
+    Ok(picture)
 }
 
 /// The story of `client` in a run of `case` that was reported so.

@@ -3,15 +3,22 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use rebound_sim::results::{Alike, Finding, Verdict};
+use rebound_sim::results::{Alike, Finding, RunReport, Verdict};
 
 use super::drawn::{Drawn, Story};
 use super::link;
 use crate::figures::{about_whom, count, instant};
-use crate::html::{Markup, command, markup};
+use crate::html::{self, Markup, command, markup};
+use crate::summary::Answer;
 
 /// Findings of one cause that are linked to.
 const LINKED: usize = 4;
+
+/// Says what happened to the application.
+pub fn answer(report: &RunReport) -> Markup {
+    let answer = Answer::of_run(report);
+    html::answer(&answer.caveats, &answer.impact)
+}
 
 /// Each cause, the most important first, beside the story of the client that met the worst.
 pub fn section(run: &Drawn) -> Markup {
@@ -46,7 +53,7 @@ pub fn told(run: &Drawn) -> Markup {
             )
         }
         (true, Verdict::Inconclusive) => {
-            markup!("<p>The run did not get far enough to be judged.</p>\n")
+            markup!("<p>No check found anything, but the scenario did not run as written.</p>\n")
         }
         (true, Verdict::Clean | Verdict::Flagged) => markup!("<p>No check found anything.</p>\n"),
     }

@@ -42,6 +42,10 @@ pub fn page(run: &Drawn, since: &[Followed]) -> String {
     let body = [
         skip,
         html::heading(&title, &verdict),
+        lead::answer(report),
+        shown
+            .map(|shown| html::caveats(&shown.warnings))
+            .unwrap_or_default(),
         shown.map(about).unwrap_or_default(),
         followed::section(since),
         lead::section(run),

@@ -7,6 +7,7 @@ use crate::figures::{
 };
 use crate::html::{self, Cell, Markup, Table, command, markup};
 use crate::report::replay;
+use crate::summary::{Answer, step_count};
 
 /// The window's title.
 pub fn title(report: &SweepReport) -> String {
@@ -31,7 +32,10 @@ pub fn heading(report: &SweepReport) -> Markup {
         grouped(report.seeds.done),
         grouped(asked(report))
     );
-    html::heading(&title(report), &below)
+    let mut html = html::heading(&title(report), &below);
+    let answer = Answer::of_sweep(report);
+    html.push(html::answer(&answer.caveats, &answer.impact));
+    html
 }
 
 /// What the sweep comes to. Any seed that was not run could be flagged.
@@ -71,6 +75,12 @@ pub fn facts(report: &SweepReport) -> Markup {
         ("model", text(report.model.clone())),
         ("digest", code(&report.digest)),
     ];
+    facts.extend(
+        report
+            .steps
+            .iter()
+            .map(|step| ("step", text(step_count(step)))),
+    );
     if let Some(what) = &report.not_compared {
         facts.push(("from source", text(unconfirmed(what))));
     }

@@ -1,7 +1,7 @@
 //! Whether a sweep gave what its scenario expects.
 
 use super::CheckOptions;
-use rebound_sim::results::{CheckId, RunReport, Verdict};
+use rebound_sim::results::{CheckId, CheckOutcome, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
 /// The part of an expectation that this number of seeds can judge. If it is smaller than the default of
@@ -30,6 +30,8 @@ pub(crate) struct ExpectationTally<'a> {
     first_flagged: Option<u64>,
     first_unflagged: Option<u64>,
     first_inconclusive: Option<u64>,
+    /// The first step that made a run inconclusive.
+    failed_step: Option<String>,
 }
 
 impl<'a> ExpectationTally<'a> {
@@ -50,6 +52,7 @@ impl<'a> ExpectationTally<'a> {
             first_flagged: None,
             first_unflagged: None,
             first_inconclusive: None,
+            failed_step: None,
         }
     }
 
@@ -66,6 +69,12 @@ impl<'a> ExpectationTally<'a> {
             Verdict::Inconclusive => {
                 self.inconclusive += 1;
                 self.first_inconclusive.get_or_insert(seed);
+                if self.failed_step.is_none()
+                    && let Some(step) = run.steps.iter().find(|step| step.failed())
+                {
+                    let (index, reason) = (step.index, step.reason.as_deref().unwrap_or_default());
+                    self.failed_step = Some(format!("seed {seed}, timeline[{index}]: {reason}"));
+                }
                 self.first_unflagged.get_or_insert(seed);
             }
             Verdict::Clean => {
@@ -102,6 +111,31 @@ impl<'a> ExpectationTally<'a> {
         self.problems.is_empty() && self.verdict_holds() && self.chain_reached()
     }
 
+    /// Judges the runs so far.
+    ///
+    /// A share of flagged runs and `min_max_chain` are statements about the default number of seeds.
+    /// With fewer, they fail if no result of the remaining seeds could satisfy them.
+    pub(crate) fn outcome(&self) -> CheckOutcome {
+        let full = CheckOptions::SEEDS_PER_SCENARIO;
+        let remaining = full.saturating_sub(self.runs);
+        let (is_refuted, is_open) = match self.expectation.verdict {
+            _ if remaining == 0 => (!self.passed(), false),
+            ExpectedVerdict::Share { least, most } => (
+                self.flagged * 1_000 > u64::from(most) * full
+                    || (self.flagged + remaining) * 1_000 < u64::from(least) * full,
+                (least, most) != (0, 1_000) || !self.verdict_holds(),
+            ),
+            ExpectedVerdict::Clean | ExpectedVerdict::Flagged => (!self.verdict_holds(), false),
+        };
+        if is_refuted || !self.problems.is_empty() {
+            CheckOutcome::Failed
+        } else if is_open || !self.chain_reached() {
+            CheckOutcome::NotJudged
+        } else {
+            CheckOutcome::Passed
+        }
+    }
+
     /// Whether no further run can change that it has not passed.
     pub(crate) fn is_lost(&self) -> bool {
         let by_verdict = match self.expectation.verdict {
@@ -116,7 +150,9 @@ impl<'a> ExpectationTally<'a> {
             ExpectedVerdict::Clean => self.flagged == 0 && self.inconclusive == 0,
             ExpectedVerdict::Flagged => self.flagged == self.runs,
             ExpectedVerdict::Share { least, most } => {
-                self.flagged * 1_000 >= u64::from(least) * self.runs
+                // A share of runs that are all inconclusive says nothing.
+                self.inconclusive < self.runs
+                    && self.flagged * 1_000 >= u64::from(least) * self.runs
                     && self.flagged * 1_000 <= u64::from(most) * self.runs
             }
         }
@@ -164,6 +200,9 @@ impl<'a> ExpectationTally<'a> {
         if self.inconclusive > 0 {
             text.push_str(&format!(", {} inconclusive", self.inconclusive));
         }
+        if let Some(step) = &self.failed_step {
+            text.push_str(&format!(" ({step})"));
+        }
         text.push_str(&format!(", longest chain {}", self.max_chain));
         for problem in &self.problems {
             text.push_str(&format!("; {problem}"));
@@ -184,7 +223,7 @@ impl<'a> ExpectationTally<'a> {
             {
                 self.first_unflagged
             }
-            ExpectedVerdict::Share { .. } => self.first_flagged,
+            ExpectedVerdict::Share { .. } => self.first_flagged.or(self.first_inconclusive),
         };
         let verdict_failed = !self.verdict_holds();
         self.culprit
@@ -210,6 +249,9 @@ mod tests {
             model: MODEL.to_owned(),
             seed: String::new(),
             unmet_choices: Vec::new(),
+            steps: Vec::new(),
+            stopped: None,
+            checks_off: Vec::new(),
             verdict,
             trace_hash: String::new(),
             events: 0,
@@ -277,6 +319,36 @@ mod tests {
             let share = expectation(ExpectedVerdict::Share { least, most });
             let expected = (culprit.is_none(), culprit);
             assert_eq!(judged(&share, &both), expected, "{least} {most}");
+        }
+    }
+
+    #[test]
+    fn a_small_sample_refutes_a_share_or_leaves_it_open() {
+        for (least, most, flagged, runs, outcome) in [
+            (0, 100, 3, 10, CheckOutcome::Failed),
+            (0, 100, 2, 10, CheckOutcome::NotJudged),
+            (0, 100, 0, 10, CheckOutcome::NotJudged),
+            (900, 1_000, 7, 10, CheckOutcome::Failed),
+            (900, 1_000, 8, 10, CheckOutcome::NotJudged),
+            (0, 1_000, 5, 10, CheckOutcome::Passed),
+            (0, 100, 2, 20, CheckOutcome::Passed),
+            (0, 100, 3, 20, CheckOutcome::Failed),
+        ] {
+            let share = expectation(ExpectedVerdict::Share { least, most });
+            let mut tally = ExpectationTally::new(&share);
+            for seed in 0..runs {
+                let verdict = if seed < flagged {
+                    Verdict::Flagged
+                } else {
+                    Verdict::Clean
+                };
+                tally.add(seed, &run(verdict, 0, &[]));
+            }
+            assert_eq!(
+                tally.outcome(),
+                outcome,
+                "{flagged} of {runs}, {least} to {most}"
+            );
         }
     }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::check::expectation::{ExpectationTally, judged_by};
+use crate::check::expectation::ExpectationTally;
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, MODEL, RunReport, found_words};
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
@@ -117,31 +117,27 @@ impl Item {
         expectation: &Expectation,
         seeds: u64,
     ) -> Result<Judged, Error> {
-        let judged = judged_by(expectation.clone(), seeds);
-        let mut tally = ExpectationTally::new(&judged);
+        let mut tally = ExpectationTally::new(expectation);
         let mut runner = self.runner();
         for seed in 0..seeds {
             tally.add(seed, &self.run(&mut runner, seed)?);
         }
-        let outcome = if tally.passed() {
-            CheckOutcome::Passed
-        } else {
-            CheckOutcome::Failed
-        };
+        let outcome = tally.outcome();
+        let culprit = tally.culprit().filter(|_| outcome == CheckOutcome::Failed);
         let item = CheckItem {
             kind: CheckKind::Expectation,
             scenario: self.plan.path.clone(),
             behaviour: self.behaviour.name.to_owned(),
             seeds: format!("0..{seeds}"),
             outcome,
-            expected: ExpectationTally::new(expectation).expected(),
+            expected: tally.expected(),
             found: tally.found(),
             note: None,
-            replay: self.replay(outcome, tally.culprit()),
+            replay: self.replay(outcome, culprit.or(Some(0))),
         };
         Ok(Judged {
             item,
-            seed: tally.culprit(),
+            seed: culprit,
             run: None,
         })
     }
@@ -149,7 +145,7 @@ impl Item {
     fn replay(&self, outcome: CheckOutcome, seed: Option<u64>) -> Option<String> {
         match outcome {
             CheckOutcome::Passed => None,
-            CheckOutcome::Drifted | CheckOutcome::Failed => {
+            CheckOutcome::Drifted | CheckOutcome::Failed | CheckOutcome::NotJudged => {
                 seed.map(|seed| replay_command(&self.plan, self.behaviour, seed))
             }
         }

@@ -29,6 +29,9 @@ pub struct CheckFound {
     pub findings: u64,
     /// The first seed with the most findings, as a decimal string.
     pub worst_seed: String,
+    /// The findings of that seed. Missing in reports of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub worst_seed_findings: Option<u64>,
 }
 
 impl FoundTally {
@@ -57,6 +60,7 @@ impl FoundTally {
             runs: tally.runs,
             findings: tally.findings,
             worst_seed: tally.most.1.to_string(),
+            worst_seed_findings: Some(tally.most.0),
         };
         let checks = self.0.iter();
         checks

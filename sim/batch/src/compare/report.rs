@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::found::CheckFound;
 use super::series::Course;
-use rebound_sim::results::{GroupReport, SeedList, SeedSpan, Verdicts};
+use rebound_sim::results::{GroupReport, SeedList, SeedSpan, StepSummary, Verdicts};
 
 /// The report of a comparison: `rebound compare --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -80,6 +80,9 @@ pub struct BehaviourColumn {
     pub not_compared: Option<String>,
     /// Runs by verdict.
     pub verdicts: Verdicts,
+    /// In how many runs each timeline step took effect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<StepSummary>,
     /// What each check found, by its name; without those that found nothing. Missing in reports of
     /// earlier builds.
     #[serde(default)]

@@ -10,7 +10,7 @@ use super::measures::{Metric, RunMeasures};
 use super::report::{BehaviourColumn, Difference, ScenarioComparison, Spread};
 use super::series::Series;
 use crate::stored::ScenarioRef;
-use rebound_sim::results::{GroupTally, RunReport, SeedList, Verdict, Verdicts};
+use rebound_sim::results::{GroupTally, RunReport, SeedList, StepSummary, Verdict, Verdicts};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -37,6 +37,8 @@ struct Column {
     /// The lowest flagged seeds.
     flagged: Vec<u64>,
     series: Series,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    steps: Vec<StepSummary>,
 }
 
 impl Column {
@@ -53,6 +55,7 @@ impl Column {
             worst,
             flagged,
             series,
+            steps,
         } = self;
         for (values, more) in values.iter_mut().zip(later.values) {
             values.extend(more);
@@ -79,6 +82,7 @@ impl Column {
         flagged.extend(later.flagged);
         flagged.truncate(SEEDS_NAMED);
         series.merge(&later.series);
+        StepSummary::merge_all(steps, later.steps);
     }
 }
 
@@ -177,6 +181,7 @@ impl Comparison {
                 Verdict::Inconclusive => column.verdicts.inconclusive += 1,
             }
             column.found.add(seed, report);
+            StepSummary::add_run(&mut column.steps, seed, &report.steps);
             column.series.merge(measures.series());
             GroupTally::merge_all(&mut column.groups, measures.groups());
         }
@@ -254,6 +259,7 @@ impl SavedComparison {
                 behaviour: behaviour.name.to_owned(),
                 not_compared: plan.and_then(|plan| plan.not_compared(behaviour)),
                 verdicts: column.verdicts.clone(),
+                steps: column.steps.clone(),
                 findings: column.found.report(),
                 figures: figures
                     .map(|(name, values)| (name.clone(), Spread::of(values)))

@@ -155,6 +155,11 @@ fn difference(run: &RunReport, sound: &Seen) -> String {
         .filter(|was| !found.contains(&was.as_str()));
     let new = new.map(|check| (*check).to_owned());
     let parts: Vec<String> = new.chain(gone.map(|was| format!("no {was}"))).collect();
+    if parts.is_empty()
+        && let Some(step) = run.steps.iter().find(|step| step.failed())
+    {
+        return format!("a failure of timeline[{}]", step.index);
+    }
     match parts.is_empty() {
         true => format!("a longest chain of {}", run.hops.max_chain),
         false => parts.join(", "),

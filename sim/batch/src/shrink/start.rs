@@ -33,15 +33,15 @@ struct Whose {
 impl Whose {
     /// Of a finding; nothing if it is about nodes or keys.
     fn of(finding: &Finding, plan: &Plan) -> Option<Whose> {
-        let name = finding.client.clone()?;
-        let (group, place) = name.rsplit_once('/')?;
-        let command = finding.command.as_deref().and_then(|command| {
-            let (kind, number) = command.rsplit_once(" #")?;
-            Some((number.parse().ok()?, kind.to_ascii_lowercase()))
-        });
+        let data = finding.data.as_ref()?;
+        let client = data.client?;
+        let (group, place) = plan.group_of(client.0);
+        let name = plan.client_name(client);
+        let command = data.command;
+        let command = command.map(|(number, kind)| (number, kind.name().to_ascii_lowercase()));
         Some(Whose {
-            group: plan.groups.iter().position(|known| known.name == group)?,
-            place: place.parse().ok()?,
+            group,
+            place: place as usize,
             command,
             issued: None,
             name,

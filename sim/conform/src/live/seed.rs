@@ -38,6 +38,7 @@ pub fn fixed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability>) {
             occasion: Occasion::At(drawn.begins),
             after: Duration::ZERO,
             action: lasting(&spec.action, drawn.lasts),
+            may_fail: true,
         });
     }
     fixed.faults = Faults::default();

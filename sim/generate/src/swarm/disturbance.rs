@@ -64,6 +64,7 @@ impl Disturbance {
         self.steps.iter().map(move |step| {
             let (mut item, at) = self.moment.item(step.later, end);
             item["do"] = step.what.clone();
+            item["may_fail"] = Value::Bool(true);
             if let Some((length, lasts)) = step.lasts {
                 // What begins at a time is over when everything heals.
                 let most = end - at.unwrap_or(0);

@@ -77,7 +77,8 @@ impl Bounce {
             }
             let mut found = Found::of_command(cause, at, (client, chain.command, chain.kind), why);
             found.chain = self.in_words(&chain.hops);
-            found
+            let first = &chain.hops[0];
+            found.about(first.from).during(first.at, at)
         });
     }
 

@@ -115,6 +115,7 @@ impl Check for DuplicateWrite {
                     repeated.at,
                     format!("{} The command has no end yet.", self.again(repeated)),
                 )
+                .about(repeated.by)
             });
         }
     }
@@ -144,7 +145,7 @@ impl DuplicateWrite {
             let cause = cause(&all);
             findings.harmed(cause, client);
             findings.add(cause, || {
-                Found::of_command(cause, first.at, command, self.why(kind, &all))
+                Found::of_command(cause, first.at, command, self.why(kind, &all)).about(first.by)
             });
         }
     }

@@ -114,7 +114,7 @@ impl EarlyUnblock {
                 "{} unblocked the client's blocked command with an error at {sent_at}, when no other node was a primary: there was nowhere to block again.",
                 self.plan.node_name(node)
             );
-            let mut found = Found::of_nodes(Cause::NoPrimaryYet, now, why);
+            let mut found = Found::of_nodes(Cause::NoPrimaryYet, now, why).about(node);
             found.client = self.plan.client_at(to);
             found
         });

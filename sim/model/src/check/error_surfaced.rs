@@ -7,7 +7,7 @@ use super::{Cause, Check, Ending, Findings, Found, Known};
 use crate::client::{ClientId, CommandOutcome, Note as ClientNote};
 use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{CommandKind, ErrorKind};
+use crate::valkey::{Addr, CommandKind, ErrorKind, NodeId};
 use rebound_engine::Time;
 
 /// One kind of error: how often, and where first.
@@ -17,11 +17,14 @@ struct Kind {
     text: &'static str,
     count: u64,
     first: (Time, (ClientId, u32, CommandKind)),
+    /// The node that sent the first one, if it was a reply.
+    node: Option<NodeId>,
+    last_at: Time,
 }
 
 /// The check.
 pub(super) struct ErrorSurfaced {
-    ignore: Vec<String>,
+    plan: Arc<Plan>,
     kinds: Vec<Kind>,
 }
 
@@ -29,9 +32,8 @@ impl Check for ErrorSurfaced {
     const LISTENS: Topics = Topics::of(&[Topic::Ended]);
 
     fn new(plan: &Arc<Plan>) -> ErrorSurfaced {
-        let config = &plan.checks.error_surfaced;
         ErrorSurfaced {
-            ignore: config.ignore.clone(),
+            plan: Arc::clone(plan),
             kinds: Vec::new(),
         }
     }
@@ -48,12 +50,13 @@ impl Check for ErrorSurfaced {
                 command,
                 kind,
                 outcome,
+                from,
                 ..
             },
         ) = *event
             && outcome != CommandOutcome::Served
         {
-            self.add(now, (client, command, kind), outcome, findings);
+            self.add(now, (client, command, kind), (outcome, from), findings);
         }
     }
 
@@ -66,12 +69,18 @@ impl Check for ErrorSurfaced {
                     1 => "The only one of its kind".to_owned(),
                     count => format!("The first of {count} of its kind"),
                 };
+                let from = kind
+                    .node
+                    .map(|node| format!(" from {}", self.plan.node_name(node)));
                 let why = format!(
-                    "{more} ({}): the application got \"{}\".",
+                    "{more} ({}): the application got \"{}\"{}.",
                     kind.code,
-                    kind.text.trim_start_matches('-')
+                    kind.text.trim_start_matches('-'),
+                    from.unwrap_or_default()
                 );
                 Found::of_command(cause, at, command, why)
+                    .about(kind.node)
+                    .during(at, kind.last_at)
             });
         }
     }
@@ -83,7 +92,7 @@ impl ErrorSurfaced {
         &mut self,
         at: Time,
         command: (ClientId, u32, CommandKind),
-        outcome: CommandOutcome,
+        (outcome, from): (CommandOutcome, Addr),
         findings: &mut Findings,
     ) {
         let Some(code) = outcome.code() else { return };
@@ -92,12 +101,14 @@ impl ErrorSurfaced {
             outcome,
             CommandOutcome::Error(ErrorKind::WrongType | ErrorKind::NotHyperLogLog)
         );
-        if own_fault || self.ignore.iter().any(|ignored| ignored == code) {
+        let ignore = &self.plan.checks.error_surfaced.ignore;
+        if own_fault || ignore.iter().any(|ignored| ignored == code) {
             return;
         }
         findings.harmed(Cause::Error(code), command.0);
         if let Some(kind) = self.kinds.iter_mut().find(|kind| kind.code == code) {
             kind.count += 1;
+            kind.last_at = at;
             return;
         }
         let text = match outcome {
@@ -108,11 +119,14 @@ impl ErrorSurfaced {
             CommandOutcome::Disconnected => "a lost connection",
             CommandOutcome::Unreachable => "no connection",
         };
+        let is_reply = matches!(outcome, CommandOutcome::Error(_) | CommandOutcome::Redirect);
         self.kinds.push(Kind {
             code,
             text,
             count: 1,
             first: (at, command),
+            node: self.plan.addresses.node(from).filter(|_| is_reply),
+            last_at: at,
         });
     }
 }

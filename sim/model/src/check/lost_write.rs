@@ -144,6 +144,9 @@ impl LostWrite {
             self.plan.names().listener(by),
             whereabouts.in_words()
         );
+        let (since, until) = whereabouts.period();
         Found::of_command(cause, at, command, why)
+            .about(whereabouts.by)
+            .during(since, until)
     }
 }

@@ -11,6 +11,7 @@ mod duplicate_write;
 mod early_unblock;
 mod elections;
 mod error_surfaced;
+mod failover_log;
 mod freshness;
 mod history;
 mod linearizability;
@@ -18,6 +19,7 @@ mod listed;
 mod lost_message;
 mod lost_write;
 mod no_primary;
+mod orphaned_replica;
 mod primaries;
 mod redirects;
 mod rush;
@@ -51,10 +53,12 @@ use self::connection_storm::ConnectionStorm;
 use self::duplicate_write::DuplicateWrite;
 use self::early_unblock::EarlyUnblock;
 use self::error_surfaced::ErrorSurfaced;
+use self::failover_log::FailoverLog;
 use self::linearizability::Linearizability;
 use self::lost_message::LostMessage;
 use self::lost_write::LostWrite;
 use self::no_primary::NoPrimary;
+use self::orphaned_replica::OrphanedReplica;
 use self::stale_read::StaleRead;
 use self::stale_redirect::StaleRedirect;
 use self::stuck_client::StuckClient;
@@ -65,10 +69,10 @@ use self::two_primaries::TwoPrimaries;
 use self::undone_migration::UndoneMigration;
 use self::unvoted_election::UnvotedElection;
 use crate::client::{ClientId, Depth, Waits};
-use crate::results::{Cause, CauseCount, Causes, ChainHop, CheckId, Finding};
+use crate::results::{Cause, CauseCount, Causes, ChainHop, CheckId, FailoverEvent, Finding};
 use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{CommandKind, Data, Dropped};
+use crate::valkey::{CommandKind, Data, Dropped, NodeId};
 use rebound_engine::Time;
 
 /// Something that a check found, before it is put into words for a report.
@@ -86,11 +90,17 @@ pub struct Found {
     pub chain: Vec<ChainHop>,
     /// What happened and why.
     pub why: String,
+    /// The node that the finding is about.
+    pub node: Option<NodeId>,
+    /// The period that the finding covers.
+    pub period: (Time, Time),
+    /// The failover events of that period, filled in by [`Checks::take_found`].
+    pub events: Vec<FailoverEvent>,
 }
 
 impl Found {
     /// A finding that is about no client.
-    fn of_nodes(cause: Cause, at: Time, why: String) -> Found {
+    pub(crate) fn of_nodes(cause: Cause, at: Time, why: String) -> Found {
         Found {
             cause,
             at,
@@ -98,7 +108,22 @@ impl Found {
             client: None,
             chain: Vec::new(),
             why,
+            node: None,
+            period: (at, at),
+            events: Vec::new(),
         }
+    }
+
+    /// Sets the node that the finding is about.
+    fn about(self, node: impl Into<Option<NodeId>>) -> Found {
+        let node = node.into();
+        Found { node, ..self }
+    }
+
+    /// Sets the period that the finding covers.
+    fn during(self, since: Time, until: Time) -> Found {
+        let period = (since, until);
+        Found { period, ..self }
     }
 
     /// A finding that is about a command.
@@ -109,12 +134,8 @@ impl Found {
         why: String,
     ) -> Found {
         Found {
-            cause,
-            at,
             command: Some(command),
-            client: None,
-            chain: Vec::new(),
-            why,
+            ..Found::of_nodes(cause, at, why)
         }
     }
 }
@@ -303,16 +324,18 @@ struct Known {
     primaries: Primaries,
     chronicle: Chronicle,
     chains: Chains,
+    failovers: FailoverLog,
 }
 
 impl Known {
-    const LISTENS: Topics = Topics::of(&[Topic::Nodes, Topic::Hop, Topic::Ended]);
+    const LISTENS: Topics = Topics::of(&[Topic::Nodes, Topic::Control, Topic::Hop, Topic::Ended]);
 
     fn new(plan: &Plan) -> Known {
         Known {
             primaries: Primaries::new(plan),
             chronicle: Chronicle::default(),
             chains: Chains::new(plan),
+            failovers: FailoverLog::new(plan),
         }
     }
 
@@ -322,7 +345,9 @@ impl Known {
             Topic::Nodes => {
                 self.primaries.observe(now, event);
                 self.chronicle.observe(now, event);
+                self.failovers.observe(now, event, &self.primaries);
             }
+            Topic::Control => self.failovers.observe(now, event, &self.primaries),
             Topic::Hop | Topic::Ended => self.chains.observe(now, event),
             Topic::Delivered
             | Topic::Gate
@@ -339,6 +364,7 @@ impl Known {
         self.primaries.reset();
         self.chronicle.reset();
         self.chains.reset();
+        self.failovers.reset();
     }
 }
 
@@ -402,6 +428,7 @@ macro_rules! checks {
             pub(crate) fn memory(&self) -> u64 {
                 let mut bytes = self.known.chains.memory()
                     + self.known.chronicle.memory()
+                    + self.known.failovers.memory()
                     + self.known.primaries.shards().memory();
                 $(if let Some(check) = &self.$field {
                     bytes += check.memory();
@@ -445,6 +472,7 @@ checks! {
     early_unblock: EarlyUnblock;
     stale_read: StaleRead;
     linearizability: Linearizability;
+    orphaned_replica: OrphanedReplica;
 }
 
 impl Checks {
@@ -491,7 +519,11 @@ impl Checks {
 
     /// What was found, the first few of each cause, the most important check's first.
     pub fn take_found(&mut self) -> Vec<Found> {
-        self.findings.take()
+        let mut kept = self.findings.take();
+        for found in &mut kept {
+            found.events = self.known.failovers.explain(found, &self.known.primaries);
+        }
+        kept
     }
 
     /// Redirects, and those that led back, of each command that has been redirected and has no

@@ -161,7 +161,11 @@ impl NoPrimary {
                 self.idle_names(suffered)
             );
         }
+        let resigned = known.chronicle.resigned(since);
+        let node = resigned.map_or(NodeId(shard as u16), |moment| moment.node);
         Found::of_nodes(cause, since + allowed, why)
+            .about(node)
+            .during(since, until)
     }
 
     /// Of primaries that were up, and took the cluster for failed though each shard had one.
@@ -177,6 +181,8 @@ impl NoPrimary {
                 .unwrap_or_default()
         );
         Found::of_nodes(Cause::ClusterDown, since + self.allowed, why)
+            .about(outages[0].idle)
+            .during(since, outages[0].until)
     }
 
     fn idle_names(&self, outages: &[&Outage]) -> String {

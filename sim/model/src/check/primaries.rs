@@ -59,6 +59,9 @@ struct Known {
     down: bool,
     /// In a cluster: it has paused writes for a manual failover.
     paused: bool,
+    /// In a cluster: it has restarted and answers `CLUSTERDOWN` until its state first becomes `ok`
+    /// (`clusterInit` starts in `CLUSTER_FAIL`, 8.0.1, cluster_legacy.c).
+    starting: bool,
 }
 
 impl Known {
@@ -66,6 +69,7 @@ impl Known {
         standing: Standing::Gone,
         down: false,
         paused: false,
+        starting: false,
     };
 
     fn serves(self) -> bool {
@@ -73,7 +77,7 @@ impl Known {
     }
 
     fn accepts_writes(self) -> bool {
-        self.serves() && !self.paused
+        self.serves() && !self.paused && !self.starting
     }
 }
 
@@ -96,6 +100,7 @@ pub struct Primaries {
     accepting: Vec<NodeId>,
     /// The shard whose primaries the last record has changed, if it did.
     changed: Option<Shard>,
+    is_cluster: bool,
 }
 
 impl Primaries {
@@ -112,6 +117,7 @@ impl Primaries {
             standing: Vec::new(),
             accepting: Vec::new(),
             changed: None,
+            is_cluster: plan.cluster.is_some(),
         }
     }
 
@@ -151,7 +157,10 @@ impl Primaries {
         let (node, now) = if let Some((node, standing)) = Standing::after(event) {
             let before = match standing {
                 Standing::Primary | Standing::Replica => self.nodes[usize::from(node.0)],
-                Standing::Gone => Known::NOTHING,
+                Standing::Gone => Known {
+                    starting: self.is_cluster,
+                    ..Known::NOTHING
+                },
             };
             (node, Known { standing, ..before })
         } else if let Event::Node(node, NodeNote::Cluster(what)) = *event {
@@ -184,6 +193,7 @@ impl Primaries {
         match what {
             ClusterEvent::State { state } => Some(Known {
                 down: state != ClusterHealth::Ok,
+                starting: false,
                 ..before
             }),
             ClusterEvent::ManualFailoverStarted { replica } if replica != node => Some(Known {

@@ -49,6 +49,7 @@ impl Check for StaleRead {
             | Topic::Hop
             | Topic::Repeated
             | Topic::PubSub
+            | Topic::Control
             | Topic::Other => {}
         }
     }

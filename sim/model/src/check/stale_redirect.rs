@@ -88,6 +88,7 @@ impl Check for StaleRedirect {
                 (client, command, kind),
                 why,
             )
+            .about(from)
         });
     }
 }

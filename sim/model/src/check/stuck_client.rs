@@ -41,7 +41,7 @@ impl StuckClient {
                         ),
                         false => format!("It took {took}; {within} is allowed."),
                     };
-                    Found::of_command(Cause::EndedLate, now, command, why)
+                    Found::of_command(Cause::EndedLate, now, command, why).during(issued_at, now)
                 });
         }
     }
@@ -88,7 +88,7 @@ impl Check for StuckClient {
                     unfinished.reason,
                     self.dead(known)
                 );
-                Found::of_command(cause, ending.at, unfinished.command, why)
+                Found::of_command(cause, ending.at, unfinished.command, why).during(unfinished.issued_at, ending.at)
             });
         }
     }

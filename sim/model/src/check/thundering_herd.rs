@@ -57,7 +57,7 @@ impl ThunderingHerd {
                 config.max_requests,
                 config.within
             );
-            Found::of_nodes(Cause::Requests, now, why)
+            Found::of_nodes(Cause::Requests, now, why).about(node)
         });
     }
 }

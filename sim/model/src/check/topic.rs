@@ -31,6 +31,8 @@ pub(crate) enum Topic {
     Repeated,
     /// A published message, or a subscription that is over.
     PubSub,
+    /// A reply to the operator, or an event of a Sentinel.
+    Control,
     /// All else. No check wants it so far.
     Other,
 }
@@ -44,7 +46,7 @@ impl Topic {
             Event::Node(_, note) => Topic::of_node(note),
             Event::Client(_, note) => Topic::of_client(note),
             Event::Fault { .. } => Topic::Nodes,
-            Event::Sentinel { .. } => Topic::Other,
+            Event::Sentinel { .. } => Topic::Control,
         }
     }
 
@@ -68,10 +70,10 @@ impl Topic {
             }
             NodeNote::Repeated { .. } => Topic::Repeated,
             NodeNote::Published { .. } => Topic::PubSub,
-            NodeNote::Released { .. }
-            | NodeNote::Operator { .. }
-            | NodeNote::Process(_)
-            | NodeNote::Resync { .. } => Topic::Other,
+            NodeNote::Operator { .. } => Topic::Control,
+            NodeNote::Released { .. } | NodeNote::Process(_) | NodeNote::Resync { .. } => {
+                Topic::Other
+            }
         }
     }
 

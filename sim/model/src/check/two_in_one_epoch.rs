@@ -86,7 +86,7 @@ impl TwoInOneEpoch {
             };
             findings.add(cause, || {
                 let why = self.in_words(first, &claim, known);
-                Found::of_nodes(cause, claim.at, why)
+                Found::of_nodes(cause, claim.at, why).about(claim.node)
             });
         }
         self.claims.push(claim);

@@ -22,6 +22,8 @@ struct Together {
     all: Vec<NodeId>,
     /// The most at one instant.
     most: usize,
+    /// The node whose promotion began it.
+    newcomer: Option<NodeId>,
 }
 
 /// The check.
@@ -101,7 +103,8 @@ impl TwoPrimaries {
         findings: &mut Findings,
     ) {
         if primaries.len() > 1 {
-            self.more(now, shard, primaries);
+            let newcomer = known.chronicle.promoted(now).map(|moment| moment.node);
+            self.more(now, shard, primaries, newcomer);
             return;
         }
         let Some(together) = self.together[shard].take() else {
@@ -121,13 +124,14 @@ impl TwoPrimaries {
     }
 
     /// A shard has several primaries: these.
-    fn more(&mut self, now: Time, shard: usize, primaries: &[NodeId]) {
+    fn more(&mut self, now: Time, shard: usize, primaries: &[NodeId], newcomer: Option<NodeId>) {
         let acknowledged = &mut self.acknowledged;
         let together = self.together[shard].get_or_insert_with(|| Together {
             since: now,
             now: Vec::new(),
             all: Vec::new(),
             most: 0,
+            newcomer,
         });
         for node in primaries {
             if !together.all.contains(node) {
@@ -165,6 +169,8 @@ impl TwoPrimaries {
                 self.who_wrote(all)
             );
             Found::of_nodes(cause, *since, why)
+                .about(together.newcomer.unwrap_or(all[0]))
+                .during(*since, now)
         });
     }
 

@@ -100,7 +100,7 @@ impl UndoneMigration {
                     taken.at,
                     name(peer),
                 );
-                Found::of_nodes(cause, now, why)
+                Found::of_nodes(cause, now, why).about(node)
             });
         }
     }

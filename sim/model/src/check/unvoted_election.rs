@@ -68,7 +68,7 @@ impl UnvotedElection {
                 let votes = counted(known.chronicle.votes(node, before));
                 why += &format!(" In epoch {before} it had got {votes}.");
             }
-            Found::of_nodes(cause, now, why)
+            Found::of_nodes(cause, now, why).about(node)
         });
     }
 }

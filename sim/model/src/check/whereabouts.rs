@@ -52,6 +52,15 @@ impl Whereabouts<'_> {
         }
     }
 
+    /// Returns the times of the first and the last thing that happened to the write.
+    pub(super) fn period(&self) -> (Time, Time) {
+        let times = || self.facts().map(|(at, _, _)| at);
+        (
+            times().min().unwrap_or(self.at),
+            times().max().unwrap_or(self.at),
+        )
+    }
+
     /// What happened to the write, in order of time, a sentence each.
     pub(super) fn in_words(&self) -> String {
         let mut facts: Vec<_> = self.facts().collect();

@@ -117,8 +117,7 @@ impl Flight {
             from: self.from,
             key: match self.body {
                 Body::Single(Command::Subscribe(channel)) => channel,
-                Body::Single(_) => self.key,
-                Body::Transaction { .. } => 0,
+                Body::Single(_) | Body::Transaction { .. } => self.key,
             },
             saw: self.saw,
         }

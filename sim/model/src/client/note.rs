@@ -208,7 +208,7 @@ pub enum Note {
         writes: WriteRange,
         /// Who replied last, and what. Not in the trace's hash: the replies that arrive are.
         from: Addr,
-        /// The key that it read, if it reads; the first of an `MGET`; the channel of a
+        /// Its key; the first of an `MGET` or a transaction; the channel of a
         /// `SUBSCRIBE`. Not in the hash either.
         key: u32,
         /// What it received. Not in the hash either.

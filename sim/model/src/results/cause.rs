@@ -142,6 +142,11 @@ pub enum Cause {
     Stopped,
     /// A check could not decide.
     Undecided,
+
+    /// The replica follows an address at which no server is running.
+    DeadPrimary,
+    /// The replica's primary is running, and the link to it never came up.
+    NeverSynced,
 }
 
 impl Cause {
@@ -194,6 +199,7 @@ impl Cause {
             Cause::FromReplica | Cause::FromPrimary | Cause::FromNode => CheckId::StaleRead,
             Cause::NoOrder => CheckId::Linearizability,
             Cause::Stopped | Cause::Undecided => CheckId::BudgetExceeded,
+            Cause::DeadPrimary | Cause::NeverSynced => CheckId::OrphanedReplica,
         }
     }
 

@@ -70,6 +70,8 @@ pub enum CheckOutcome {
     Drifted,
     /// Not as expected.
     Failed,
+    /// Too few seeds were run to judge the expectation, and they do not refute it.
+    NotJudged,
 }
 
 /// How many items ended how.
@@ -82,6 +84,13 @@ pub struct CheckTotals {
     pub drifted: u64,
     /// Not as expected.
     pub failed: u64,
+    /// Neither refuted nor confirmed, for lack of seeds. Missing if there are none.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub not_judged: u64,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
 
 impl CheckTotals {
@@ -93,6 +102,7 @@ impl CheckTotals {
                 CheckOutcome::Passed => totals.passed += 1,
                 CheckOutcome::Drifted => totals.drifted += 1,
                 CheckOutcome::Failed => totals.failed += 1,
+                CheckOutcome::NotJudged => totals.not_judged += 1,
             }
         }
         totals

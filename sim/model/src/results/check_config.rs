@@ -45,6 +45,8 @@ pub struct CheckConfig {
     pub stale_read: StaleRead,
     /// `linearizability`
     pub linearizability: Linearizability,
+    /// `orphaned-replica`
+    pub orphaned_replica: OrphanedReplica,
 }
 
 impl CheckConfig {
@@ -68,8 +70,16 @@ impl CheckConfig {
             CheckId::EarlyUnblock => self.early_unblock.enabled,
             CheckId::StaleRead => self.stale_read.enabled,
             CheckId::Linearizability => self.linearizability.enabled,
+            CheckId::OrphanedReplica => self.orphaned_replica.enabled,
             CheckId::BudgetExceeded => true,
         }
+    }
+
+    /// Returns the checks that are on by default and off here.
+    pub(crate) fn turned_off(&self) -> Vec<CheckId> {
+        let default = CheckConfig::default();
+        let is_turned_off = |check: &CheckId| default.enabled(*check) && !self.enabled(*check);
+        CheckId::ALL.into_iter().filter(is_turned_off).collect()
     }
 }
 
@@ -140,6 +150,27 @@ impl Default for NoPrimary {
         NoPrimary {
             enabled: true,
             allowed_for: Duration::secs(5),
+        }
+    }
+}
+
+/// `orphaned-replica`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct OrphanedReplica {
+    /// Whether the check is on.
+    pub enabled: bool,
+    /// How long a replica may have gone without replicating when the run ends. A replica whose
+    /// primary is running also gets the time of one full resync.
+    pub allowed_for: Duration,
+}
+
+impl Default for OrphanedReplica {
+    fn default() -> Self {
+        OrphanedReplica {
+            enabled: true,
+            allowed_for: Duration::secs(10),
         }
     }
 }

@@ -61,6 +61,9 @@ pub enum CheckId {
     Linearizability,
     /// The run would have run away; it is inconclusive.
     BudgetExceeded,
+    // New checks go last, which keeps the discriminants of the released ones.
+    /// A replica does not replicate at the end of the run, although its shard has a primary.
+    OrphanedReplica,
 }
 
 impl CheckId {

@@ -6,11 +6,13 @@ mod check_config;
 mod check_id;
 mod choices;
 mod detail;
+mod finding_data;
 mod latencies;
 mod resyncs;
 mod run;
 mod same;
 mod service;
+mod steps;
 mod sweep;
 mod tally;
 
@@ -21,8 +23,8 @@ pub use check::{
 };
 pub use check_config::{
     Bounce, CheckConfig, ConnectionStorm, EarlyUnblock, ErrorSurfaced, Linearizability,
-    LostMessage, NoPrimary, StaleRead, StaleRedirect, StuckClient, ThunderingHerd, Toggle,
-    TwoPrimaries,
+    LostMessage, NoPrimary, OrphanedReplica, StaleRead, StaleRedirect, StuckClient, ThunderingHerd,
+    Toggle, TwoPrimaries,
 };
 pub use check_id::CheckId;
 pub use choices::RecordedChoices;
@@ -30,6 +32,7 @@ pub use detail::{
     Apart, Bins, Bucket, Buckets, Detail, DetailReport, FigureApart, Heat, HeatMap, HeatRow,
     RunBins,
 };
+pub use finding_data::{FailoverEvent, FailoverEventKind, FindingData};
 pub use latencies::{Latencies, LatencyReport};
 pub use resyncs::Resyncs;
 pub use run::{
@@ -38,5 +41,6 @@ pub use run::{
 };
 pub use same::Same;
 pub use service::{GroupReport, GroupTally, ServiceKind, ServiceReport, ServiceTally};
+pub use steps::{BudgetStop, StepExample, StepOutcome, StepReport, StepSummary};
 pub use sweep::{ChainLengths, SeedList, SeedSpan, SweepReport, Verdicts, WorstSeed};
 pub use tally::{Ranked, SeedMark, SweepOf, SweepTally};

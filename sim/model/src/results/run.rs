@@ -7,13 +7,16 @@ use std::sync::Arc;
 
 use super::CheckId;
 use super::cause::{CauseCount, Causes};
+use super::finding_data::FindingData;
 use super::resyncs::Resyncs;
 use super::service::GroupReport;
+use super::steps::{BudgetStop, StepReport};
+use crate::client::ClientId;
 use strum::IntoStaticStr;
 
 /// The model version. One scenario, behaviour and seed give one trace and one set of findings within
 /// a version. `.ci/update-model --raise` raises it, and a test fails if a run changes without that.
-pub const MODEL: &str = "2";
+pub const MODEL: &str = "3";
 
 /// The verdict on a run.
 #[derive(
@@ -32,11 +35,11 @@ pub const MODEL: &str = "2";
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Verdict {
-    /// No finding.
+    /// Every step took effect, and no check has a finding.
     Clean,
     /// At least one finding.
     Flagged,
-    /// A budget ran out before the run could be judged.
+    /// No finding, but a step did not take effect or a budget ran out.
     Inconclusive,
 }
 
@@ -73,6 +76,15 @@ pub struct RunReport {
     pub unmet_choices: Vec<String>,
     /// The verdict.
     pub verdict: Verdict,
+    /// The outcome of each timeline step.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<StepReport>,
+    /// Where a budget stopped the run. Missing if the run reached its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<BudgetStop>,
+    /// The checks that are on by default and that the scenario turns off.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks_off: Vec<CheckId>,
     /// Hash of the trace, 32 hexadecimal digits.
     pub trace_hash: String,
     /// Events that happened.
@@ -191,6 +203,9 @@ pub struct Finding {
     pub cause: String,
     /// When, in nanoseconds of virtual time.
     pub at_ns: u64,
+    /// The node, where one is concerned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
     /// The client, as `group/number`, where one is concerned.
     pub client: Option<String>,
     /// The command, as `NAME #number of the client's`, where one is concerned.
@@ -201,6 +216,10 @@ pub struct Finding {
     pub why: String,
     /// The command that tells the story of this run.
     pub replay: String,
+    /// The typed data from which the fields above were rendered. A report that was read from JSON
+    /// has none.
+    #[serde(skip)]
+    pub data: Option<FindingData>,
 }
 
 impl RunReport {
@@ -262,6 +281,11 @@ impl<'r> Alike<'r> {
 }
 
 impl Finding {
+    /// Returns the client that the finding is about. See [`Finding::data`].
+    pub fn client_id(&self) -> Option<ClientId> {
+        self.data.as_ref()?.client
+    }
+
     /// The instant at which to look at it: of a chain its second redirect, which is the first that
     /// can lead back, or else when it was found.
     pub fn shows_at(&self) -> u64 {

@@ -170,7 +170,7 @@ pub struct ServiceReport {
     /// From a command's issue to its end, whatever that was; of one without an end, to the end of
     /// the run. Blocking pops are left out: they wait for an element.
     pub latency: LatencyReport,
-    /// The longest time that a client's commands went unserved; zero if there was no outage.
+    /// The longest time that a client's commands for one shard went unserved; zero if there was no outage.
     pub longest_outage_ns: u64,
     /// Clients that had an outage.
     pub clients_with_outage: u64,

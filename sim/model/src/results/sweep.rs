@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::CheckId;
 use super::cause::{Causes, SweptCause};
 use super::detail::DetailReport;
 use super::resyncs::Resyncs;
 use super::run::{Bounces, Clients, Commands, Hops, Writes};
 use super::service::GroupReport;
+use super::steps::{BudgetStop, StepSummary};
 
 /// The report of a sweep: `rebound sweep --format json`.
 ///
@@ -38,6 +40,15 @@ pub struct SweepReport {
     pub seeds: SeedSpan,
     /// Runs by verdict.
     pub verdicts: Verdicts,
+    /// In how many runs each timeline step took effect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<StepSummary>,
+    /// The earliest point at which a budget stopped a run. Missing if every run reached its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<BudgetStop>,
+    /// The checks that are on by default and that the scenario turns off.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks_off: Vec<CheckId>,
     /// Seeds whose run was flagged.
     pub flagged_seeds: SeedList,
     /// Seeds whose run was inconclusive.
@@ -109,11 +120,11 @@ pub struct SeedSpan {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Verdicts {
-    /// No finding.
+    /// Every step took effect, and no check has a finding.
     pub clean: u64,
     /// At least one finding.
     pub flagged: u64,
-    /// A budget ran out before the run could be judged.
+    /// No finding, but a step did not take effect or a budget ran out.
     pub inconclusive: u64,
 }
 

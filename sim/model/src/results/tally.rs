@@ -8,11 +8,13 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::CheckId;
 use super::cause::CausesTally;
 use super::detail::{Buckets, Detail};
 use super::resyncs::Resyncs;
 use super::run::{Bounces, Clients, Commands, Hops, MODEL, RunReport, Verdict, Writes};
 use super::service::{GroupTally, ServiceKind};
+use super::steps::{BudgetStop, StepSummary};
 use super::sweep::{ChainLengths, SeedList, SeedSpan, SweepReport, Verdicts, WorstSeed};
 
 /// Seeds that each list keeps.
@@ -49,6 +51,12 @@ pub struct SweepTally {
     digest: u128,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     detail: Option<Detail>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    steps: Vec<StepSummary>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    stopped: Option<BudgetStop>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    checks_off: Vec<CheckId>,
 }
 
 /// A seed and the hash of its run's trace.
@@ -102,6 +110,8 @@ impl SweepTally {
             lower(&mut self.finding_first, check, seed);
         }
         self.causes.add(seed, run);
+        StepSummary::add_run(&mut self.steps, seed, &run.steps);
+        self.add_limits(run.stopped.clone(), &run.checks_off);
         self.add_sums(
             &run.hops,
             &run.bounces,
@@ -134,6 +144,8 @@ impl SweepTally {
             lower(&mut self.finding_first, check, *seed);
         }
         self.causes.merge(other.causes);
+        StepSummary::merge_all(&mut self.steps, other.steps);
+        self.add_limits(other.stopped, &other.checks_off);
         self.add_sums(
             &other.hops,
             &other.bounces,
@@ -170,6 +182,14 @@ impl SweepTally {
             }
             all
         })
+    }
+
+    /// Records what the runs did not cover.
+    fn add_limits(&mut self, stopped: Option<BudgetStop>, checks_off: &[CheckId]) {
+        self.stopped = self.stopped.take().into_iter().chain(stopped).min();
+        if self.checks_off.is_empty() {
+            self.checks_off = checks_off.to_vec();
+        }
     }
 
     fn add_resyncs(&mut self, more: &BTreeMap<String, Resyncs>) {
@@ -257,6 +277,9 @@ impl SweepTally {
                 done,
             },
             verdicts: self.verdicts.clone(),
+            steps: self.steps.clone(),
+            stopped: self.stopped.clone(),
+            checks_off: self.checks_off.clone(),
             flagged_seeds: list(self.verdicts.flagged, &self.flagged),
             inconclusive_seeds: list(self.verdicts.inconclusive, &self.inconclusive),
             worst_seeds: self
@@ -431,6 +454,9 @@ mod tests {
             model: MODEL.to_owned(),
             seed: String::new(),
             unmet_choices: Vec::new(),
+            steps: Vec::new(),
+            stopped: None,
+            checks_off: Vec::new(),
             verdict,
             trace_hash: format!("{trace:032x}"),
             events: 10 + chain,

@@ -291,6 +291,10 @@ pub struct Item {
     pub not_before: Option<Duration>,
     /// Delay after that. Default 0.
     pub after: Option<Duration>,
+    /// Allows the step not to take effect. Default false: a run in which the step is rejected or
+    /// never triggers is inconclusive.
+    #[serde(default)]
+    pub may_fail: bool,
     /// What happens.
     #[serde(rename = "do")]
     pub action: Act,
@@ -451,7 +455,7 @@ pub enum Act {
         /// How long. Not in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
-    /// A dead process is started.
+    /// A dead process is started. It accepts connections after `boot`.
     Restart {
         /// The node.
         node: String,

@@ -170,6 +170,8 @@ pub struct TimelineItem {
     pub after: Duration,
     /// What.
     pub action: Action,
+    /// Whether the run can be clean if the step does not take effect.
+    pub may_fail: bool,
 }
 
 /// When something happens.

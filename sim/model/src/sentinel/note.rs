@@ -79,6 +79,14 @@ impl Note {
         matches!(self, Note::RefusedInProgress | Note::RefusedNoGoodReplica)
     }
 
+    /// Returns whether this is one of the `-failover-abort-*` events.
+    pub(crate) const fn aborts_failover(self) -> bool {
+        matches!(
+            self,
+            Note::NoGoodReplica | Note::PrimaryTimeout | Note::ReplicaTimeout | Note::NotElected
+        )
+    }
+
     /// Whether it is something that happens to Sentinel's process.
     pub const fn is_of_process(self) -> bool {
         self as u8 >= Note::Stopped as u8

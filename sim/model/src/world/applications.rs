@@ -1,7 +1,7 @@
 //! What applications feel: how long their commands take, and how long they go unserved.
 //!
 //! An **outage** of a client's reads or writes lasts from the issue of a command to the end of the
-//! next one of that kind that is served. A command that is served at once is none: at once is what
+//! next one of that kind that is served by the same shard. A command that is served at once is none: at once is what
 //! it takes at most where nothing is wrong, and a command that was redirected or postponed was not
 //! served at once, however fast it was.
 //!
@@ -12,6 +12,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::Time;
+use super::outages::{Outages, Target};
 use super::pops::Pops;
 use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Pending};
 use crate::results::{GroupTally, ServiceKind};
@@ -49,37 +50,13 @@ struct Brief {
 #[derive(Debug, Default)]
 struct Application {
     /// By [`ServiceKind`].
-    lines: [Line; ServiceKind::ALL.len()],
+    lines: [Outages; ServiceKind::ALL.len()],
     /// Numbers of commands that a server has postponed and that have no end yet, in order.
     postponed: VecDeque<u32>,
     /// Commands without an end that the application could not issue when it wanted them: how long
     /// they had waited. In the order of their numbers.
     queued: VecDeque<(u32, Duration)>,
     pops: Pops,
-}
-
-/// One kind of a client's commands.
-#[derive(Copy, Clone, Debug, Default)]
-struct Line {
-    /// The issue of the first command that failed since one was served.
-    failing_since: Option<Time>,
-    longest_outage: Duration,
-}
-
-impl Line {
-    fn served(&mut self, issued: Time, now: Time, at_once: bool) {
-        let since = match self.failing_since.take() {
-            Some(failing) => failing.min(issued),
-            None if at_once => return,
-            None => issued,
-        };
-        self.longest_outage = self.longest_outage.max(now.since(since));
-    }
-
-    fn failed(&mut self, issued: Time) {
-        let since = self.failing_since.get_or_insert(issued);
-        *since = issued.min(*since);
-    }
 }
 
 impl Applications {
@@ -115,7 +92,7 @@ impl Applications {
         }
         for (client, brief) in self.clients.iter_mut().zip(&mut self.briefs) {
             brief.is_untroubled = true;
-            client.lines = Default::default();
+            client.lines.iter_mut().for_each(Outages::reset);
             client.postponed.clear();
             client.queued.clear();
             client.pops = Pops::default();
@@ -130,7 +107,7 @@ impl Applications {
     /// Each client's longest outage of a kind, in nanoseconds, once the run has ended.
     pub(super) fn outages(&self, kind: ServiceKind) -> impl Iterator<Item = u64> {
         let clients = self.clients.iter();
-        clients.map(move |client| client.lines[kind as usize].longest_outage.as_nanos())
+        clients.map(move |client| client.lines[kind as usize].longest().as_nanos())
     }
 
     /// Prefetches for the end of a command that is not served at once.
@@ -147,21 +124,23 @@ impl Applications {
                 command,
                 kind,
                 queued_us,
+                keys,
                 ..
-            } => self.issued(now, client, (command, kind), queued_us),
+            } => self.issued(now, client, (command, kind, keys.base), queued_us),
             ClientNote::Ended {
                 command,
                 kind,
                 outcome,
                 hops,
                 took,
+                key,
                 ..
             } => {
                 if outcome != CommandOutcome::Served
                     || hops > 0
                     || !self.served_at_once(client, kind, took)
                 {
-                    self.ended(now, client, (command, kind), outcome, (hops, took));
+                    self.ended(now, client, (command, kind, key), outcome, (hops, took));
                 }
             }
             ClientNote::Hop { command, kind, .. } | ClientNote::Ignored { command, kind, .. } => {
@@ -229,7 +208,7 @@ impl Applications {
         &mut self,
         now: Time,
         client: ClientId,
-        (number, kind): (u32, CommandKind),
+        (number, kind, key): (u32, CommandKind, u32),
         queued_us: u32,
     ) {
         let brief = &mut self.briefs[client.0 as usize];
@@ -241,7 +220,7 @@ impl Applications {
             brief.is_untroubled = false;
         }
         if kind.is_blocking_pop() {
-            client.pops.issued(number, now);
+            client.pops.issued(number, key, now);
         }
     }
 
@@ -267,7 +246,7 @@ impl Applications {
         &mut self,
         now: Time,
         client: ClientId,
-        (number, kind): (u32, CommandKind),
+        (number, kind, key): (u32, CommandKind, u32),
         outcome: CommandOutcome,
         (hops, took): (u32, Duration),
     ) {
@@ -284,8 +263,9 @@ impl Applications {
             }
         }
         let was_postponed = client.forget_postponed(number);
+        let target = Target::of(&self.plan, kind, key);
         if kind.is_blocking_pop() {
-            client.popped(number, now, code.is_none());
+            client.popped(number, target, now, code.is_none());
             brief.is_untroubled = client.is_untroubled();
             return;
         }
@@ -294,11 +274,11 @@ impl Applications {
         let issued = Time(now.0 - took.0);
         let line = &mut client.lines[kind as usize];
         if code.is_some() {
-            line.failed(issued);
+            line.failed(target, issued);
         } else {
             let longest = self.at_once[usize::from(brief.group)];
             let at_once = hops == 0 && !was_postponed && took <= longest;
-            line.served(issued, now, at_once);
+            line.served(target, issued, now, at_once);
         }
         brief.is_untroubled = client.is_untroubled();
     }
@@ -317,7 +297,8 @@ impl Applications {
         };
         if let Some(since) = pop.unserved_since {
             let at_once = !pop.troubled && now.since(since) <= longest;
-            client.lines[ServiceKind::Write as usize].served(since, now, at_once);
+            let target = Target::of(&self.plan, CommandKind::BlPop, pop.key);
+            client.lines[ServiceKind::Write as usize].served(target, since, now, at_once);
         }
     }
 
@@ -355,16 +336,18 @@ impl Applications {
             } else {
                 let took = now.since(pending.issued_at) + pending.queued;
                 group.service[kind as usize].latencies.add(took.as_nanos());
-                Some(Time(now.0 - took.0))
+                // A command that was on its normal way when the run stopped is no outage.
+                let is_late = took > self.at_once[usize::from(brief.group)];
+                is_late.then(|| Time(now.0 - took.0))
             };
             if let Some(since) = since {
-                client.lines[kind as usize].failed(since);
+                // The target does not matter, since the outage lasts until the end.
+                client.lines[kind as usize].failed(Target::Keyless, since);
             }
         }
         for (line, service) in client.lines.iter_mut().zip(&mut group.service) {
-            // An outage that is not over lasts until the end.
-            line.served(now, now, true);
-            let longest = line.longest_outage.as_nanos();
+            line.end(now);
+            let longest = line.longest().as_nanos();
             service.outages.add(longest);
             service.longest_outage = service.longest_outage.max(longest);
         }
@@ -375,7 +358,7 @@ impl Application {
     fn is_untroubled(&self) -> bool {
         self.postponed.is_empty()
             && self.queued.is_empty()
-            && self.lines.iter().all(|line| line.failing_since.is_none())
+            && !self.lines.iter().any(Outages::is_ongoing)
     }
 
     /// How long a command that is over had waited to be issued.
@@ -395,12 +378,12 @@ impl Application {
         place.map(|place| self.postponed.remove(place)).is_ok()
     }
 
-    fn popped(&mut self, number: u32, now: Time, served: bool) {
+    fn popped(&mut self, number: u32, target: Target, now: Time, served: bool) {
         if let Some(pop) = self.pops.take(number)
             && !served
         {
             let since = pop.unserved_since.unwrap_or(now);
-            self.lines[ServiceKind::Write as usize].failed(since);
+            self.lines[ServiceKind::Write as usize].failed(target, since);
         }
     }
 }
@@ -423,7 +406,7 @@ mod tests {
                 for (number, (kind, fate, sixteenths)) in (0..).zip(commands.iter().copied()) {
                     let kind = [CommandKind::Get, CommandKind::Set, CommandKind::BlPop][kind];
                     let (waited, postponed, failed) = (fate == 0, fate == 1, fate == 2);
-                    felt.issued(now, client, (number, kind), waited.into());
+                    felt.issued(now, client, (number, kind, 0), waited.into());
                     if postponed {
                         felt.postponed(now, plan.client_host(client), (number, kind));
                     }
@@ -431,7 +414,7 @@ mod tests {
                     now += took;
                     let outcome = if failed { CommandOutcome::TimedOut } else { CommandOutcome::Served };
                     if failed || !short || !felt.served_at_once(client, kind, took) {
-                        felt.ended(now, client, (number, kind), outcome, (0, took));
+                        felt.ended(now, client, (number, kind, 0), outcome, (0, took));
                     }
                 }
                 felt.end_client(client, now, std::iter::empty());

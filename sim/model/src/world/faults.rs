@@ -243,11 +243,17 @@ impl Session<'_> {
         }
     }
 
-    /// A dead process is started.
+    /// Starts a dead process, which accepts connections after its `boot` time.
     pub(super) fn restart(&mut self, id: NodeId, agenda: &mut Pending) {
-        if !self.node(id).alive {
-            agenda.schedule(agenda.now(), Event::Boot(id).into());
+        let node = self.node(id);
+        if !node.has_process(agenda.now()) && node.down == 0 {
+            self.start_later(id, Duration::ZERO, agenda);
         }
+    }
+
+    /// Returns whether any fault is in effect.
+    pub(super) fn has_active_fault(&self) -> bool {
+        self.state.active.iter().any(|active| !active.over)
     }
 
     fn spoil_path(&mut self, from: HostId, to: HostId, fault: PathFault, agenda: &mut Pending) {

@@ -13,14 +13,17 @@ mod guests;
 mod memory;
 mod names;
 mod nodes;
+mod outages;
 mod pops;
 mod prefetch;
 mod recorder;
 mod runner;
 mod sentinel;
 mod setup;
+mod steps;
 mod tally;
 mod timeline;
+mod warm_up;
 
 pub use faults::{DrawnFault, drawn_faults};
 pub use runner::Runner;
@@ -185,9 +188,7 @@ impl rebound_engine::World for Session<'_> {
             Event::Net(event) => self.net_event(event, agenda),
             Event::NodeWake(node) => self.node_wake(node, agenda),
             Event::ClientWake(client) => self.client_wake(client, agenda),
-            Event::ClientStart(client) => {
-                self.client_input(client, client::Input::Start, agenda);
-            }
+            Event::ClientStart(client) => self.start_client(client, agenda),
             Event::SentinelWake(sentinel, process) => self.sentinel_wake(sentinel, process, agenda),
             Event::SentinelReady(sentinel, process) => {
                 self.sentinel_ready(sentinel, process, agenda)

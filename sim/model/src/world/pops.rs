@@ -11,6 +11,8 @@ use rebound_net::HostId;
 pub(super) struct Pop {
     /// The node that has it waiting, or had it last.
     at: Option<HostId>,
+    /// The list's key.
+    pub key: u32,
     /// Since when no node has it waiting, as far as is known.
     pub unserved_since: Option<Time>,
     /// Whether more than the way there keeps it from waiting.
@@ -27,8 +29,9 @@ pub(super) struct Pops {
 }
 
 impl Pops {
-    pub(super) fn issued(&mut self, number: u32, now: Time) {
+    pub(super) fn issued(&mut self, number: u32, key: u32, now: Time) {
         let pop = Pop {
+            key,
             at: None,
             unserved_since: Some(now),
             troubled: false,
@@ -40,6 +43,7 @@ impl Pops {
     pub(super) fn waits(&mut self, number: u32, node: NodeId) -> Option<Pop> {
         let (before, host) = (self.take(number)?, HostId(node.0.into()));
         let pop = Pop {
+            key: before.key,
             at: Some(host),
             unserved_since: None,
             troubled: false,
@@ -84,7 +88,7 @@ mod tests {
     fn the_first_loss_troubles_what_still_waits_at_that_node() {
         let mut pops = Pops::default();
         for number in [0, 1] {
-            pops.issued(number, Time(1));
+            pops.issued(number, 0, Time(1));
             pops.waits(number, NodeId(0));
         }
         pops.waits(1, NodeId(1));

@@ -8,7 +8,9 @@
 use std::sync::Arc;
 
 use super::applications::Applications;
+use super::steps::StepTracker;
 use super::tally::Tally;
+use super::warm_up::WarmUp;
 use crate::check::{Checks, Topic};
 use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Saw};
 use crate::scenario::Plan;
@@ -23,6 +25,8 @@ pub(super) struct Recorder {
     pub(super) tally: Tally,
     pub(super) applications: Applications,
     pub(super) checks: Checks,
+    pub(super) steps: StepTracker,
+    pub(super) warm_up: WarmUp,
 }
 
 impl Recorder {
@@ -32,6 +36,8 @@ impl Recorder {
             tally: Tally::default(),
             applications: Applications::new(plan),
             checks,
+            steps: StepTracker::new(plan),
+            warm_up: WarmUp::new(plan),
         }
     }
 
@@ -41,6 +47,8 @@ impl Recorder {
         self.tally = Tally::default();
         self.applications.reset();
         self.checks.reset();
+        self.steps.reset();
+        self.warm_up.reset();
     }
 
     /// Notes what an `MGET` that ends with this note has read, if it is one and was served. The
@@ -79,6 +87,10 @@ impl Recorder {
     /// Notes that something happened.
     #[inline(never)]
     pub(super) fn note(&mut self, sink: &mut Listener<'_>, now: Time, event: &Event) {
+        if !matches!(event, Event::Net(_) | Event::Client(..)) {
+            self.steps.observe(event);
+            self.warm_up.observe(event);
+        }
         match event {
             Event::Net(note) => self.note_of_net(sink, now, note),
             Event::Node(id, note) => self.note_of_node(sink, now, *id, note),

@@ -9,8 +9,8 @@ use crate::check::{Ending, Found, NodeAtEnd, Unfinished};
 use crate::client::ClientId;
 use crate::guests::{Guests, Visit};
 use crate::results::{
-    Cause, CheckId, Clients, Finding, GroupTally, MODEL, Resyncs, RunReport, ServiceKind, Verdict,
-    Writes,
+    BudgetStop, Cause, CheckId, Clients, Finding, FindingData, GroupTally, MODEL, Resyncs,
+    RunReport, ServiceKind, StepReport, Verdict, Writes,
 };
 use crate::scenario::{Plan, replay_command};
 use crate::trace::{Listener, Sink};
@@ -143,7 +143,7 @@ impl Runner {
             .map(|guests| GuestPort::new(guests.as_mut()));
         let stop = self.play(port, sink);
         self.end(stop);
-        self.report(seed)
+        self.report(seed, stop)
     }
 
     fn play<'a>(&'a mut self, guests: Option<GuestPort<'a>>, sink: &'a mut dyn Sink) -> Stop {
@@ -286,24 +286,34 @@ impl Runner {
             state.recorder.tally.count_chain(hops, bounces);
         }
         state.recorder.checks.end(&ending);
+        let untriggered = state.waiting.iter().map(|step| usize::from(step.item));
+        state.recorder.steps.end(untriggered);
         if let Some(budget) = &budget {
-            let at = self.agenda.now();
-            state
-                .recorder
-                .checks
-                .findings
-                .add(Cause::Stopped, || Found {
-                    cause: Cause::Stopped,
-                    at,
-                    command: None,
-                    client: None,
-                    chain: Vec::new(),
-                    why: format!("The run was stopped: {budget}."),
-                });
+            let why = format!("The run was stopped: {budget}.");
+            let found = Found::of_nodes(Cause::Stopped, self.agenda.now(), why);
+            state.recorder.checks.findings.add(found.cause, || found);
         }
     }
 
-    fn report(&mut self, seed: u64) -> RunReport {
+    /// Returns where a budget stopped the run, if one did.
+    fn budget_stop(&self, stop: Stop) -> Option<BudgetStop> {
+        let limits = &self.plan.limits;
+        let (setting, limit) = match stop {
+            Stop::Settled | Stop::Deadline => return None,
+            Stop::EventBudget | Stop::WorkBudget => ("budget.max_events", limits.max_events),
+            Stop::BacklogBudget => ("budget.max_backlog", limits.max_backlog),
+            Stop::MemoryBudget => ("budget.max_memory", limits.max_memory),
+        };
+        Some(BudgetStop {
+            at_ns: self.agenda.now().nanos(),
+            planned_ns: limits.load_until.nanos(),
+            setting: setting.to_owned(),
+            limit,
+        })
+    }
+
+    fn report(&mut self, seed: u64, stop: Stop) -> RunReport {
+        let stopped = self.budget_stop(stop);
         let state = &mut self.state;
         let by_check = |count: &dyn Fn(CheckId) -> u64| -> BTreeMap<String, u64> {
             let counts = CheckId::ALL.iter().map(|check| (check, count(*check)));
@@ -318,7 +328,8 @@ impl Runner {
         });
         // A check that could not decide says so as an exceeded budget.
         let undecided = state.recorder.checks.total(CheckId::BudgetExceeded) > 0;
-        let verdict = match (flagged, undecided) {
+        let steps = state.recorder.steps.report();
+        let verdict = match (flagged, undecided || steps.iter().any(StepReport::failed)) {
             (true, _) => Verdict::Flagged,
             (false, true) => Verdict::Inconclusive,
             (false, false) => Verdict::Clean,
@@ -338,6 +349,9 @@ impl Runner {
             seed: seed.to_string(),
             unmet_choices: Vec::new(),
             verdict,
+            steps,
+            stopped,
+            checks_off: self.plan.checks.turned_off(),
             trace_hash: format!("{:032x}", state.recorder.hash.finish()),
             events: self.agenda.events(),
             virtual_ns: self.agenda.now().nanos(),
@@ -378,8 +392,19 @@ fn resyncs(plan: &Plan, by_host: &BTreeMap<HostId, Resyncs>) -> BTreeMap<String,
 
 /// A finding as reports have it.
 fn in_words(plan: &Plan, behaviour: &Behaviour, seed: u64, found: Found) -> Finding {
-    let client = found.command.map(|(client, _, _)| client).or(found.client);
-    let client = client.map(|client| plan.client_name(client));
+    let data = FindingData {
+        cause: found.cause,
+        node: found.node,
+        client: found.command.map(|(client, _, _)| client).or(found.client),
+        command: found.command.map(|(_, number, kind)| (number, kind)),
+        events: found.events,
+    };
+    let mut why = found.why;
+    for event in &data.events {
+        why.push(' ');
+        why.push_str(&event.describe(plan.names()));
+    }
+    let client = data.client.map(|client| plan.client_name(client));
     let whose = client
         .as_ref()
         .map(|name| format!(" --client {name}"))
@@ -388,12 +413,14 @@ fn in_words(plan: &Plan, behaviour: &Behaviour, seed: u64, found: Found) -> Find
         check: found.cause.check(),
         cause: found.cause.name().to_owned(),
         at_ns: found.at.nanos(),
-        command: found
+        node: data.node.map(|node| plan.node_name(node).to_owned()),
+        command: data
             .command
-            .map(|(_, number, kind)| format!("{} #{number}", kind.name())),
+            .map(|(number, kind)| format!("{} #{number}", kind.name())),
         chain: found.chain,
-        why: found.why,
+        why,
         replay: replay_command(plan, behaviour, seed) + &whose,
         client,
+        data: Some(data),
     }
 }

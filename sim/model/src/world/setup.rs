@@ -10,7 +10,7 @@ use super::nodes::Node;
 use super::sentinel::SentinelPort;
 use super::{Event, Pending, Recorder, Session, State};
 use crate::check::Checks;
-use crate::client::{Backoff, Client, ClientId, ClientSpec, ClientStreams};
+use crate::client::{Backoff, Client, ClientId, ClientSpec, ClientStreams, Input};
 use crate::scenario::{PathPlan, Plan};
 use crate::sentinel::{Hellos, Party, SentinelId};
 use crate::valkey::{
@@ -308,5 +308,14 @@ impl Session<'_> {
         }
         self.plan_timeline(agenda);
         self.plan_faults(agenda);
+    }
+
+    /// Starts a client, unless it has to wait for the replicas to connect.
+    #[inline(never)]
+    pub(super) fn start_client(&mut self, client: ClientId, agenda: &mut Pending) {
+        match self.state.recorder.warm_up.postpone(agenda.now()) {
+            Some(later) => agenda.schedule(later, Event::ClientStart(client).into()),
+            None => self.client_input(client, Input::Start, agenda),
+        }
     }
 }

@@ -1,7 +1,10 @@
 //! The timeline: what surely happens, at a time or when something is the case.
 
+use super::steps::{Problem, Process};
 use super::{Event, Pending, Session};
-use crate::scenario::{Action, Occasion, SentinelAction, Trigger};
+use crate::scenario::{Action, Occasion, SentinelAction, Trigger, WhichSentinel};
+use crate::sentinel::SentinelId;
+use crate::valkey::NodeId;
 use rebound_engine::Time;
 
 /// An item that waits for its occasion.
@@ -58,6 +61,7 @@ impl Session<'_> {
     pub(super) fn timeline_item(&mut self, item: u16, agenda: &mut Pending) {
         let plan = self.state.plan.clone();
         let action = &plan.timeline[usize::from(item)].action;
+        self.track_step(usize::from(item), action, agenda.now());
         // Operators work on when everything has healed.
         if let Action::Operator(node, commands) = action {
             for command in commands {
@@ -73,6 +77,79 @@ impl Session<'_> {
             self.on_sentinel(*id, done, None, agenda);
         } else {
             self.begin_fault(action, None, agenda);
+        }
+    }
+
+    /// Tells the step tracker that a step is due.
+    fn track_step(&mut self, step: usize, action: &Action, now: Time) {
+        let sentinel = if let Action::Sentinel(which, _) = action {
+            match which {
+                WhichSentinel::This(sentinel) => Some(*sentinel),
+                WhichSentinel::Leader => self.state.leader,
+            }
+        } else {
+            None
+        };
+        let fault_active = self.has_active_fault();
+        match self.obstacle(action, sentinel, now) {
+            Some(problem) => self.state.recorder.steps.skip(step, problem),
+            None => self
+                .state
+                .recorder
+                .steps
+                .start(step, sentinel, fault_active),
+        }
+    }
+
+    /// Returns the reason why `action` would change nothing now, if there is one.
+    fn obstacle(
+        &self,
+        action: &Action,
+        sentinel: Option<SentinelId>,
+        now: Time,
+    ) -> Option<Problem> {
+        let state = &*self.state;
+        let node = |id: NodeId| &state.nodes[usize::from(id.0)];
+        let not_serving = |id| {
+            if node(id).alive {
+                None
+            } else if node(id).has_process(now) {
+                Some(Problem::StillBooting(id))
+            } else {
+                Some(Problem::NotRunning(Process::Node(id)))
+            }
+        };
+        let too_late = state.healed.then_some(Problem::AfterHealing);
+        match *action {
+            Action::Point(..) => None,
+            Action::Operator(id, _) => not_serving(id),
+            Action::Restart(id) if node(id).down > 0 => Some(Problem::HostIsDown(id)),
+            Action::Restart(id) => {
+                (node(id).has_process(now)).then_some(Problem::AlreadyRunning(Process::Node(id)))
+            }
+            Action::Crash(id, _) => too_late.or_else(|| not_serving(id)),
+            Action::Pause(id, _) | Action::Slow(id, ..) => {
+                too_late.or_else(|| not_serving(id).filter(|_| !node(id).has_process(now)))
+            }
+            Action::Paths(..) | Action::Reset(_) | Action::Refuse(..) | Action::HostDown(..) => {
+                too_late
+            }
+            Action::Sentinel(_, ref action) => {
+                let Some(sentinel) = sentinel else {
+                    return Some(Problem::NoLeader);
+                };
+                let process = Process::Sentinel(sentinel);
+                let is_running = state.recorder.steps.is_running(sentinel);
+                let dead = (!is_running).then_some(Problem::NotRunning(process));
+                match action {
+                    SentinelAction::Commands(_) => dead,
+                    SentinelAction::Restart => {
+                        is_running.then_some(Problem::AlreadyRunning(process))
+                    }
+                    SentinelAction::Pause(_) | SentinelAction::Crash(_) => too_late.or(dead),
+                    SentinelAction::HostDown(_) => too_late,
+                }
+            }
         }
     }
 }

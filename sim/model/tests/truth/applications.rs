@@ -36,7 +36,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::ErrorSurfaced],
-        r"The (?:first of {n}|only one) of its kind \({code}\): the application got .*$",
+        r#"The (?:first of {n}|only one) of its kind \({code}\): the application got "[^"]*"(?: from {a})?\."#,
         |c| {
             let code = c.text("code");
             let failed = c.seen.events().filter(|(_, event)| {
@@ -46,8 +46,13 @@ pub const SENTENCES: &[Sentence] = &[
                 .words
                 .name("n")
                 .map_or(Some(1), |n| n.as_str().parse().ok())?;
-            let times: Vec<Time> = failed.map(|(at, _)| *at).collect();
-            Some(times.len() == told && times[0].0 == c.finding.at_ns)
+            let failed: Vec<&(Time, Event)> = failed.collect();
+            let (at, Event::Client(_, ClientNote::Ended { from, .. })) = failed.first()? else {
+                return None;
+            };
+            let sender = c.words.name("a").map(|name| name.as_str());
+            let is_sender = sender.is_none_or(|name| c.seen.names().listener(*from) == name);
+            Some(failed.len() == told && at.0 == c.finding.at_ns && is_sender)
         },
     ),
     (

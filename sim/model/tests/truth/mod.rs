@@ -6,6 +6,7 @@
 mod applications;
 mod claims;
 mod elections;
+mod failovers;
 mod seen;
 mod sentences;
 
@@ -346,6 +347,17 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
         CheckId::TwoInOneEpoch,
         |why| why.replace("nobody had voted", "1 node had voted"),
     ),
+    (
+        "blames another node for an error",
+        CheckId::ErrorSurfaced,
+        |why| why.replace("\" from old.", "\" from new."),
+    ),
+    ("promotes the demoted node", CheckId::ErrorSurfaced, |why| {
+        why.replace("new was promoted", "old was promoted")
+    }),
+    ("names another Sentinel", CheckId::NoPrimary, |why| {
+        why.replace("on sentinel/", "on sentinel/9")
+    }),
     ("miscounts errors", CheckId::ErrorSurfaced, |why| {
         why.replace("The first of ", "The first of 9")
     }),

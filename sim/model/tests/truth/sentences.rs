@@ -16,6 +16,7 @@ use regex::Regex;
 use crate::truth::applications;
 use crate::truth::claims::Claim;
 use crate::truth::elections;
+use crate::truth::failovers;
 use crate::truth::seen::{Seen, Standing};
 
 /// A sentence of some checks: a pattern with words in braces, and whether it holds. None means that
@@ -293,7 +294,8 @@ const SENTENCES: &[Sentence] = &[
         |c| {
             let together = c.together()?;
             let nodes = (0..c.seen.plan.nodes.len() as u16).map(NodeId);
-            let words = c.finding.why.split([' ', ',']);
+            let (primaries, _) = c.finding.why.split_once(" were primaries")?;
+            let words = primaries.split([' ', ',']);
             let named = nodes.filter(|node| {
                 let name = c.seen.plan.node_name(*node);
                 words.clone().any(|word| word == name)
@@ -544,7 +546,7 @@ const SENTENCES: &[Sentence] = &[
 
 fn all() -> impl Iterator<Item = &'static Sentence> {
     let others = applications::SENTENCES.iter().chain(elections::SENTENCES);
-    others.chain(SENTENCES)
+    failovers::SENTENCES.iter().chain(others).chain(SENTENCES)
 }
 
 /// The patterns, made once: `{name}` is one word, `{*name}` several.

@@ -156,8 +156,7 @@ impl Recorder {
     /// Findings about those who are shown, and about nobody in particular.
     fn note_findings(&mut self, report: &RunReport) {
         for finding in &report.findings {
-            let client = finding.client.as_deref();
-            let client = client.and_then(|client| self.run.names().client_named(client).ok());
+            let client = finding.client_id();
             if client.is_some_and(|client| !self.follows(client)) {
                 continue;
             }

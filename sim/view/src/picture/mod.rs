@@ -137,10 +137,8 @@ impl Painter {
                 }
             })
             .collect();
-        let names = self.run.names();
         let findings = report.worst_first().into_iter().map(|finding| {
-            let client = finding.client.as_deref();
-            let client = client.and_then(|client| names.client_named(client).ok());
+            let client = finding.client_id();
             Mark {
                 at: finding.shows_at(),
                 lane: client.map(|client| self.lanes.of(HostRole::Client(client))),

@@ -315,6 +315,7 @@ impl Run {
             "messages of one sender arrive in the order of sending"
         );
         self.step.arrived = flight.map(|flight| flight.id);
+        self.follow_offsets((from, to), &message);
         let Message::Reply { reply, .. } = message else {
             return;
         };
@@ -332,6 +333,25 @@ impl Run {
                 command.redirect = Some(arrival);
             }
             self.step.decided_by = decided_by;
+        }
+    }
+
+    /// Role records carry an offset only when a role or a link changes. In between, the replication
+    /// traffic shows how far each node has got.
+    fn follow_offsets(&mut self, (from, to): (HostId, HostId), message: &Message) {
+        let (offset, receiver) = match *message {
+            Message::Stream(entry) => (entry.end, self.plan.node_at(to)),
+            Message::Reply {
+                reply: Reply::FullResync { offset, .. } | Reply::Info { offset, .. },
+                ..
+            } => (offset, None),
+            Message::Reply { .. }
+            | Message::Request(_)
+            | Message::Snapshot(_)
+            | Message::Bus(_) => return,
+        };
+        for node in self.plan.node_at(from).into_iter().chain(receiver) {
+            self.nodes[usize::from(node.0)].reaches(offset.bytes());
         }
     }
 

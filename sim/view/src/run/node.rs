@@ -116,6 +116,13 @@ impl Node {
         self.history = Some(history);
     }
 
+    /// Records that the node's replication offset is at least `offset`.
+    pub(super) fn reaches(&mut self, offset: u64) {
+        if let (true, Some((_, known))) = (self.spoken, &mut self.history) {
+            *known = offset.max(*known);
+        }
+    }
+
     pub(super) fn fails_over(&mut self, state: FailoverState, target: Option<Addr>) {
         self.failover = state;
         self.target = match state {

@@ -88,6 +88,7 @@ fn timeline_item(path: &str, item: &Item, known: &mut Known<'_>) -> Result<Timel
         occasion,
         after,
         action,
+        may_fail: item.may_fail,
     })
 }
 

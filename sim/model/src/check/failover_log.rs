@@ -1,0 +1,321 @@
+//! A log of failovers, from which each finding gets the events that explain it.
+//!
+//! Events are grouped into episodes. An episode belongs to one shard and starts with a trigger,
+//! such as an operator command or the death of a primary. It lasts until the first trigger after a
+//! promotion.
+
+use rebound_engine::{Duration, Time, memory};
+
+use crate::check::Found;
+use crate::check::primaries::{Primaries, Standing};
+use crate::check::shards::Shard;
+use crate::results::{Cause, CheckId, FailoverEvent, FailoverEventKind as Kind};
+use crate::scenario::Plan;
+use crate::sentinel::{Note as SentinelNote, Party};
+use crate::trace::Event;
+use crate::valkey::{ClusterEvent, CommandKind, FailoverEnd, ManualEnd, NodeId, Note, Reply, Role};
+
+/// The most events that one finding names.
+const MAX_EVENTS: usize = 7;
+
+/// How long after a completed failover a finding without a node is still attributed to it.
+const AFTERMATH: Duration = Duration::secs(10);
+
+struct Episode {
+    shard: Shard,
+    events: Vec<FailoverEvent>,
+}
+
+impl Episode {
+    fn start(&self) -> Time {
+        self.events[0].at
+    }
+
+    fn end(&self) -> Time {
+        self.events[self.events.len() - 1].at
+    }
+
+    fn promoted_before(&self, time: Time) -> bool {
+        let mut events = self.events.iter();
+        events.any(|event| event.kind == Kind::Promoted && event.at < time)
+    }
+
+    fn add(&mut self, event: FailoverEvent) {
+        // Every Sentinel and every cluster node reports the same failure. The first report counts.
+        let is_repeat = |earlier: &FailoverEvent| {
+            earlier.node == event.node
+                && match (earlier.kind, event.kind) {
+                    (Kind::Sentinel(_, one), Kind::Sentinel(_, other)) => one == other,
+                    (Kind::MarkedFailed(_), Kind::MarkedFailed(_)) => true,
+                    (one, other) => one == other,
+                }
+        };
+        if self.events.iter().any(is_repeat) {
+            return;
+        }
+        let has = |event: &FailoverEvent, note| matches!(event.kind, Kind::Sentinel(_, its) if its == note);
+        let any_has = |note| self.events.iter().any(|event| has(event, note));
+        if has(&event, SentinelNote::ObjectivelyDown) {
+            self.events.retain(|event| !has(event, SentinelNote::Down));
+        } else if (has(&event, SentinelNote::Down) || has(&event, SentinelNote::TryFailover))
+            && (any_has(SentinelNote::ObjectivelyDown) || any_has(SentinelNote::TryFailover))
+        {
+            return;
+        }
+        // A command's reply is traced after its effects, at the same instant.
+        let position = if matches!(event.kind, Kind::Command(_)) {
+            self.events.partition_point(|earlier| earlier.at < event.at)
+        } else {
+            self.events.len()
+        };
+        self.events.insert(position, event);
+    }
+}
+
+/// The failovers of one run.
+pub(super) struct FailoverLog {
+    episodes: Vec<Episode>,
+    /// The role that each node reported last, even if it has died since.
+    roles: Vec<Option<Role>>,
+    /// The primary that Sentinel monitors at the start of a run, and now.
+    first_monitored: Option<NodeId>,
+    monitored: Option<NodeId>,
+    /// The node that has just aborted its failover. The reply to `FAILOVER ABORT` looks like that
+    /// to `FAILOVER`.
+    aborted: Option<NodeId>,
+}
+
+impl FailoverLog {
+    pub(super) fn new(plan: &Plan) -> FailoverLog {
+        let monitored = plan.sentinel.as_ref().map(|sentinel| sentinel.primary);
+        FailoverLog {
+            episodes: Vec::new(),
+            roles: vec![None; plan.nodes.len()],
+            first_monitored: monitored,
+            monitored,
+            aborted: None,
+        }
+    }
+
+    pub(super) fn reset(&mut self) {
+        self.episodes.clear();
+        self.roles.fill(None);
+        self.monitored = self.first_monitored;
+        self.aborted = None;
+    }
+
+    /// Returns the bytes that the log takes.
+    pub(super) fn memory(&self) -> u64 {
+        let events = self.episodes.iter().map(|episode| episode.events.len());
+        memory::of_list::<FailoverEvent>(events.sum())
+    }
+
+    #[inline(never)]
+    pub(super) fn observe(&mut self, at: Time, event: &Event, primaries: &Primaries) {
+        let Some((node, kind)) = self.classify(event) else {
+            return;
+        };
+        // Sentinel marks a demoted primary down. That continues the episode that demoted it.
+        let is_trigger = is_trigger(kind)
+            && !(matches!(kind, Kind::Sentinel(..)) && primaries.of(node) == Standing::Replica);
+        let shard = primaries.shards().of(node);
+        let event = FailoverEvent { at, node, kind };
+        match self.episodes.iter_mut().rfind(|last| last.shard == shard) {
+            Some(last) if !(is_trigger && last.promoted_before(at)) => last.add(event),
+            // A late report of a failure that has been handled explains nothing.
+            Some(last) if is_late_report(last, event) => {}
+            Some(_) | None => self.episodes.push(Episode {
+                shard,
+                events: vec![event],
+            }),
+        }
+    }
+
+    fn role(&self, node: NodeId) -> Option<Role> {
+        self.roles[usize::from(node.0)]
+    }
+
+    fn classify(&mut self, event: &Event) -> Option<(NodeId, Kind)> {
+        if let Some((node, Standing::Gone)) = Standing::after(event) {
+            return (self.role(node) == Some(Role::Primary)).then_some((node, Kind::Died));
+        }
+        match *event {
+            Event::Node(node, Note::Role { role, primary, .. }) => {
+                match (self.roles[usize::from(node.0)].replace(role)?, role) {
+                    (Role::Replica, Role::Primary) => Some((node, Kind::Promoted)),
+                    (Role::Primary, Role::Replica) => Some((node, Kind::Demoted(primary))),
+                    (Role::Primary, Role::Primary) | (Role::Replica, Role::Replica) => None,
+                }
+            }
+            Event::Node(node, Note::Operator { command, reply, .. }) => {
+                let was_abort = self.aborted.take() == Some(node);
+                let changes_roles = command == CommandKind::ReplicaOf
+                    || (command == CommandKind::Failover && !was_abort);
+                (changes_roles && reply == Reply::Ok).then_some((node, Kind::Command(command)))
+            }
+            Event::Node(node, Note::Failover { how, .. }) => {
+                self.aborted = (how == FailoverEnd::Aborted).then_some(node);
+                self.aborted.map(|node| (node, Kind::FailoverAborted))
+            }
+            Event::Node(node, Note::Cluster(what)) => self.classify_cluster(node, what),
+            Event::Sentinel {
+                by,
+                what,
+                about: Party::Node(node),
+                ..
+            } => {
+                if what == SentinelNote::SwitchPrimary {
+                    self.monitored = Some(node);
+                }
+                let is_relevant = (what == SentinelNote::Down && self.monitored == Some(node))
+                    || what.aborts_failover()
+                    || matches!(
+                        what,
+                        SentinelNote::ObjectivelyDown
+                            | SentinelNote::TryFailover
+                            | SentinelNote::Selected
+                            | SentinelNote::ConvertToReplica
+                            | SentinelNote::Reset
+                    );
+                is_relevant.then_some((node, Kind::Sentinel(by, what)))
+            }
+            Event::Node(..)
+            | Event::Sentinel { .. }
+            | Event::Net(_)
+            | Event::Client(..)
+            | Event::Fault { .. } => None,
+        }
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "few cluster events decide a failover"
+    )]
+    fn classify_cluster(&self, node: NodeId, what: ClusterEvent) -> Option<(NodeId, Kind)> {
+        let is_replica = self.role(node) == Some(Role::Replica);
+        match what {
+            ClusterEvent::Failed { peer } if self.role(peer) == Some(Role::Primary) => {
+                Some((peer, Kind::MarkedFailed(node)))
+            }
+            ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
+                Some((node, Kind::ManualFailover))
+            }
+            ClusterEvent::ManualFailoverEnded {
+                how: ManualEnd::TimedOut,
+            } if is_replica => Some((node, Kind::ManualFailoverTimedOut)),
+            ClusterEvent::ElectionWon { epoch } => Some((node, Kind::ElectionWon(epoch))),
+            ClusterEvent::EpochTaken { epoch, .. } if is_replica => {
+                Some((node, Kind::Takeover(epoch)))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the events that explain `found`, in order of time.
+    pub(super) fn explain(&self, found: &Found, primaries: &Primaries) -> Vec<FailoverEvent> {
+        let check = found.cause.check();
+        if matches!(
+            check,
+            CheckId::BudgetExceeded
+                | CheckId::TwoInOneEpoch
+                | CheckId::UnvotedElection
+                | CheckId::UndoneMigration
+        ) {
+            return Vec::new();
+        }
+        // A node redirects to other shards, and reports their failures as CLUSTERDOWN.
+        let spans_shards = check == CheckId::Bounce
+            || matches!(
+                found.cause,
+                Cause::ClusterDown | Cause::Error("CLUSTERDOWN")
+            );
+        let node = found.node.filter(|_| !spans_shards);
+        let shard = node.map(|node| primaries.shards().before(found.period.1, node));
+        let mut events = self.events_during(shard, found.period);
+        // The other checks describe the changes of role in their own words.
+        if check != CheckId::ErrorSurfaced {
+            events.retain(|event| !is_role_change(event.kind));
+            if events
+                .iter()
+                .all(|it| matches!(it.kind, Kind::Command(_) | Kind::FailoverAborted))
+            {
+                return Vec::new();
+            }
+        }
+        if check == CheckId::NoPrimary {
+            events.retain(|event| !matches!(event.kind, Kind::ElectionWon(_)));
+        }
+        events.sort_by_key(|event| event.at);
+        // Changes of role go first, except for those of the finding's own node.
+        while events.len() > MAX_EVENTS {
+            let is_minor = |it: &FailoverEvent| is_role_change(it.kind) && Some(it.node) != node;
+            let last = events.iter().rposition(is_minor);
+            events.remove(last.unwrap_or(events.len() - 1));
+        }
+        events
+    }
+
+    /// Returns the episodes of `shard`, or of all shards, that started in a period or led up to it.
+    fn events_during(
+        &self,
+        shard: Option<Shard>,
+        (since, until): (Time, Time),
+    ) -> Vec<FailoverEvent> {
+        let mut events = Vec::new();
+        let mut finished_shards = Vec::new();
+        for episode in self.episodes.iter().rev() {
+            if episode.start() > until
+                || shard.is_some_and(|shard| shard != episode.shard)
+                || finished_shards.contains(&episode.shard)
+            {
+                continue;
+            }
+            if episode.start() <= since {
+                finished_shards.push(episode.shard);
+                let is_over = episode.promoted_before(since) && episode.end() + AFTERMATH < since;
+                if is_over && shard.is_none() {
+                    continue;
+                }
+            }
+            let in_time = |event: &&FailoverEvent| event.at <= until;
+            events.splice(0..0, episode.events.iter().filter(in_time).copied());
+        }
+        events
+    }
+}
+
+fn is_role_change(kind: Kind) -> bool {
+    matches!(kind, Kind::Died | Kind::Promoted | Kind::Demoted(_))
+}
+
+fn is_trigger(kind: Kind) -> bool {
+    matches!(
+        kind,
+        Kind::Command(CommandKind::Failover | CommandKind::ReplicaOf)
+            | Kind::Died
+            | Kind::MarkedFailed(_)
+            | Kind::ManualFailover
+            | Kind::Sentinel(
+                _,
+                SentinelNote::Down
+                    | SentinelNote::ObjectivelyDown
+                    | SentinelNote::TryFailover
+                    | SentinelNote::Reset
+            )
+    )
+}
+
+/// Returns whether `event` is about a former primary, which `episode` has replaced.
+fn is_late_report(episode: &Episode, event: FailoverEvent) -> bool {
+    let promoted = episode.events.iter().rfind(|it| it.kind == Kind::Promoted);
+    let is_report = matches!(
+        event.kind,
+        Kind::Died
+            | Kind::MarkedFailed(_)
+            | Kind::Sentinel(_, SentinelNote::Down | SentinelNote::ObjectivelyDown)
+    );
+    let was_reported = episode.events.iter().any(|it| {
+        it.node == event.node && matches!(it.kind, Kind::MarkedFailed(_) | Kind::Sentinel(..))
+    });
+    is_report && was_reported && promoted.is_some_and(|promoted| promoted.node != event.node)
+}

@@ -1,0 +1,135 @@
+//! `orphaned-replica`: a replica does not replicate at the end of the run, although its shard has a
+//! primary.
+
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+
+use crate::check::primaries::Standing;
+use crate::check::topic::{Topic, Topics};
+use crate::check::{Check, Ending, Findings, Found, Known};
+use crate::results::Cause;
+use crate::scenario::Plan;
+use crate::trace::Event;
+use crate::valkey::{Addr, LinkState, NodeId, Note};
+
+/// A replica's link to its primary.
+#[derive(Copy, Clone, Debug)]
+struct Link {
+    primary: Addr,
+    /// Since when the replica has followed `primary`.
+    since: Time,
+    /// Since when the link has not been up.
+    down_since: Option<Time>,
+}
+
+pub(super) struct OrphanedReplica {
+    plan: Arc<Plan>,
+    /// By node. Primaries and dead nodes have none.
+    links: Vec<Option<Link>>,
+    /// When the last fault began or ended.
+    last_fault: Time,
+}
+
+impl Check for OrphanedReplica {
+    const LISTENS: Topics = Topics::of(&[Topic::Nodes]);
+
+    fn new(plan: &Arc<Plan>) -> OrphanedReplica {
+        OrphanedReplica {
+            plan: Arc::clone(plan),
+            links: vec![None; plan.nodes.len()],
+            last_fault: Time::ZERO,
+        }
+    }
+
+    fn reset(&mut self) {
+        self.links.fill(None);
+        self.last_fault = Time::ZERO;
+    }
+
+    fn observe(&mut self, now: Time, event: &Event, _known: &Known, _findings: &mut Findings) {
+        if let Event::Fault { .. } = event {
+            self.last_fault = now;
+        }
+        if let Some((node, Standing::Gone)) = Standing::after(event) {
+            self.links[usize::from(node.0)] = None;
+        } else if let Event::Node(node, Note::Role { primary, link, .. }) = *event {
+            let slot = &mut self.links[usize::from(node.0)];
+            let before = slot.filter(|before| Some(before.primary) == primary);
+            let down_since = before.and_then(|before| before.down_since).unwrap_or(now);
+            *slot = primary.map(|primary| Link {
+                primary,
+                since: before.map_or(now, |before| before.since),
+                down_since: (link != LinkState::Up).then_some(down_since),
+            });
+        }
+    }
+
+    fn end(&mut self, ending: &Ending<'_>, known: &Known, findings: &mut Findings) {
+        // A run that stopped during the faults gave its replicas no chance to recover.
+        if ending.at < ending.healed_at {
+            return;
+        }
+        for (node, link) in (0..).map(NodeId).zip(&self.links) {
+            if let Some(link) = link
+                && let Some(found) = self.judge(node, *link, ending.at, known)
+            {
+                findings.add(found.cause, || found);
+            }
+        }
+    }
+}
+
+impl OrphanedReplica {
+    fn judge(&self, replica: NodeId, link: Link, end: Time, known: &Known) -> Option<Found> {
+        let last_change = |node| Some(known.chronicle.of(node).next_back()?.at);
+        // `no-primary` reports a shard without a primary.
+        let primary = known.primaries.beside(replica).next()?;
+        let primary_since = last_change(primary)?;
+        let allowed = self.plan.checks.orphaned_replica.allowed_for;
+        let names = self.plan.names();
+        let (name, followed) = (names.node(replica), names.listener(link.primary));
+        let upstream = self.plan.addresses.node(link.primary);
+        let dead_since = match upstream {
+            Some(node) if known.primaries.of(node) == Standing::Gone => last_change(node),
+            None if self.plan.led_at(link.primary).is_none() => Some(link.since),
+            Some(_) | None => None,
+        };
+        let (cause, since, why) = if let Some(dead_since) = dead_since {
+            let since = dead_since.max(link.since).max(primary_since);
+            if end.since(since) <= allowed {
+                return None;
+            }
+            let why = format!(
+                "{name} still follows {followed}, which is not running. The primary was {} \
+                 from {since} to the end of the run.",
+                names.node(primary)
+            );
+            (Cause::DeadPrimary, since, why)
+        } else {
+            let since = link.down_since?;
+            let could_sync_from = since.max(primary_since).max(self.last_fault);
+            let full_resync = self.full_resync(replica, upstream.unwrap_or(primary));
+            if end.since(could_sync_from) <= allowed + full_resync {
+                return None;
+            }
+            let why = format!(
+                "{name} never finished syncing with {followed}: its link was not up from {since} \
+                 to the end of the run."
+            );
+            (Cause::NeverSynced, since, why)
+        };
+        Some(
+            Found::of_nodes(cause, since, why)
+                .about(replica)
+                .during(since, end),
+        )
+    }
+
+    /// Returns how long a full resync takes when nothing goes wrong.
+    fn full_resync(&self, replica: NodeId, primary: NodeId) -> Duration {
+        let config = |node: NodeId| &self.plan.nodes[usize::from(node.0)].config;
+        let primary = config(primary);
+        primary.repl_diskless_sync_delay + primary.snapshot_save + config(replica).snapshot_load
+    }
+}

@@ -1,0 +1,122 @@
+//! Outages of one client's reads or writes, measured per shard.
+
+use rebound_engine::{Duration, Time};
+
+use crate::scenario::Plan;
+use crate::valkey::{CommandKind, HashSlot, NodeId};
+
+/// The part of the data that a command needs.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum Target {
+    /// The command has no key.
+    Keyless,
+    /// The shard that this node owned at the start of the run. Standalone servers are one shard.
+    Shard(NodeId),
+    /// Slots that had no owner at the start.
+    Uncovered,
+}
+
+impl Target {
+    pub(super) fn of(plan: &Plan, kind: CommandKind, key: u32) -> Target {
+        if matches!(
+            kind,
+            CommandKind::Ping | CommandKind::Publish | CommandKind::Subscribe
+        ) {
+            return Target::Keyless;
+        }
+        let Some(cluster) = &plan.cluster else {
+            return Target::Shard(NodeId(0));
+        };
+        let slot = HashSlot::of_key(key, cluster.keys_per_tag).0;
+        let owns = |ranges: &Vec<(HashSlot, HashSlot)>| {
+            let mut ranges = ranges.iter();
+            ranges.any(|(first, last)| (first.0..=last.0).contains(&slot))
+        };
+        let owner = cluster.slots.iter().position(owns);
+        owner.map_or(Target::Uncovered, |owner| {
+            Target::Shard(NodeId(owner as u16))
+        })
+    }
+}
+
+/// The outages of one kind of a client's commands.
+#[derive(Debug, Default)]
+pub(super) struct Outages {
+    /// For each target that is failing, the issue time of its first failed command.
+    ongoing: Vec<(Target, Time)>,
+    longest: Duration,
+}
+
+impl Outages {
+    pub(super) fn reset(&mut self) {
+        self.ongoing.clear();
+        self.longest = Duration::ZERO;
+    }
+
+    pub(super) fn longest(&self) -> Duration {
+        self.longest
+    }
+
+    pub(super) fn is_ongoing(&self) -> bool {
+        !self.ongoing.is_empty()
+    }
+
+    /// Records a served command. It ends the outage of its own target. It also ends that of keyless
+    /// commands, which any node can serve.
+    pub(super) fn served(&mut self, target: Target, issued: Time, now: Time, at_once: bool) {
+        let mut since = (!at_once).then_some(issued);
+        self.ongoing.retain(|&(failing, start)| {
+            let ends = failing == target || failing == Target::Keyless;
+            if ends {
+                since = Some(start.min(since.unwrap_or(issued)));
+            }
+            !ends
+        });
+        if let Some(since) = since {
+            self.longest = self.longest.max(now.since(since));
+        }
+    }
+
+    pub(super) fn failed(&mut self, target: Target, issued: Time) {
+        match self.ongoing.iter_mut().find(|(its, _)| *its == target) {
+            Some((_, since)) => *since = issued.min(*since),
+            None => self.ongoing.push((target, issued)),
+        }
+    }
+
+    /// Ends the run, and with it every outage that is still going on.
+    pub(super) fn end(&mut self, now: Time) {
+        for (_, since) in self.ongoing.drain(..) {
+            self.longest = self.longest.max(now.since(since));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const A: Target = Target::Shard(NodeId(0));
+    const B: Target = Target::Shard(NodeId(1));
+
+    #[test]
+    fn only_a_command_for_the_failing_shard_ends_its_outage() {
+        let mut outages = Outages::default();
+        outages.failed(A, Time(10));
+        outages.served(B, Time(20), Time(21), true);
+        outages.served(Target::Keyless, Time(30), Time(31), true);
+        assert!(outages.is_ongoing());
+        outages.served(A, Time(100), Time(101), true);
+        assert!(!outages.is_ongoing());
+        assert_eq!(outages.longest(), Duration(91));
+    }
+
+    #[test]
+    fn any_served_command_ends_an_outage_of_keyless_commands() {
+        let mut outages = Outages::default();
+        outages.failed(Target::Keyless, Time(10));
+        outages.served(B, Time(20), Time(21), true);
+        outages.end(Time(500));
+        assert_eq!(outages.longest(), Duration(11));
+    }
+}

@@ -1,0 +1,373 @@
+//! Tracks whether each timeline step takes effect.
+//!
+//! The tracker reads trace records only, so it works for any node that produces them.
+
+mod text;
+
+use std::sync::Arc;
+
+use crate::results::{StepOutcome, StepReport};
+use crate::scenario::{Action, Plan, SentinelAction};
+use crate::sentinel::{Note as SentinelNote, SentinelCommand, SentinelId};
+use crate::trace::{Event, FaultKind};
+use crate::valkey::{
+    Addr, ClusterEvent, Command, CommandKind, FailoverEnd, Flags, ManualEnd, MigrationFailure,
+    MigrationStep, NodeId, Note, Reply, Role,
+};
+
+/// The reason why a step did not take effect.
+#[derive(Copy, Clone, Debug)]
+pub(super) enum Problem {
+    NeverTriggered,
+    NotReached,
+    /// A fault was triggered after `phases.faults_until`.
+    AfterHealing,
+    NotRunning(Process),
+    AlreadyRunning(Process),
+    StillBooting(NodeId),
+    HostIsDown(NodeId),
+    NoLeader,
+    /// `REPLICAOF` names an address at which nothing listens.
+    UnknownPrimary(Addr),
+    Rejected(NodeId, Command, Reply),
+    Refused(SentinelId, SentinelNote),
+    Unanswered(NodeId, Command),
+    Died(Process),
+    FailoverEnded(FailoverEnd),
+    SentinelAborted(SentinelId, SentinelNote),
+    MigrationFailed(MigrationFailure),
+    /// The run ended while the failover or slot migration was in progress.
+    InProgress,
+}
+
+/// A server or a Sentinel.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum Process {
+    Node(NodeId),
+    Sentinel(SentinelId),
+}
+
+/// An operator command that has no reply yet.
+struct Request {
+    step: usize,
+    node: NodeId,
+    command: Command,
+}
+
+/// A failover or slot migration that has been requested and has not completed.
+struct Operation {
+    step: usize,
+    kind: OperationKind,
+    process: Process,
+    /// Whether a fault or another command may have kept it from completing.
+    disturbed: bool,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum OperationKind {
+    Failover,
+    ClusterFailover,
+    SentinelFailover,
+    Migration,
+}
+
+/// The outcome of a step so far.
+type Status = (StepOutcome, Option<Problem>);
+
+const NOT_REACHED: Status = (StepOutcome::NotReached, Some(Problem::NotReached));
+const APPLIED: Status = (StepOutcome::Applied, None);
+
+/// The steps of one run.
+pub(super) struct StepTracker {
+    plan: Arc<Plan>,
+    /// By step. Reports share these strings.
+    actions: Vec<Arc<str>>,
+    statuses: Vec<Status>,
+    requests: Vec<Request>,
+    operations: Vec<Operation>,
+    /// By node. A dead node has no role.
+    roles: Vec<Option<Role>>,
+    dead_sentinels: Vec<SentinelId>,
+}
+
+impl StepTracker {
+    pub(super) fn new(plan: &Arc<Plan>) -> StepTracker {
+        let steps = plan.timeline.iter();
+        StepTracker {
+            plan: Arc::clone(plan),
+            actions: steps
+                .map(|step| text::action(plan, &step.action).into())
+                .collect(),
+            statuses: vec![NOT_REACHED; plan.timeline.len()],
+            requests: Vec::new(),
+            operations: Vec::new(),
+            roles: vec![None; plan.nodes.len()],
+            dead_sentinels: Vec::new(),
+        }
+    }
+
+    pub(super) fn reset(&mut self) {
+        self.statuses.fill(NOT_REACHED);
+        self.requests.clear();
+        self.operations.clear();
+        self.roles.fill(None);
+        self.dead_sentinels.clear();
+    }
+
+    pub(super) fn is_running(&self, sentinel: SentinelId) -> bool {
+        !self.dead_sentinels.contains(&sentinel)
+    }
+
+    /// Records that `step` is due and has nothing to act on.
+    pub(super) fn skip(&mut self, step: usize, problem: Problem) {
+        self.statuses[step] = (StepOutcome::NoEffect, Some(problem));
+    }
+
+    /// Records that `step` is about to run. `sentinel` is the Sentinel that it addresses, if any.
+    pub(super) fn start(&mut self, step: usize, sentinel: Option<SentinelId>, fault_active: bool) {
+        self.statuses[step] = APPLIED;
+        let disturbed =
+            fault_active || self.roles.contains(&None) || !self.dead_sentinels.is_empty();
+        let operation = |kind, process| Operation {
+            step,
+            kind,
+            process,
+            disturbed,
+        };
+        let plan = Arc::clone(&self.plan);
+        let action = &plan.timeline[step].action;
+        if let Action::Operator(node, commands) = action {
+            for &command in commands {
+                let node = *node;
+                self.requests.push(Request {
+                    step,
+                    node,
+                    command,
+                });
+                let started =
+                    operation_of(command).map(|kind| operation(kind, Process::Node(node)));
+                self.operations.extend(started);
+                if let Command::ReplicaOf(Some(primary)) = command
+                    && plan.addresses.node(primary).is_none()
+                    && plan.led_at(primary).is_none()
+                {
+                    self.skip(step, Problem::UnknownPrimary(primary));
+                }
+            }
+        } else if let (Action::Sentinel(_, SentinelAction::Commands(commands)), Some(sentinel)) =
+            (action, sentinel)
+        {
+            let failovers = commands.iter().filter(|it| **it != SentinelCommand::Reset);
+            let started =
+                |_| operation(OperationKind::SentinelFailover, Process::Sentinel(sentinel));
+            self.operations.extend(failovers.map(started));
+        }
+    }
+
+    /// Records the first problem of a step. A failure replaces an interruption.
+    fn fail(&mut self, step: usize, outcome: StepOutcome, problem: Problem) {
+        let status = &mut self.statuses[step];
+        let is_worse = status.0 == StepOutcome::Interrupted && outcome != StepOutcome::Interrupted;
+        if status.1.is_none() || is_worse {
+            *status = (outcome, Some(problem));
+        }
+    }
+
+    /// Ends the operations of `process` without success.
+    fn abandon(&mut self, process: Process, problem: Problem) {
+        while let Some(index) = self.operations.iter().position(|it| it.process == process) {
+            let operation = self.operations.remove(index);
+            self.fail(operation.step, operation.outcome(), problem);
+        }
+    }
+
+    fn disturb(&mut self) {
+        for operation in &mut self.operations {
+            operation.disturbed = true;
+        }
+    }
+
+    pub(super) fn observe(&mut self, event: &Event) {
+        match *event {
+            Event::Node(node, ref note) => self.observe_node(node, note),
+            Event::Sentinel { by, what, .. } => self.observe_sentinel(by, what),
+            Event::Fault { kind, from, .. } => {
+                self.disturb();
+                if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
+                    self.node_died(NodeId(from.0 as u16));
+                }
+            }
+            Event::Net(_) | Event::Client(..) => {}
+        }
+    }
+
+    fn observe_node(&mut self, node: NodeId, note: &Note) {
+        let process = Process::Node(node);
+        match *note {
+            Note::Operator { command, reply, .. } => self.replied(node, command, reply),
+            Note::Role { role, .. } => {
+                let before = self.roles[usize::from(node.0)].replace(role);
+                if (before, role) == (Some(Role::Replica), Role::Primary) {
+                    self.operations
+                        .retain(|it| !it.completes_with_promotion(node));
+                    self.disturb();
+                }
+            }
+            Note::Failover { how, .. } => match how {
+                FailoverEnd::Aborted => {
+                    self.disturb();
+                    self.abandon(process, Problem::FailoverEnded(how));
+                }
+                FailoverEnd::TimedOut | FailoverEnd::Rejected => {
+                    self.abandon(process, Problem::FailoverEnded(how));
+                }
+                FailoverEnd::Success => self.operations.retain(|it| it.process != process),
+                FailoverEnd::Underway | FailoverEnd::Forced => {}
+            },
+            Note::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
+                let others = self.operations.iter_mut();
+                let others = others.filter(|it| it.process != Process::Node(replica));
+                others.for_each(|other| other.disturbed = true);
+            }
+            Note::Cluster(ClusterEvent::ManualFailoverEnded {
+                how: ManualEnd::TimedOut,
+            }) => self.abandon(process, Problem::FailoverEnded(FailoverEnd::TimedOut)),
+            Note::Cluster(ClusterEvent::SlotMigration { step, peer, .. }) => {
+                if step == MigrationStep::Succeeds {
+                    let ends = [process, Process::Node(peer)];
+                    self.operations.retain(|it| {
+                        it.kind != OperationKind::Migration || !ends.contains(&it.process)
+                    });
+                } else if let MigrationStep::Fails(why) = step {
+                    if why == MigrationFailure::Cancelled {
+                        self.disturb();
+                    }
+                    self.abandon(process, Problem::MigrationFailed(why));
+                }
+            }
+            Note::Cluster(_)
+            | Note::Gate { .. }
+            | Note::Released { .. }
+            | Note::Repeated { .. }
+            | Note::Published { .. }
+            | Note::Resync { .. }
+            | Note::Process(_) => {}
+        }
+    }
+
+    fn replied(&mut self, node: NodeId, kind: CommandKind, reply: Reply) {
+        let is_error = matches!(reply, Reply::Error(_) | Reply::Redirect(_));
+        if !is_error && matches!(kind, CommandKind::ClientPause | CommandKind::ClientKill) {
+            self.disturb();
+        }
+        let answers = |it: &Request| it.node == node && it.command.kind() == kind;
+        // A command from `faults` belongs to no step.
+        let Some(index) = self.requests.iter().position(answers) else {
+            return;
+        };
+        let Request { step, command, .. } = self.requests.remove(index);
+        if is_error {
+            self.operations.retain(|it| it.step != step);
+            let problem = Problem::Rejected(node, command, reply);
+            self.fail(step, StepOutcome::Rejected, problem);
+        }
+    }
+
+    fn observe_sentinel(&mut self, sentinel: SentinelId, note: SentinelNote) {
+        let process = Process::Sentinel(sentinel);
+        if note.is_of_process() || note == SentinelNote::Reset {
+            self.disturb();
+        }
+        if note.is_refusal() {
+            // An earlier request may be in progress, so the refusal is of the latest one.
+            if let Some(index) = self.operations.iter().rposition(|it| it.process == process) {
+                let step = self.operations.remove(index).step;
+                self.fail(
+                    step,
+                    StepOutcome::Rejected,
+                    Problem::Refused(sentinel, note),
+                );
+            }
+        } else if note.aborts_failover() {
+            self.abandon(process, Problem::SentinelAborted(sentinel, note));
+        } else if matches!(note, SentinelNote::Dies | SentinelNote::HostDown) {
+            self.dead_sentinels.push(sentinel);
+            self.abandon(process, Problem::Died(process));
+        } else if note == SentinelNote::StartsAgain {
+            self.dead_sentinels.retain(|dead| *dead != sentinel);
+        }
+    }
+
+    fn node_died(&mut self, node: NodeId) {
+        let process = Process::Node(node);
+        self.roles[usize::from(node.0)] = None;
+        self.abandon(process, Problem::Died(process));
+        while let Some(index) = self.requests.iter().position(|it| it.node == node) {
+            let request = self.requests.remove(index);
+            // A successful SHUTDOWN has no reply.
+            if !matches!(request.command, Command::Shutdown(_)) {
+                self.fail(
+                    request.step,
+                    StepOutcome::Interrupted,
+                    Problem::Died(process),
+                );
+            }
+        }
+    }
+
+    /// Ends the run. `untriggered` lists the steps that still wait for their `when` condition.
+    pub(super) fn end(&mut self, untriggered: impl Iterator<Item = usize>) {
+        for step in untriggered {
+            self.statuses[step] = (StepOutcome::NeverTriggered, Some(Problem::NeverTriggered));
+        }
+        while let Some(request) = self.requests.pop() {
+            if !request.command.kind().flags().any(Flags::BLOCKING) {
+                let problem = Problem::Unanswered(request.node, request.command);
+                self.fail(request.step, StepOutcome::Unfinished, problem);
+            }
+        }
+        while let Some(operation) = self.operations.pop() {
+            self.fail(operation.step, operation.outcome(), Problem::InProgress);
+        }
+    }
+
+    pub(super) fn report(&self) -> Vec<StepReport> {
+        let report = |(index, (outcome, problem)): (usize, &Status)| StepReport {
+            index,
+            action: Arc::clone(&self.actions[index]),
+            may_fail: self.plan.timeline[index].may_fail,
+            outcome: *outcome,
+            reason: problem.map(|problem| text::problem(&self.plan, index, problem)),
+        };
+        self.statuses.iter().enumerate().map(report).collect()
+    }
+}
+
+impl Operation {
+    fn outcome(&self) -> StepOutcome {
+        if self.disturbed {
+            StepOutcome::Interrupted
+        } else {
+            StepOutcome::Unfinished
+        }
+    }
+
+    fn completes_with_promotion(&self, promoted: NodeId) -> bool {
+        match self.kind {
+            OperationKind::Failover => self.process != Process::Node(promoted),
+            OperationKind::ClusterFailover => self.process == Process::Node(promoted),
+            OperationKind::SentinelFailover => true,
+            OperationKind::Migration => false,
+        }
+    }
+}
+
+fn operation_of(command: Command) -> Option<OperationKind> {
+    if matches!(command, Command::Failover { .. }) {
+        Some(OperationKind::Failover)
+    } else if matches!(command, Command::ClusterFailover(_)) {
+        Some(OperationKind::ClusterFailover)
+    } else {
+        matches!(command, Command::ClusterMigrateSlots(..)).then_some(OperationKind::Migration)
+    }
+}

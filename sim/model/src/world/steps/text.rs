@@ -1,0 +1,207 @@
+//! Descriptions of timeline steps and of their problems.
+
+use crate::scenario::request::{cluster_id, request};
+use crate::scenario::{
+    Action, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage, WhichSentinel,
+    nearest,
+};
+use crate::sentinel::{SentinelCommand, Way};
+use crate::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
+use crate::world::steps::{Problem, Process};
+
+/// Describes an action in a few words, such as `FAILOVER on old` or `crash new`.
+pub(super) fn action(plan: &Plan, action: &Action) -> String {
+    let on_node = |verb: &str, node: &NodeId| format!("{verb} {}", plan.node_name(*node));
+    match action {
+        Action::Operator(node, commands) => {
+            let commands: Vec<String> = commands.iter().map(|it| command(plan, *it)).collect();
+            on_node(&format!("{} on", commands.join("; ")), node)
+        }
+        Action::Point(name, nodes) => {
+            let name = &plan
+                .addresses
+                .entry(Addr((plan.nodes.len() + name) as u16))
+                .host;
+            let nodes: Vec<&str> = nodes.iter().map(|node| plan.node_name(*node)).collect();
+            format!("point {name} to {}", nodes.join(", "))
+        }
+        Action::Sentinel(which, action) => {
+            let sentinel = match which {
+                WhichSentinel::This(sentinel) => plan.names().sentinel(*sentinel),
+                WhichSentinel::Leader => "sentinel/leader".to_owned(),
+            };
+            format!("{} {sentinel}", sentinel_action(action))
+        }
+        Action::Paths(_, PathFault::Cut(_), lasts) => format!("cut for {lasts}"),
+        Action::Paths(_, PathFault::Clog(_), lasts) => format!("clog for {lasts}"),
+        Action::Paths(_, PathFault::Spike(_), lasts) => format!("spike for {lasts}"),
+        Action::Paths(_, PathFault::Loss(_), lasts) => format!("loss for {lasts}"),
+        Action::Reset(_) => "reset".to_owned(),
+        Action::Pause(node, _) => on_node("pause", node),
+        Action::Refuse(node, _) => on_node("refuse", node),
+        Action::Slow(node, ..) => on_node("slow", node),
+        Action::Crash(node, _) => on_node("crash", node),
+        Action::HostDown(node, _) => on_node("host_down", node),
+        Action::Restart(node) => on_node("restart", node),
+    }
+}
+
+fn sentinel_action(action: &SentinelAction) -> String {
+    match action {
+        SentinelAction::Commands(commands) => {
+            let commands = commands.iter().map(|command| match command {
+                SentinelCommand::Failover(Way::Classic) => "SENTINEL FAILOVER",
+                SentinelCommand::Failover(Way::Coordinated) => "SENTINEL FAILOVER COORDINATED",
+                SentinelCommand::Reset => "SENTINEL RESET",
+            });
+            format!("{} on", commands.collect::<Vec<_>>().join("; "))
+        }
+        SentinelAction::Pause(_) => "pause".to_owned(),
+        SentinelAction::Crash(_) => "crash".to_owned(),
+        SentinelAction::HostDown(_) => "host_down".to_owned(),
+        SentinelAction::Restart => "restart".to_owned(),
+    }
+}
+
+/// Spells a command as a scenario does, with node names in place of cluster IDs.
+fn command(plan: &Plan, command: Command) -> String {
+    let address = |addr| {
+        let entry = plan.addresses.entry(addr);
+        (entry.host.clone(), entry.port)
+    };
+    match request(command, None, address) {
+        Ok(words) if !matches!(command, Command::Script(..)) => {
+            let mut text = words.join(" ");
+            for node in plan.buses() {
+                text = text.replace(&cluster_id(node), plan.node_name(node));
+            }
+            text
+        }
+        Ok(_) | Err(_) => command.kind().name().to_owned(),
+    }
+}
+
+/// Explains a problem of the step at `index`, and names the fix where there is an obvious one.
+pub(super) fn problem(plan: &Plan, index: usize, problem: Problem) -> String {
+    let names = plan.names();
+    let process = |process| match process {
+        Process::Node(node) => names.node(node).to_owned(),
+        Process::Sentinel(sentinel) => names.sentinel(sentinel),
+    };
+    match problem {
+        Problem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
+        Problem::NotReached => "The run ended before the step was due.".to_owned(),
+        Problem::AfterHealing => format!(
+            "The fault was due after phases.faults_until ({}). Raise that setting.",
+            plan.limits.heal_at
+        ),
+        Problem::NotRunning(dead) => format!("{} was not running.", process(dead)),
+        Problem::AlreadyRunning(alive) => format!("{} was still running.", process(alive)),
+        Problem::StillBooting(node) => format!("{} was still booting.", names.node(node)),
+        Problem::HostIsDown(node) => format!("The host of {} was down.", names.node(node)),
+        Problem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
+        Problem::UnknownPrimary(address) => unknown_address(plan, address),
+        Problem::Rejected(node, command, reply) => rejected(plan, node, command, reply),
+        Problem::Refused(sentinel, note) => {
+            let error = note.name().trim_start_matches('-');
+            format!("{} answered \"{error}\".", names.sentinel(sentinel))
+        }
+        Problem::Unanswered(node, command) => format!(
+            "{} had not completed {} when the run ended.",
+            names.node(node),
+            command.kind().name()
+        ),
+        Problem::Died(dead) => format!("{} went down before the step completed.", process(dead)),
+        Problem::FailoverEnded(FailoverEnd::TimedOut) => "The failover timed out.".to_owned(),
+        Problem::FailoverEnded(FailoverEnd::Rejected) => {
+            "The target rejected PSYNC FAILOVER, or the link to it broke.".to_owned()
+        }
+        Problem::FailoverEnded(_) => "The failover was aborted.".to_owned(),
+        Problem::SentinelAborted(sentinel, note) => format!(
+            "{} aborted the failover ({}).",
+            names.sentinel(sentinel),
+            note.name()
+        ),
+        Problem::MigrationFailed(why) => format!("The migration failed: {}.", why.in_words()),
+        Problem::InProgress => format!(
+            "The step had not completed when the run ended (phases.load_until is {}).",
+            plan.limits.load_until
+        ),
+    }
+}
+
+fn never_triggered(plan: &Plan, occasion: Occasion) -> String {
+    let Occasion::When {
+        trigger,
+        not_before,
+    } = occasion
+    else {
+        unreachable!("only a `when` step waits for a trigger");
+    };
+    let name = |node| plan.node_name(node);
+    let message = |message| match message {
+        TriggerMessage::HandshakePing => "handshake-ping",
+        TriggerMessage::PsyncFailover => "psync-failover",
+        TriggerMessage::PsyncFailoverReply => "psync-failover-reply",
+    };
+    let condition = match trigger {
+        Trigger::FailoverState(node, state) => {
+            format!("{} never entered {}", name(node), state.name())
+        }
+        Trigger::Promoted(node) => format!("{} never became a primary", name(node)),
+        Trigger::Demoted(node) => format!("{} never became a replica", name(node)),
+        Trigger::Sends(node, sent) => format!("{} never sent {}", name(node), message(sent)),
+        Trigger::Receives(node, sent) => format!("{} never received {}", name(node), message(sent)),
+        Trigger::Says(None, note) => format!("no Sentinel logged {}", note.name()),
+        Trigger::Says(Some(sentinel), note) => {
+            format!(
+                "{} never logged {}",
+                plan.names().sentinel(sentinel),
+                note.name()
+            )
+        }
+    };
+    let after = if not_before.nanos() == 0 {
+        String::new()
+    } else {
+        format!(" after {not_before}")
+    };
+    format!("Its \"when\" condition never triggered: {condition}{after}.")
+}
+
+fn rejected(plan: &Plan, node: NodeId, command: Command, reply: Reply) -> String {
+    let node = plan.node_name(node);
+    let Reply::Error(error) = reply else {
+        return format!("{node} answered {} with a redirect.", command.kind().name());
+    };
+    let mut text = format!(
+        "{node} answered \"{}\"",
+        error.text().trim_start_matches('-')
+    );
+    if !error.text().ends_with('.') {
+        text.push('.');
+    }
+    if let Command::Failover { to: Some(to), .. } = command
+        && plan.addresses.node(to).is_none()
+    {
+        text = format!("{text} {}", unknown_address(plan, to));
+    }
+    text
+}
+
+fn unknown_address(plan: &Plan, address: Addr) -> String {
+    let hosts: Vec<&str> = plan.addresses.nodes().map(|(_, host)| host).collect();
+    let suggestion = nearest(&plan.addresses.entry(address).host, &hosts)
+        .and_then(|near| hosts.iter().position(|host| *host == near));
+    let hint = match suggestion {
+        Some(index) => {
+            let entry = plan.addresses.entry(Addr(index as u16));
+            format!("Did you mean \"{}\" (port {})?", entry.host, entry.port)
+        }
+        None => format!("The nodes are {}.", hosts.join(", ")),
+    };
+    format!(
+        "No node has the address {}. {hint}",
+        plan.addresses.text(address)
+    )
+}

@@ -1,0 +1,65 @@
+//! Holds clients back until the replicas have connected at the start of a run.
+//!
+//! A scenario describes a deployment that has been running for a while, but its replicas connect in
+//! the first milliseconds. Clients can tell only under `min-replicas-to-write` (`NOREPLICAS`) and
+//! `replica-serve-stale-data no` (`MASTERDOWN`), so they wait only under those settings.
+
+use rebound_engine::{Duration, Time};
+
+use crate::scenario::{NodePlan, Plan};
+use crate::trace::Event;
+use crate::valkey::{LinkState, NodeId, Note, Role};
+
+/// The longest wait. A replica that is misconfigured never connects.
+const MAX_WAIT: Duration = Duration::secs(5);
+
+/// The shortest interval at which a waiting client checks again.
+const MIN_RETRY: Duration = Duration::micros(500);
+
+pub(super) struct WarmUp {
+    replicas: Vec<NodeId>,
+    /// The replicas that have not connected yet.
+    connecting: Vec<NodeId>,
+    deadline: Time,
+}
+
+impl WarmUp {
+    pub(super) fn new(plan: &Plan) -> WarmUp {
+        let needs_links = |node: &NodePlan| {
+            node.config.min_replicas_to_write > 0 || !node.config.replica_serve_stale_data
+        };
+        let is_needed = plan.nodes.iter().any(needs_links);
+        let nodes = (0..).map(NodeId).zip(&plan.nodes);
+        let replicas: Vec<NodeId> = nodes
+            .filter(|(_, node)| is_needed && node.replica_of.is_some())
+            .map(|(id, _)| id)
+            .collect();
+        WarmUp {
+            connecting: replicas.clone(),
+            replicas,
+            deadline: Time(plan.limits.load_until.nanos() / 2).min(Time::ZERO + MAX_WAIT),
+        }
+    }
+
+    pub(super) fn reset(&mut self) {
+        self.connecting.clone_from(&self.replicas);
+    }
+
+    pub(super) fn observe(&mut self, event: &Event) {
+        if let Event::Fault { .. } = event {
+            // From here on, errors may be the fault's doing, and clients must see them.
+            self.connecting.clear();
+        } else if let Event::Node(node, Note::Role { role, link, .. }) = *event
+            && (link == LinkState::Up || role == Role::Primary)
+        {
+            self.connecting.retain(|replica| *replica != node);
+        }
+    }
+
+    /// Returns when a client that is due at `now` should try again, or `None` if it may start.
+    pub(super) fn postpone(&self, now: Time) -> Option<Time> {
+        // The interval grows with the time waited, which keeps the number of events small.
+        let retry = now + MIN_RETRY.max(Duration(now.nanos() / 4));
+        (!self.connecting.is_empty() && now < self.deadline).then(|| retry.min(self.deadline))
+    }
+}
