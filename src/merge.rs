@@ -17,10 +17,10 @@ use crate::sweep::Over;
 /// Arguments of `rebound merge`.
 #[derive(Args)]
 pub struct Arguments {
-    /// What `sweep --resume` or `compare --resume` has written, in any order
+    /// The --resume files of the shards, in any order
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Write the whole to this file, as --resume would have
+    /// Write the merged checkpoint to this file
     #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]

@@ -37,7 +37,7 @@ pub struct Arguments {
     /// Write the run's random choices to a file
     #[arg(long, value_name = "FILE", conflicts_with = "schedule")]
     record: Option<PathBuf>,
-    /// Write what clients did and saw to a file, in the EDN of Jepsen's histories
+    /// Write the clients' operations to a file, as a Jepsen history in EDN
     #[arg(long, value_name = "FILE")]
     history: Option<PathBuf>,
 }

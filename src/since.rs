@@ -14,11 +14,10 @@ use crate::report::{Document, Found, find};
 /// The options of commands that judge a sweep.
 #[derive(Args, Clone)]
 pub struct Since {
-    /// Say which findings are new since this report of a sweep (--format json), or since several,
-    /// the oldest first
+    /// Label findings as new or known, compared with these JSON sweep results, oldest first
     #[arg(long, value_name = "FILE")]
     since: Vec<PathBuf>,
-    /// End with 0, not 1, whatever is found; with =known unless a finding is new or back --since
+    /// Exit with 0 despite findings; with =known, only if none is new or regressed
     #[arg(
         long,
         value_name = "WHICH",

@@ -15,7 +15,7 @@ pub struct Global {
     /// Print every finding and figure (run, sweep, compare, merge, serve)
     #[arg(long, short, global = true, conflicts_with = "quiet")]
     pub verbose: bool,
-    /// Exit as `git bisect run` wants it: 0 clean, 1 flagged, 125 for all that is neither
+    /// Use the exit codes of `git bisect run`: 0 clean, 1 flagged, 125 otherwise
     #[arg(long, global = true)]
     pub git_bisect: bool,
     /// When to use colours; auto respects NO_COLOR

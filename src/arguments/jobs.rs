@@ -5,7 +5,7 @@ use clap::Args;
 /// The option of every command that runs many seeds.
 #[derive(Args, Clone, Copy)]
 pub struct Jobs {
-    /// Threads [default: as many as the machine has]
+    /// Number of threads [default: all cores]
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
 }

@@ -15,7 +15,7 @@ use crate::output::complain;
 /// Which behaviour nodes have.
 #[derive(Args, Clone)]
 pub struct BehaviourArgument {
-    /// Server version (and remedies) to simulate; overrides the scenario
+    /// The server version to simulate, such as 9.1 or 9.1+target-holds [default: the scenario's]
     #[arg(long, value_name = "NAME", alias = "behavior")]
     pub behaviour: Option<String>,
 }
@@ -38,7 +38,7 @@ pub struct OneRun {
     /// The behaviour.
     #[command(flatten)]
     pub behaviour: BehaviourArgument,
-    /// Replay the random choices that run --record wrote, or those of an entry of regressions.json
+    /// Replay the random choices saved by `run --record`
     #[arg(long, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
 }

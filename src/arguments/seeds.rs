@@ -12,7 +12,7 @@ use crate::exit::Failure;
 /// Seeds `A..B`, or `random:N`: as many, from wherever the operating system's chance says.
 #[derive(Clone, Debug)]
 pub struct SeedRange {
-    /// The seeds.
+    /// The seeds; B is excluded. random:N picks N fresh seeds
     pub seeds: Seeds,
     /// Whether they are others each time.
     drawn: bool,
@@ -56,7 +56,7 @@ pub struct SeedArguments {
     /// The seeds, from A up to but not including B; random:N for N that begin anywhere
     #[arg(long, value_name = "A..B", value_parser = seed_range)]
     seeds: SeedRange,
-    /// Keep the state in this file, and continue from it if it exists; `rebound merge` reads it
+    /// Keep a checkpoint in this file, and continue from it if it exists
     #[arg(long, value_name = "FILE")]
     pub resume: Option<PathBuf>,
     /// Run only the Kth of N parts of the seeds; auto/N takes K from a job array of Slurm,

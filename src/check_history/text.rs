@@ -57,7 +57,7 @@ fn details(history: &HistoryReport) -> String {
         ),
     ));
     if let Some(why) = &history.why {
-        text.push_str(&wrapped(&format!("It is not decided: {why}."), "  "));
+        text.push_str(&wrapped(&format!("Undecided: {why}."), "  "));
     }
     for misfit in history.misfits.iter().take(MOST_TOLD) {
         text.push_str(&wrapped(&explained(misfit), "  "));
@@ -65,7 +65,7 @@ fn details(history: &HistoryReport) -> String {
     let more = history.misfits.len().saturating_sub(MOST_TOLD);
     if more > 0 {
         let more = count(more as u64, "more key");
-        text.push_str(&format!("  and {more} without an order\n"));
+        text.push_str(&format!("  and {more} that are not linearizable\n"));
     }
     text
 }
@@ -90,7 +90,9 @@ fn explained(misfit: &MisfitReport) -> String {
     );
     if misfit.before > 0 {
         let before = count(misfit.before, "operation");
-        text.push_str(&format!(" What ended before it has one ({before})."));
+        text.push_str(&format!(
+            " The history before it ({before}) is linearizable."
+        ));
     }
     if !misfit.possible.is_empty() {
         let more = match misfit.more_possible {
@@ -98,13 +100,13 @@ fn explained(misfit: &MisfitReport) -> String {
             more => format!(" or {} more", grouped(more)),
         };
         text.push_str(&format!(
-            " Possible then: {}{more}.",
+            " Possible values: {}{more}.",
             misfit.possible.join(" or ")
         ));
     }
     if let Some(value) = &misfit.unwritten {
         text.push_str(&format!(
-            " Nobody had written {value}: if it was there from the beginning, say so with --initial."
+            " No operation wrote {value}: if that is the initial value, pass --initial."
         ));
     }
     text

@@ -48,7 +48,7 @@ pub struct Formats {
     /// Write problems as SARIF 2.1.0
     #[arg(long, value_name = "FILE")]
     sarif: Option<PathBuf>,
-    /// Write the results as a page, as `rebound report` does
+    /// Write the results as an HTML report
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     #[command(flatten)]
@@ -110,7 +110,7 @@ impl Formats {
         match other.or(self.annotations.then_some("--annotations")) {
             None => Ok(&self.summary),
             Some(option) => Err(Failure::usage(format!(
-                "{option}: a comparison has no verdict to tell; expected only --summary"
+                "{option}: a comparison has no verdict; expected only --summary"
             ))),
         }
     }

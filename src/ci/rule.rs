@@ -78,11 +78,11 @@ impl Rule {
             Rule::Check(check) => match check {
                 CheckId::Bounce => "A command was redirected too often.",
                 CheckId::LostWrite => "An acknowledged write was gone at the end.",
-                CheckId::DuplicateWrite => "A command was carried out twice.",
+                CheckId::DuplicateWrite => "A command was executed twice.",
                 CheckId::TwoPrimaries => "Two nodes were primaries at the same time.",
                 CheckId::NoPrimary => "There was no primary for a long time.",
-                CheckId::StuckClient => "A command was unfinished long after the phase of faults.",
-                CheckId::LostMessage => "A subscriber did not hear a published message.",
+                CheckId::StuckClient => "A command was unfinished long after the faults healed.",
+                CheckId::LostMessage => "A subscriber did not receive a published message.",
                 CheckId::UndoneMigration => {
                     "Slots that had moved to another shard were taken back."
                 }

@@ -30,12 +30,12 @@ pub const COMPARED: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.
 /// Arguments of `rebound compare`.
 #[derive(Args)]
 pub struct Arguments {
-    /// The scenario files
+    /// Scenario files or built-in names
     #[arg(required = true)]
     scenarios: Vec<PathBuf>,
     #[command(flatten)]
     seeds: SeedArguments,
-    /// Behaviours of the nodes; the others are compared with the first
+    /// The server versions to compare, with any remedies; the first is the baseline
     #[arg(
         long,
         value_name = "NAME,…",

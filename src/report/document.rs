@@ -250,7 +250,7 @@ fn by_schema(bytes: &[u8], schema: &str) -> Result<Found, String> {
                  the report again"
             ),
             Some(_) => format!(
-                "has schema {shown:?}, which is of a newer Rebound: this one (version {}) reads \
+                "has schema {shown:?}, which is from a newer Rebound: this one (version {}) reads \
                  {own:?}",
                 env!("CARGO_PKG_VERSION")
             ),
@@ -260,9 +260,9 @@ fn by_schema(bytes: &[u8], schema: &str) -> Result<Found, String> {
     if let Some((_, what)) = OTHERS.into_iter().find(|(own, _)| *own == stem) {
         let hint = match stem {
             "rebound.choices" => {
-                "; `rebound run SCENARIO --schedule FILE --format json` makes one of it"
+                "; `rebound run SCENARIO --schedule FILE --format json` produces a report"
             }
-            "rebound.regressions" => "; `rebound check --format json` makes one of it",
+            "rebound.regressions" => "; `rebound check --format json` produces a report",
             "rebound.sweep-state" | "rebound.compare-state" => {
                 "; name its file instead of piping it"
             }
@@ -305,7 +305,7 @@ fn without_clock(bytes: &[u8]) -> Option<Vec<u8>> {
 fn typed<T: DeserializeOwned>(bytes: &[u8], kind: Kind) -> Result<T, String> {
     serde_json::from_slice(bytes).map_err(|error: serde_json::Error| {
         format!(
-            "says that it is {:?} and is not: {} (line {}, column {})",
+            "is not a valid {:?} document: {} (line {}, column {})",
             kind.schema(),
             phrase(&error.to_string()),
             error.line(),
@@ -326,7 +326,7 @@ fn no_json(bytes: &[u8], error: &serde_json::Error) -> String {
     }
     let (line, column) = (error.line(), error.column());
     if first.is_some() {
-        return format!("goes on after its end, at line {line}, column {column}: {EXPECTED}");
+        return format!("has trailing data at line {line}, column {column}: {EXPECTED}");
     }
     if bytes.first().is_some_and(|byte| *byte == b'<') {
         return format!("is not JSON but markup, perhaps a page already: {EXPECTED}");
@@ -378,7 +378,7 @@ mod tests {
                 "{\"schema\": \"rebound.sweep/2\"",
                 "ends in the middle, at line 1",
             ),
-            ("{\"schema\": \"rebound.sweep/2\"}", "of a newer Rebound"),
+            ("{\"schema\": \"rebound.sweep/2\"}", "from a newer Rebound"),
             ("{\"schema\": \"rebound.run/0\"}", "older than this Rebound"),
             (
                 "{\"schema\": \"rebound.run/x\"}",
@@ -402,7 +402,7 @@ mod tests {
                 "is the output of replay",
             ),
             ("{\"at_ns\":1,\"words\":\"x\"}\n", "is the output of replay"),
-            ("{} {}", "goes on after its end, at line 1, column 4"),
+            ("{} {}", "has trailing data at line 1, column 4"),
             ("<!doctype html>", "perhaps a page already"),
             ("{\"schema\": \"rebound.choices/1\"}", "is a schedule"),
             ("{\"a\": 1}", "has no field \"schema\""),

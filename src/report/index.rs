@@ -86,7 +86,8 @@ fn place(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
         let path = folder.join(FILE);
         return match path.exists() && !is_list(&path) {
             true => Err(Failure::usage(format!(
-                "{} is there already, and is no list of pages: --out names another file in that folder",
+                "{} is there already, and is not a report index: --out names another file in that \
+                 folder",
                 path.display()
             ))),
             false => Ok(path),

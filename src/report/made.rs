@@ -124,7 +124,7 @@ pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Docum
         Some(Seeds(seeds)) if seeds.start == 0 => seeds.end,
         Some(seeds) => {
             return Err(Failure::usage(format!(
-                "a check tests each expectation with seeds from 0 on: expected --seeds 0..{}, \
+                "a check tests each expectation with seeds starting at 0: expected --seeds 0..{}, \
                  found {seeds}",
                 seeds.0.end
             )));

@@ -36,10 +36,9 @@ use rebound_batch::files;
 /// Arguments of `rebound report`.
 #[derive(Args)]
 pub struct Arguments {
-    /// JSON that run, sweep, compare or check wrote (- for standard input), a scenario to run, a
-    /// folder of scenarios to check, or a folder of pages to list; several scenarios make a
-    /// comparison, and of several reports of a sweep, the oldest first, the last one's page says
-    /// which findings are new
+    /// A scenario to run, a JSON result (- for standard input), a folder of scenarios to check, or
+    /// a folder of reports to index. Several scenarios are compared; several sweep results, oldest
+    /// first, show which findings are new
     #[arg(required = true, value_name = "INPUT")]
     inputs: Vec<PathBuf>,
     /// Where to write the page [default: a descriptive name in reports/out/]
@@ -51,8 +50,7 @@ pub struct Arguments {
     /// Run a scenario with this seed [default: 1]
     #[arg(long, allow_negative_numbers = true, value_name = "N")]
     seed: Option<u64>,
-    /// Sweep a scenario over these seeds, from A up to but not including B; random:N for N that begin
-    /// anywhere
+    /// Sweep the scenario over these seeds; B is excluded. random:N picks N fresh seeds
     #[arg(
         long,
         value_name = "A..B",
@@ -62,8 +60,7 @@ pub struct Arguments {
     seeds: Option<SeedRange>,
     #[command(flatten)]
     behaviour: BehaviourArgument,
-    /// Show the run under each of these behaviours, one above the other; with --seeds, compare them,
-    /// the others with the first
+    /// Show the run under each of these server versions; with --seeds, compare them
     #[arg(
         long,
         value_name = "NAME,…",
@@ -78,7 +75,7 @@ pub struct Arguments {
     scenario: Option<PathBuf>,
     #[command(flatten)]
     window: WindowArguments,
-    /// Say why the run shows what it shows, as `rebound cause` does, and mark it in the diagram
+    /// Find the root cause, as `rebound cause` does, and mark it in the diagram
     #[arg(long, conflicts_with_all = ["seeds", "behaviours"])]
     cause: bool,
     #[command(flatten)]
@@ -126,7 +123,7 @@ impl<'a> From<&'a Followed> for Told<'a> {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.open && out.json_wanted() {
         return Err(Failure::usage(
-            "--open shows the page to a person: leave it out with --format json",
+            "--open launches a browser: leave it out with --format json",
         ));
     }
     if let [folder] = &arguments.inputs[..]

@@ -96,26 +96,28 @@ fn refuse(arguments: &Arguments) -> Result<(), Failure> {
     let given = [
         (
             arguments.seeds.resume.is_some(),
-            "--resume: what a seed of a search adds depends on all seeds before it, so that it cannot \
-             go on from a state or be shared by machines: expected other --seeds instead",
+            "--resume: each seed of a search depends on the earlier ones, so a search cannot be \
+             resumed or sharded; use another range of --seeds",
         ),
         (
             arguments.detail,
-            "--detail: the runs of a search are of different scenarios, whose distributions mean \
-             nothing together: expected --detail on a scenario that it has kept (--keep)",
+            "--detail: each run of a search has its own scenario; use --detail on a scenario \
+             saved with --keep",
         ),
         (
             arguments.verify,
-            "--verify: a search runs again the first run with each kind of finding, and no other",
+            "--verify: a search verifies only the first run with each kind of finding",
         ),
         (
             arguments.formats.given(),
-            "--junit, --sarif, --summary and --annotations name seeds of the scenario, and those of a \
-             search have scenarios of their own: expected --format json",
+            "--junit, --sarif, --summary and --annotations refer to seeds of one scenario, but \
+             each run of a search has its own; use --format json",
         ),
     ];
     match given.into_iter().find(|(given, _)| *given) {
-        Some((_, why)) => Err(Failure::usage(format!("--swarm goes without {why}"))),
+        Some((_, why)) => Err(Failure::usage(format!(
+            "--swarm cannot be combined with {why}"
+        ))),
         None => Ok(()),
     }
 }

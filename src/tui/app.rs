@@ -398,7 +398,7 @@ impl<'a> App<'a> {
         match self.recording.findings()[number].place {
             Some(place) => self.cursor.go(place),
             None => {
-                self.complain("this finding lies outside what is kept of the run");
+                self.complain("this finding is outside the loaded part of the run");
                 return;
             }
         }

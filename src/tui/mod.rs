@@ -35,13 +35,12 @@ use text::Palette;
 pub struct Arguments {
     #[command(flatten)]
     run: SeededRun,
-    /// Follow this client (GROUP/NUMBER, or a number through all groups) [default: the client of
-    /// the most important finding]
+    /// Follow this client, such as app/3 [default: that of the most important finding]
     #[arg(long, value_name = "CLIENT")]
     client: Option<String>,
     #[command(flatten)]
     window: WindowArguments,
-    /// Mark the instants at which it was decided what the run shows, as `rebound cause` finds them
+    /// Mark the turning points that `rebound cause` finds
     #[arg(long)]
     cause: bool,
 }

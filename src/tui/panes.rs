@@ -81,7 +81,7 @@ fn whole(mut text: Text, state: &NodeState, roomy: bool) -> Text {
     let mut said = Vec::new();
     let mut say = |tone: Tone, words: String| said.push((tone, words));
     if !state.up {
-        say(Tone::Bad, format!("not there, was {}", state.role));
+        say(Tone::Bad, format!("down, was {}", state.role));
     } else if let Some(primary) = &state.replica_of {
         say(Tone::Plain, format!("replica of {primary}"));
     } else {

@@ -431,7 +431,7 @@ fn the_middle_of_the_failover_is_seen_on_every_terminal() {
     let first = screen(&app, 40, 12);
     keys(&mut app, "<End>");
     let last = screen(&app, 40, 12);
-    assert_shows(&first, &["story line on"]);
+    assert_shows(&first, &["or story line"]);
     assert_shows(&last, &["fault begins, ends"]);
     keys(&mut app, "<Esc>");
     assert_eq!(app.front(), None);

@@ -106,7 +106,7 @@ fn a_run_that_cannot_be_run_again_is_not_drawn_and_the_page_says_why() {
     for (file, part) in [
         (
             "other-trace.json",
-            "Under this build, seed 1 gives another run",
+            "Under this build, seed 1 gives a different run",
         ),
         ("no-behaviour.json", "no behaviour 6.0"),
         ("no-scenario.json", "name it with --scenario FILE"),

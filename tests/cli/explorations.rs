@@ -55,11 +55,7 @@ fn a_search_without_room_is_inconclusive() {
     let most = ["--clients", "8", "--commands", "8", "--states", "2000"];
     let ended = lab.run(&[&["explore", CLEAN][..], &most].concat());
     assert_eq!(ended.code, 3, "{}", ended.stdout);
-    assert!(
-        ended.stdout.contains("stopped before the end"),
-        "{}",
-        ended.stdout
-    );
+    assert!(ended.stdout.contains("stopped early"), "{}", ended.stdout);
 }
 
 #[test]

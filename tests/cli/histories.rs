@@ -81,8 +81,8 @@ fn what_has_no_place_is_explained() {
         "stale-read.log: not linearizable
   model        cas-register (guessed)
   operations   4: 4 took effect, 0 had none, 0 of unknown outcome
-  read by process 0 (lines 7 to 8) returned 1, and no order explains that. What ended before it has
-  one (2 operations). Possible then: 2 or 3.
+  read by process 0 (lines 7 to 8) returned 1, and no order explains that. The history before it (2
+  operations) is linearizable. Possible values: 2 or 3.
 cas-register.edn: linearizable
   model        cas-register (guessed)
   operations   6: 4 took effect, 1 had none, 1 of unknown outcome
@@ -94,13 +94,13 @@ cas-register.edn: linearizable
             "lost-append.edn",
             "get on key \"a\" by process 1 (lines 7 to 8) returned \"y\"",
         ),
-        ("lost-append.edn", "Possible then: \"xy\" or \"yx\"."),
+        ("lost-append.edn", "Possible values: \"xy\" or \"yx\"."),
         (
             "two-holders.edn",
             "acquire by process 1 (lines 3 to 4) took effect",
         ),
-        ("two-holders.edn", "Possible then: held."),
-        ("transactions.edn", "Nobody had written 7"),
+        ("two-holders.edn", "Possible values: held."),
+        ("transactions.edn", "No operation wrote 7"),
     ] {
         let text = lab.run(&["check-history", file]).stdout;
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -70,7 +70,10 @@ fn what_is_no_folder_of_pages_is_said() {
             ended.stderr
         );
     };
-    refused(&["own"], "own/index.html is there already, and is no list");
+    refused(
+        &["own"],
+        "own/index.html is there already, and is not a report index",
+    );
     assert_eq!(lab.read("own/index.html"), "<title>Mine</title>");
     let ended = lab.run(&["report", "own", "--out", "own/list.html"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);

@@ -125,7 +125,7 @@ fn a_run_under_several_behaviours_says_where_they_part() {
     assert_eq!(ended.stdout, format!("wrote {page}\n"), "{}", ended.stderr);
     let html = lab.read(page);
     let (_, parting) = html
-        .split_once("Where they part</a></h2>")
+        .split_once("Where the runs diverge</a></h2>")
         .expect("a section");
     let (parting, _) = parting.split_once("</section>").expect("its end");
     for part in [
@@ -279,7 +279,7 @@ fn bad_input_is_named() {
         ),
         (
             &["newer.json"],
-            "\"rebound.sweep/2\", which is of a newer Rebound",
+            "\"rebound.sweep/2\", which is from a newer Rebound",
         ),
         (
             &["older.json"],
@@ -291,7 +291,7 @@ fn bad_input_is_named() {
         ),
         (
             &["wrong.json"],
-            "says that it is \"rebound.sweep/1\" and is not: unknown field \"event\"",
+            "is not a valid \"rebound.sweep/1\" document: unknown field \"event\"",
         ),
         (&["regressions.json"], "is a file of regression seeds"),
         (&["replay.jsonl"], "is the output of replay"),

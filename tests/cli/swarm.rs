@@ -87,11 +87,11 @@ fn options_that_mean_nothing_to_it_are_refused_with_a_reason() {
     for (options, why) in [
         (
             &["--resume", "state.json"][..],
-            "depends on all seeds before it",
+            "depends on the earlier ones",
         ),
-        (&["--detail"], "different scenarios"),
-        (&["--verify"], "runs again the first run"),
-        (&["--junit", "tests.xml"], "expected --format json"),
+        (&["--detail"], "has its own scenario"),
+        (&["--verify"], "verifies only the first run"),
+        (&["--junit", "tests.xml"], "use --format json"),
         (&["--keep", CLEAN], "cannot create"),
     ] {
         let ended = lab.run(&[&SEARCH[..], options].concat());

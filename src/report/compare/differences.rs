@@ -30,8 +30,8 @@ pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup 
     }
     html.push(markup!(
         "<p>Mean difference of a run from the run with the same seed; the bar is the {} % interval \
-         ({}, {} resamples). Values left of the line are lower. Grey are those whose interval has zero \
-         in it, and those of at most {} % of the mean under {}.</p>\n<div class=\"panels\">\n",
+         ({}, {} resamples). Values left of the line are lower. A value is grey if its interval \
+         includes zero or it is at most {} % of the mean under {}.</p>\n<div class=\"panels\">\n",
         method.level_percent,
         method.method,
         method.resamples,

@@ -126,7 +126,8 @@ fn partings(runs: &[Drawn]) -> Markup {
                     markup!("<li>under {}, {}</li>\n", run.report.behaviour, next)
                 };
                 markup!(
-                    "<p>Until <a href=\"{}\">{}</a> the same happens under {} and {}. Then:</p>\n\
+                    "<p>Until <a href=\"{}\">{}</a> the runs are identical under {} and {}. \
+                     Then:</p>\n\
                      <ul>\n{}{}</ul>\n",
                     in_diagram(parting.at, None),
                     instant(parting.at),
@@ -139,7 +140,7 @@ fn partings(runs: &[Drawn]) -> Markup {
         })
     });
     markup!(
-        "<section>\n<h2 id=\"parting\">Where they part</h2>\n{}</section>\n",
+        "<section>\n<h2 id=\"parting\">Where the runs diverge</h2>\n{}</section>\n",
         parted.flatten().collect::<Markup>()
     )
 }

@@ -16,7 +16,7 @@ pub fn section(cause: &CauseReport) -> Markup {
     let others = cause.curve.first().map_or(0, |point| point.alike);
     if cause.futures > 0 {
         html.push(markup!(
-            "<p>Of {}, {} show the same.</p>\n",
+            "<p>Of {}, {} reproduce the finding.</p>\n",
             count(cause.futures, "other seed"),
             others
         ));
@@ -36,12 +36,12 @@ pub fn section(cause: &CauseReport) -> Markup {
     let decisive = cause.steps.iter().filter(|step| !step.survives);
     items.extend(decisive.map(|step| {
         markup!(
-            "<li>Without this step the run does not show it: {}.</li>\n",
+            "<li>Without this step the finding disappears: {}.</li>\n",
             step.words
         )
     }));
     if items.is_empty() {
-        html.push(markup!("<p>No instant and no step decides it alone.</p>\n"));
+        html.push(markup!("<p>No single instant or step is decisive.</p>\n"));
     } else {
         html.push(markup!(
             "<ul>\n{}</ul>\n",

@@ -226,7 +226,8 @@ pub fn again(
     let drawn = draw(&case, window)?;
     if drawn.report.trace_hash != report.trace_hash {
         let why = format!(
-            "Under this build, seed {} gives another run (trace {} instead of {}), or the run followed a \
+            "Under this build, seed {} gives a different run (trace {} instead of {}), or the run \
+             followed a \
              schedule: it is not drawn.",
             report.seed, drawn.report.trace_hash, report.trace_hash
         );

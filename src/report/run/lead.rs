@@ -97,7 +97,7 @@ fn place(finding: &Finding) -> Markup {
 /// The picture is an image of its own, so that its styles and the page's leave each other alone.
 pub fn story(story: &Story) -> Markup {
     let of = match &story.client {
-        Some(client) => format!("What {client} met"),
+        Some(client) => format!("What happened to {client}"),
         None => "What happened to the servers".to_owned(),
     };
     markup!(

@@ -85,7 +85,7 @@ fn about(shown: &Shown) -> Markup {
     }
     if let Some(source) = &shown.source {
         html.push(markup!(
-            "<details class=\"about\">\n<summary>Where this comes from</summary>\n<p>{}</p>\n\
+            "<details class=\"about\">\n<summary>Source</summary>\n<p>{}</p>\n\
              </details>\n",
             source
         ));
@@ -207,7 +207,7 @@ fn chain(hops: &[ChainHop]) -> Markup {
         .text("From")
         .text("To")
         .text("Back?")
-        .text("The node believed that it was");
+        .text("The node's own state");
     for (place, hop) in hops.iter().enumerate() {
         if hops.len() > 2 * SHOWN && place == SHOWN {
             let left = (hops.len() - 2 * SHOWN) as u64;

@@ -35,7 +35,7 @@ pub fn section(report: &SweepReport) -> Markup {
     // Stable: what is equally clear stays in the order of names.
     clear.sort_by(|(_, _, a), (_, _, b)| (b - 0.5).abs().total_cmp(&(a - 0.5).abs()));
     let (flagged, clean) = (grouped(flagged), grouped(clean));
-    let mut html = markup!("<section>\n<h2>What flagged runs differ in</h2>\n");
+    let mut html = markup!("<section>\n<h2>How flagged runs differ</h2>\n");
     if clear.is_empty() {
         html.push(markup!(
             "<p>No figure clearly differs between {} flagged and {} clean runs.</p>\n",
@@ -71,13 +71,13 @@ fn note(report: &SweepReport) -> Markup {
         let scenario = (&*report.scenario_path, &*report.scenario);
         let line = replay::about("cause", scenario, seed, &report.behaviour);
         markup!(
-            " This command tries what made a run go wrong: {}",
+            " This command finds the root cause of one run: {}",
             command(&line)
         )
     });
     markup!(
-        "<p class=\"note\">Compared are {}, and not what checks count. A difference does not say what causes \
-         what.{}</p>\n",
+        "<p class=\"note\">This compares {}, but not what the checks count. A difference shows \
+         correlation, not cause.{}</p>\n",
         compared.join(", "),
         cause.unwrap_or_default()
     )

@@ -113,7 +113,7 @@ impl Check for DuplicateWrite {
                 ..Found::of_nodes(
                     cause,
                     repeated.at,
-                    format!("{} The command has no end yet.", self.again(repeated)),
+                    format!("{} The command is still unfinished.", self.again(repeated)),
                 )
                 .about(repeated.by)
             });
@@ -152,7 +152,9 @@ impl DuplicateWrite {
 
     fn again(&self, repeated: &Repeated) -> String {
         let name = self.plan.node_name(repeated.by);
-        format!("It was sent again, and {name} carried it out although its data had it already.")
+        format!(
+            "It was sent again, and {name} executed it although its dataset already contained it."
+        )
     }
 
     /// What happened, and what that did to the data.
@@ -212,7 +214,7 @@ mod tests {
         assert_eq!(found[0].at, Time(40));
         assert_eq!(
             found[0].why,
-            "It was sent again, and new carried it out although its data had it already. That \
+            "It was sent again, and new executed it although its dataset already contained it. That \
              happened 2 times. The counter went up once for each time."
         );
     }

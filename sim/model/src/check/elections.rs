@@ -130,7 +130,7 @@ impl Elections<'_> {
         match planned {
             Some(at) => format!(" {name} was to stand for election at {at}."),
             None if its_primary_failed => format!(" {name} did not stand for election."),
-            None => format!(" {name} did not hold its primary for failed (FAIL)."),
+            None => format!(" {name} had not marked its primary as failed (FAIL)."),
         }
     }
 }

@@ -207,8 +207,8 @@ impl LostMessage {
             None => "to the end".to_owned(),
         };
         format!(
-            "It took itself for subscribed to channel {} from {} {until}, and did not hear {missed} of \
-             {all} messages. {} took the first of them; {then}.",
+            "It believed it was subscribed to channel {} from {} {until}, and missed {missed} of \
+             {all} messages. {} accepted the first of them; {then}.",
             self.plan.names().channel(listener.channel),
             listener.since,
             self.plan.node_name(first.by)
@@ -341,8 +341,8 @@ mod tests {
         assert_eq!(found[0].at, at(6));
         assert_eq!(
             found[0].why,
-            "It took itself for subscribed to channel 3 from 0.002000s to the end, and did not hear \
-             1 of 3 messages. old took the first of them; its library had lost the connection at \
+            "It believed it was subscribed to channel 3 from 0.002000s to the end, and missed \
+             1 of 3 messages. old accepted the first of them; its library had lost the connection at \
              0.005000s and was not subscribed again then."
         );
     }

@@ -157,7 +157,7 @@ impl NoPrimary {
         }
         if !suffered.is_empty() {
             why += &format!(
-                " Meanwhile {} served nobody either, though up: to them the cluster was down.",
+                " Meanwhile {} also served no commands, because they considered the cluster down.",
                 self.idle_names(suffered)
             );
         }
@@ -172,7 +172,7 @@ impl NoPrimary {
     fn all_idle(&self, outages: &[&Outage]) -> Found {
         let since = outages[0].since;
         let why = format!(
-            "{} served nobody for up to {}, from {since} on, though up: to them the cluster was down.",
+            "{} served no commands for up to {}, from {since} on, because they considered the cluster down.",
             self.idle_names(outages),
             outages
                 .iter()

@@ -129,7 +129,7 @@ impl<'a> Redirects<'a> {
             Why::OwnersDisagree(slot, one, other) => {
                 let (slot, one, other) = (slot.0, self.name(*one), self.name(*other));
                 format!(
-                    "{one} held {other} for the owner of slot {slot}, and {other} held {one} for it (gate ClusterRedirect)."
+                    "{one} considered {other} the owner of slot {slot}, and {other} considered {one} the owner (gate ClusterRedirect)."
                 )
             }
             Why::SetSlot(slot) => format!(

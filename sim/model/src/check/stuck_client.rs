@@ -37,7 +37,7 @@ impl StuckClient {
             findings.add(Cause::EndedLate, || {
                     let why = match issued_at < healed_at {
                         true => format!(
-                            "It took {took}, and {waited} of that after the phase of faults ended, at {healed_at}; {within} is allowed."
+                            "It took {took}, and {waited} of that after the fault phase ended, at {healed_at}; {within} is allowed."
                         ),
                         false => format!("It took {took}; {within} is allowed."),
                     };
@@ -76,7 +76,7 @@ impl Check for StuckClient {
         for unfinished in &ending.unfinished {
             let waited = ending.at.since(unfinished.issued_at.max(ending.healed_at));
             let after = match unfinished.issued_at < ending.healed_at {
-                true => "the phase of faults ended",
+                true => "the fault phase ended",
                 false => "that",
             };
             let cause = cause(unfinished.waits);

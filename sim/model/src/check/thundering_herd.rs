@@ -51,7 +51,7 @@ impl ThunderingHerd {
                 took => format!("within {took}"),
             };
             let why = format!(
-                "{} looked at {} requests {took}; {} in {} are allowed.",
+                "{} handled {} requests {took}; {} in {} are allowed.",
                 self.plan.node_name(node),
                 u64::from(config.max_requests) + 1,
                 config.max_requests,
@@ -98,7 +98,7 @@ mod tests {
         assert_eq!(found[0].at, Time::ZERO + Duration::micros(9));
         assert_eq!(
             found[0].why,
-            "old looked at 4 requests within 9us; 3 in 10us are allowed."
+            "old handled 4 requests within 9us; 3 in 10us are allowed."
         );
     }
 
@@ -108,7 +108,7 @@ mod tests {
         assert!(
             found[0]
                 .why
-                .starts_with("old looked at 4 requests at one instant;")
+                .starts_with("old handled 4 requests at one instant;")
         );
     }
 

@@ -119,16 +119,14 @@ impl Whereabouts<'_> {
         let how = match how {
             Replaced::BySnapshot { of } => {
                 let of = self.plan.names().listener(*of);
-                format!("when it loaded the snapshot of {of}")
+                format!("in a full resync from {of}")
             }
-            Replaced::ByRestart => "when it started again with what its disk had".to_owned(),
+            Replaced::ByRestart => "when it restarted from disk".to_owned(),
             Replaced::WithSlots => {
                 return format!("{name} deleted it at {at}, since the slot was another shard's");
             }
         };
-        format!(
-            "{name} dropped it at {at}, {how}: a history of {before} bytes gave way to one of {after}"
-        )
+        format!("{name} discarded it at {at}, {how}: its offset went from {before} to {after}")
     }
 
     /// A node that has it still, and is of no use.

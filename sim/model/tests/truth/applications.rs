@@ -12,7 +12,7 @@ use crate::truth::sentences::Sentence;
 pub const SENTENCES: &[Sentence] = &[
     (
         &[CheckId::StuckClient],
-        r"It took {d}(?:, and {w} of that after the phase of faults ended, at {t})?; {m} is allowed\.",
+        r"It took {d}(?:, and {w} of that after the fault phase ended, at {t})?; {m} is allowed\.",
         |c| {
             let (_, ended) = c.command()?;
             let (_, ClientNote::Ended { took, .. }) = ended? else {
@@ -23,7 +23,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::StuckClient],
-        r"It was issued at {t} and is unfinished at the end, {d} after (?:the phase of faults ended|that): it {*reason}\.",
+        r"It was issued at {t} and is unfinished at the end, {d} after (?:the fault phase ended|that): it {*reason}\.",
         |c| {
             let (issued, ended) = c.command()?;
             Some(c.is_printed("t", issued?) && ended.is_none())
@@ -57,7 +57,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::DuplicateWrite],
-        r"It was sent again, and {a} carried it out although its data had it already\.",
+        r"It was sent again, and {a} executed it although its dataset already contained it\.",
         |c| {
             let first = *c.repetitions()?.first()?;
             Some(first.0 == Time(c.finding.at_ns) && Some(first.1) == c.node("a"))
@@ -93,12 +93,12 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::DuplicateWrite],
-        r"The command has no end yet\.",
+        r"The command is still unfinished\.",
         |c| Some(c.finding.command.is_none()),
     ),
     (
         &[CheckId::LostMessage],
-        r"It took itself for subscribed to channel {c} from {s} (?:until {u}|to the end), and did not hear {m} of {n} messages\.",
+        r"It believed it was subscribed to channel {c} from {s} (?:until {u}|to the end), and missed {m} of {n} messages\.",
         |c| {
             let missed = c.messages()?;
             let lost = missed.iter().filter(|(.., heard)| !heard);
@@ -108,7 +108,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostMessage],
-        r"{a} took the first of them; it was subscribed at {b} then\.",
+        r"{a} accepted the first of them; it was subscribed at {b} then\.",
         |c| {
             let (at, name) = c.subscribed_before()?;
             let lost = c.connection_lost_before();
@@ -119,7 +119,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostMessage],
-        r"{a} took the first of them; its library had lost the connection at {t} and was not subscribed again then\.",
+        r"{a} accepted the first of them; its library had lost the connection at {t} and was not subscribed again then\.",
         |c| {
             let (subscribed, _) = c.subscribed_before()?;
             let lost = c.connection_lost_before()?;

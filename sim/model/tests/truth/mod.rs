@@ -268,18 +268,13 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
             " without it: old had handed over by FORCE. ",
         )
     }),
-    ("says who dropped it wrongly", CheckId::LostWrite, |why| {
-        why.replace("old dropped it", "new dropped it")
+    ("says who discarded it wrongly", CheckId::LostWrite, |why| {
+        why.replace("old discarded it", "new discarded it")
     }),
     (
         "takes a restart for a snapshot",
         CheckId::LostWrite,
-        |why| {
-            why.replace(
-                "when it started again with what its disk had",
-                "when it loaded the snapshot of new",
-            )
-        },
+        |why| why.replace("when it restarted from disk", "in a full resync from new"),
     ),
     ("says that all wrote", CheckId::TwoPrimaries, |why| {
         why.replace("none by", "7 by")
@@ -324,7 +319,7 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
         )
     }),
     ("miscounts messages", CheckId::LostMessage, |why| {
-        why.replace("did not hear ", "did not hear 1")
+        why.replace("missed ", "missed 1")
     }),
     ("subscribes it elsewhere", CheckId::LostMessage, |why| {
         why.replace("subscribed at new", "subscribed at old")

@@ -104,7 +104,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Bounce],
-        r"{a} held {b} for the owner of slot {n}, and {c} held {d} for it \(gate ClusterRedirect\)\.",
+        r"{a} considered {b} the owner of slot {n}, and {c} considered {d} the owner \(gate ClusterRedirect\)\.",
         |c| {
             let (a, b) = (c.text("a"), c.text("b"));
             let there = (a, b) == (c.text("d"), c.text("c"));
@@ -191,7 +191,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} dropped it at {t}, when it loaded the snapshot of {b}: a history of {n} bytes gave way to one of {m}\.",
+        r"{a} discarded it at {t}, in a full resync from {b}: its offset went from {n} to {m}\.",
         |c| {
             let (a, after) = (c.node("a")?, c.number("m")?);
             let loaded = c.seen.at(c.text("t"), |event| {
@@ -202,7 +202,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} dropped it at {t}, when it started again with what its disk had: a history of {n} bytes gave way to one of {m}\.",
+        r"{a} discarded it at {t}, when it restarted from disk: its offset went from {n} to {m}\.",
         |c| {
             let (a, after) = (c.node("a")?, c.number("m")?);
             let mut later = c.seen.later(c.text("t")).iter();
@@ -435,7 +435,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::NoPrimary],
-        r"{a} did not hold its primary for failed \(FAIL\)\.",
+        r"{a} had not marked its primary as failed \(FAIL\)\.",
         |c| {
             let root = c.seen.plan.nodes[usize::from(c.node("a")?.0)].replica_of?;
             let from = Time(c.finding.at_ns);
@@ -447,12 +447,12 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::NoPrimary],
-        r"Meanwhile {*all} served nobody either, though up: to them the cluster was down\.",
+        r"Meanwhile {*all} also served no commands, because they considered the cluster down\.",
         |c| c.idle("all"),
     ),
     (
         &[CheckId::NoPrimary],
-        r"{*all} served nobody for up to {d}, from {t} on, though up: to them the cluster was down\.",
+        r"{*all} served no commands for up to {d}, from {t} on, because they considered the cluster down\.",
         |c| c.idle("all"),
     ),
     (
@@ -496,7 +496,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::ThunderingHerd],
-        r"{a} looked at {n} requests (?:at one instant|within {d}); {m} in {w} are allowed\.",
+        r"{a} handled {n} requests (?:at one instant|within {d}); {m} in {w} are allowed\.",
         |c| Some(c.node("a").is_some() && c.number("n")? == c.number("m")? + 1),
     ),
     (
