@@ -47,7 +47,7 @@ fn a_page_leads_with_the_answer() {
         "The hand-over connection of a FAILOVER is held",
         "<strong>bounce</strong> (readers/2, GET #136): 6921 redirects in a row",
         "--client readers/2</code>",
-        "What readers/2 met",
+        "What happened to readers/2",
         "id=\"canvas\"",
         "id=\"findings\"",
         "Figures and hashes",
