@@ -57,6 +57,7 @@ fn applies(option: &str, command: &str) -> bool {
     match option {
         "format" => !prints_a_file && command != "tui",
         "quiet" => !is_a_listing && command != "tui",
+        "verbose" => matches!(command, "run" | "sweep" | "compare" | "merge" | "serve"),
         "git_bisect" => matches!(
             command,
             "run" | "sweep" | "check" | "explore" | "conform" | "serve" | "check-history"
