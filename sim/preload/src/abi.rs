@@ -1,0 +1,162 @@
+//! The memory layout and constants that the simulator and the guest share.
+//!
+//! A guest thread stores a system call in [`Shared`], wakes the simulator and sleeps until it gets
+//! the result. Two caches reduce a turn of the event loop to one such round trip: `epoll_wait`
+//! returns copies of the readable data, and socket writes collect in a journal.
+
+use core::cell::UnsafeCell;
+use core::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering::Relaxed};
+
+/// The maximum number of live threads in a server and its children.
+pub const MAX_THREADS: usize = 64;
+/// The lowest descriptor that the simulator assigns. Real files have lower ones.
+pub const FIRST_VIRTUAL_FD: usize = 32;
+/// One more than the highest descriptor that the simulator assigns.
+pub const MAX_FDS: usize = 1 << 16;
+/// The capacity of [`Shared::journal`], in bytes.
+pub const JOURNAL_BYTES: usize = 1 << 18;
+/// The size of `struct epoll_event`, in bytes.
+pub const EPOLL_EVENT_BYTES: usize = 12;
+/// The path under which a server sees its private directory.
+pub const DATA_DIRECTORY: &str = "/data";
+/// Set in the length of a journal entry that records a read.
+pub const JOURNAL_READ: u32 = 1 << 31;
+/// The result that makes the guest repeat a call after it has handled a signal.
+pub const RESTART: i64 = i64::MIN;
+
+/// The descriptor on which the guest inherits the shared memory.
+pub(crate) const CHANNEL_FD: u64 = 900;
+
+/// Requests to the simulator that are not Linux system calls.
+pub mod request {
+    /// The guest has started. Arguments: its real process ID and an address in the server's code.
+    pub const HELLO: u64 = 1_000;
+    /// Returns the slot of a new thread.
+    pub const NEW_THREAD: u64 = 1_001;
+    /// The guest has forked. Arguments: the slot from [`RESERVE_CHILD`] and the child's real
+    /// process ID. Returns its virtual process ID.
+    pub const FORKED: u64 = 1_002;
+    /// Returns the slot for the thread of a child that is about to be forked.
+    pub const RESERVE_CHILD: u64 = 1_003;
+    /// Returns a descriptor that reads seeded random bytes.
+    pub const OPEN_RANDOM: u64 = 1_004;
+    /// The guest has read from a file. Arguments: the descriptor and the number of bytes.
+    pub const FILE_READ: u64 = 1_005;
+    /// A write to a file. Arguments: the descriptor, and 0 before the write or 1 after it.
+    pub const FILE_WRITE: u64 = 1_006;
+    /// A rename. Arguments: the address of the new name, and 0 before the rename or 1 after it.
+    pub const FILE_RENAME: u64 = 1_007;
+    /// The process has received a fatal signal. Argument: the signal. Does not return.
+    pub const KILLED: u64 = 1_008;
+    /// The real machine has run out of a resource. Argument: `errno`. Does not return.
+    pub const EXHAUSTED: u64 = 1_009;
+    /// A thread's start routine has returned. Does not return.
+    pub const THREAD_RETURNED: u64 = 1_010;
+}
+
+/// An append-only byte buffer in shared memory.
+#[repr(C)]
+pub struct Buffer<const N: usize> {
+    len: AtomicU32,
+    bytes: UnsafeCell<[u8; N]>,
+}
+
+impl<const N: usize> Buffer<N> {
+    /// Returns the number of bytes in the buffer.
+    pub fn used(&self) -> usize {
+        // The other process can store any value here.
+        (self.len.load(Relaxed) as usize).min(N)
+    }
+
+    /// Returns the number of bytes that can still be appended.
+    pub fn free(&self) -> usize {
+        N - self.used()
+    }
+
+    /// Empties the buffer.
+    pub fn clear(&self) {
+        self.len.store(0, Relaxed);
+    }
+
+    /// Appends `bytes` if all of them fit, and returns whether they did.
+    pub fn append(&self, bytes: &[u8]) -> bool {
+        let used = self.used();
+        if bytes.len() > N - used {
+            return false;
+        }
+        // SAFETY: The range is in bounds. The type is not `Sync` and lends no reference to its
+        // bytes, so nothing in this process overlaps them, and the other process is asleep.
+        unsafe {
+            let end = self.bytes.get().cast::<u8>().add(used);
+            end.copy_from_nonoverlapping(bytes.as_ptr(), bytes.len());
+        }
+        self.len.store((used + bytes.len()) as u32, Relaxed);
+        true
+    }
+
+    /// Fills `into` from `offset` on if the buffer has that many bytes, and returns whether it has.
+    pub fn read(&self, offset: usize, into: &mut [u8]) -> bool {
+        if offset.saturating_add(into.len()) > self.used() {
+            return false;
+        }
+        // SAFETY: As in `append`.
+        unsafe {
+            let start = self.bytes.get().cast::<u8>().add(offset);
+            start.copy_to_nonoverlapping(into.as_mut_ptr(), into.len());
+        }
+        true
+    }
+}
+
+/// What the guest may do with a descriptor without calling the simulator.
+#[repr(C)]
+#[non_exhaustive]
+pub struct Descriptor {
+    /// The offset in [`Shared::read_ahead`] of the next unread byte.
+    pub start: AtomicU32,
+    /// The offset after the last one.
+    pub end: AtomicU32,
+    /// Whether a read after `end` fails with `EAGAIN`.
+    pub drained: AtomicBool,
+    /// Whether the send buffer has room for a full journal.
+    pub writable: AtomicBool,
+}
+
+/// The memory that one server, its children and the simulator share. All zeros is a valid value.
+#[repr(C)]
+#[non_exhaustive]
+pub struct Shared {
+    /// A futex: 1 when a call is waiting for the simulator.
+    pub to_simulator: AtomicU32,
+    /// One futex per thread slot: 1 when that thread may run.
+    pub to_thread: [AtomicU32; MAX_THREADS],
+    /// The slot of the running thread.
+    pub thread: AtomicU32,
+    /// The virtual ID of the running process.
+    pub pid: AtomicU32,
+    /// The monotonic clock, in nanoseconds. Each reading advances it.
+    pub now: AtomicU64,
+    /// The wall clock minus the monotonic clock, in nanoseconds.
+    pub wall_offset: AtomicU64,
+    /// The number of the system call or [`request`].
+    pub call: AtomicU64,
+    /// The call's arguments.
+    pub arguments: [AtomicU64; 6],
+    /// The call's result, or a negated `errno`.
+    pub result: AtomicI64,
+    /// A signal that the thread must handle before it returns the result, or 0.
+    pub signal: AtomicU32,
+    /// Whether `descriptors` describes the running process. It never describes a forked child.
+    pub cached: AtomicBool,
+    /// Whether the guest reports reads and writes of files.
+    pub watch_files: AtomicBool,
+    /// The cached state of each descriptor.
+    pub descriptors: [Descriptor; MAX_FDS],
+    /// The result of `epoll_wait`.
+    pub events: Buffer<{ EPOLL_EVENT_BYTES * 4_096 }>,
+    /// Copies of the data that sockets have ready. The next call invalidates them.
+    pub read_ahead: Buffer<{ 1 << 20 }>,
+    /// The reads and writes since the last call. Each entry is a descriptor and a length, both
+    /// `u32`, followed by the bytes unless the length has [`JOURNAL_READ`] set.
+    pub journal: Buffer<JOURNAL_BYTES>,
+}

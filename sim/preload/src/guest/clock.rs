@@ -1,0 +1,68 @@
+//! The virtual clocks.
+
+use core::sync::atomic::Ordering::Relaxed;
+
+use crate::abi::Shared;
+
+const SECOND: u64 = 1_000_000_000;
+
+/// The cost of one reading in nanoseconds. It ends loops that work until a time budget is spent.
+const READING: u64 = 20;
+
+/// Advances the monotonic clock by `nanos` and returns it.
+pub(super) fn advance(shared: &Shared, nanos: u64) -> u64 {
+    let now = shared.now.load(Relaxed) + nanos;
+    shared.now.store(now, Relaxed);
+    now
+}
+
+fn wall_clock(shared: &Shared) -> u64 {
+    advance(shared, READING) + shared.wall_offset.load(Relaxed)
+}
+
+/// Stores `value` at `address` unless that is null.
+///
+/// # Safety
+/// A non-null `address` must be valid for writing a `T`.
+unsafe fn store<T>(address: u64, value: T) {
+    if address != 0 {
+        // SAFETY: The caller guarantees it.
+        unsafe { (address as *mut T).write_unaligned(value) };
+    }
+}
+
+/// # Safety
+/// As for the system call.
+pub(super) unsafe fn clock_gettime(shared: &Shared, clock: u64, timespec: u64) -> i64 {
+    const REALTIME: u32 = 0;
+    const REALTIME_COARSE: u32 = 5;
+    const TAI: u32 = 11;
+    let now = match clock as u32 {
+        REALTIME | REALTIME_COARSE | TAI => wall_clock(shared),
+        _ => advance(shared, READING),
+    };
+    // SAFETY: The caller passes a `struct timespec`.
+    unsafe { store(timespec, [now / SECOND, now % SECOND]) };
+    0
+}
+
+/// # Safety
+/// As for the system call.
+pub(super) unsafe fn gettimeofday(shared: &Shared, timeval: u64, timezone: u64) -> i64 {
+    let now = wall_clock(shared);
+    // SAFETY: The caller passes a `struct timeval` and a `struct timezone`, or null.
+    unsafe {
+        store(timeval, [now / SECOND, now % SECOND / 1_000]);
+        store(timezone, [0_i32; 2]);
+    }
+    0
+}
+
+/// # Safety
+/// As for the system call.
+pub(super) unsafe fn time(shared: &Shared, result: u64) -> i64 {
+    let seconds = (wall_clock(shared) / SECOND) as i64;
+    // SAFETY: The caller passes a `time_t` or null.
+    unsafe { store(result, seconds) };
+    seconds
+}

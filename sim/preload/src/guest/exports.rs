@@ -1,0 +1,58 @@
+//! The libc functions that the guest overrides.
+//!
+//! The clock functions must be overridden, because libc serves them from the vDSO, which seccomp
+//! cannot see. The others are overridden only because a direct call is faster than a trap.
+
+use super::{dispatch, start};
+use crate::syscall::{self as sys, arguments, syscall};
+
+unsafe extern "C" {
+    safe fn __errno_location() -> *mut i32;
+}
+
+/// Carries out a system call and reports an error as libc does.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+unsafe fn enter<const N: usize>(number: u64, given: [u64; N]) -> i64 {
+    // SAFETY: The caller guarantees it.
+    let result = unsafe {
+        match start::shared() {
+            Some(shared) => dispatch(shared, number, arguments(given)),
+            // The process is a wrapper, such as a shell.
+            None => syscall(number, given),
+        }
+    };
+    if result >= 0 {
+        return result;
+    }
+    // SAFETY: libc returns the address of this thread's `errno`.
+    unsafe { *__errno_location() = -result as i32 };
+    -1
+}
+
+/// Defines functions that map onto one system call. All their arguments travel in integer
+/// registers, so `u64` stands for any of them; the upper half of an `int` is undefined.
+macro_rules! overrides {
+    ($($name:ident($($argument:ident),*) => $number:ident;)*) => {$(
+        #[unsafe(no_mangle)]
+        unsafe extern "C" fn $name($($argument: u64),*) -> i64 {
+            // SAFETY: The libc function has the same contract as the system call.
+            unsafe { enter(sys::$number, [$($argument),*]) }
+        }
+    )*};
+}
+
+overrides! {
+    clock_gettime(clock, timespec) => CLOCK_GETTIME;
+    gettimeofday(timeval, timezone) => GETTIMEOFDAY;
+    time(result) => TIME;
+    read(fd, buffer, count) => READ;
+    __read_chk(fd, buffer, count) => READ;
+    recv(fd, buffer, count, flags) => RECVFROM;
+    write(fd, buffer, count) => WRITE;
+    send(fd, buffer, count, flags) => SENDTO;
+    writev(fd, parts, count) => WRITEV;
+    epoll_wait(fd, events, count, timeout) => EPOLL_WAIT;
+    open64(path, flags, mode) => OPEN;
+}

@@ -1,0 +1,52 @@
+//! The code that runs inside the server.
+//!
+//! System calls arrive through an overridden libc function ([`exports`]) or through a seccomp trap
+//! ([`signals`]). Both paths lead to [`dispatch`].
+
+mod clock;
+mod exports;
+mod files;
+mod runtime;
+mod scheduling;
+mod signals;
+mod sockets;
+mod start;
+
+use core::sync::atomic::Ordering::Relaxed;
+
+use crate::abi::{FIRST_VIRTUAL_FD, Shared};
+use crate::syscall::{self as sys, Arguments};
+
+/// Returns whether the simulator implements `fd`. Standard output and error are the server's log.
+fn is_virtual(fd: u64) -> bool {
+    let fd = fd as u32 as usize;
+    fd == 1 || fd == 2 || fd >= FIRST_VIRTUAL_FD
+}
+
+/// Carries out a system call. Returns its result or a negated `errno`.
+///
+/// # Safety
+/// The arguments must be valid for the call, as the real kernel would require.
+unsafe fn dispatch(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+    let [first, second, ..] = arguments;
+    // SAFETY: Each callee requires no more than the caller guarantees.
+    unsafe {
+        match number {
+            sys::CLOCK_GETTIME => clock::clock_gettime(shared, first, second),
+            sys::GETTIMEOFDAY => clock::gettimeofday(shared, first, second),
+            sys::TIME => clock::time(shared, first),
+            sys::GETPID => shared.pid.load(Relaxed).into(),
+            sys::RT_SIGACTION => signals::sigaction(arguments),
+            sys::CLONE if first & sys::CLONE_VM == 0 => scheduling::fork(shared, arguments),
+            sys::EPOLL_WAIT | sys::EPOLL_PWAIT => sockets::epoll_wait(shared, arguments),
+            sys::READ | sys::RECVFROM if is_virtual(first) => {
+                sockets::read(shared, number, arguments)
+            }
+            sys::WRITE | sys::SENDTO | sys::WRITEV if is_virtual(first) => {
+                sockets::write(shared, number, arguments)
+            }
+            _ => files::dispatch(shared, number, arguments)
+                .unwrap_or_else(|| scheduling::call(shared, number, arguments)),
+        }
+    }
+}

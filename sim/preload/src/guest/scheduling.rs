@@ -1,0 +1,135 @@
+//! Calls to the simulator, and the creation of threads and processes that it schedules.
+
+use core::ffi::{c_char, c_void};
+use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+use core::sync::atomic::{AtomicPtr, AtomicU32};
+
+use super::{runtime, signals, start};
+use crate::abi::{MAX_THREADS, RESTART, Shared, request::*};
+use crate::syscall::{self as sys, Arguments, arguments, syscall};
+
+const FUTEX_WAIT: u64 = 0;
+const FUTEX_WAKE: u64 = 1;
+
+fn futex(word: &AtomicU32, operation: u64, value: u64) {
+    // SAFETY: The word is valid, and neither operation writes to it.
+    unsafe { syscall(sys::FUTEX, [word.as_ptr() as u64, operation, value]) };
+}
+
+/// Sleeps until the simulator lets the thread in `slot` run.
+pub(super) fn park(shared: &Shared, slot: usize) {
+    while shared.to_thread[slot].swap(0, Acquire) == 0 {
+        futex(&shared.to_thread[slot], FUTEX_WAIT, 0);
+    }
+}
+
+/// Has the simulator carry out a call. Other threads and servers may run before this returns.
+pub(super) fn call(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+    loop {
+        let slot = shared.thread.load(Relaxed) as usize;
+        shared.call.store(number, Relaxed);
+        for (register, argument) in shared.arguments.iter().zip(arguments) {
+            register.store(argument, Relaxed);
+        }
+        shared.to_simulator.store(1, Release);
+        futex(&shared.to_simulator, FUTEX_WAKE, 1);
+        park(shared, slot);
+        // A signal handler makes calls of its own, which overwrite the result.
+        let result = shared.result.load(Relaxed);
+        signals::deliver_pending(shared);
+        if result != RESTART {
+            return result;
+        }
+    }
+}
+
+/// Like [`call`], with fewer arguments.
+pub(super) fn request<const N: usize>(shared: &Shared, number: u64, given: [u64; N]) -> i64 {
+    call(shared, number, arguments(given))
+}
+
+/// Ends the run because the real machine failed with `errno`.
+pub(super) fn exhausted(shared: &Shared, errno: i64) -> ! {
+    request(shared, EXHAUSTED, [errno as u64]);
+    runtime::abort("the simulator resumed a failed process\n")
+}
+
+/// Has the kernel kill this process when its parent dies, so that it never outlives Rebound.
+pub(super) fn die_with_parent() {
+    // SAFETY: The call only changes an attribute of the process.
+    unsafe { syscall(sys::PRCTL, [sys::PR_SET_PDEATHSIG, sys::SIGKILL]) };
+}
+
+/// Forks. The child sleeps until it is scheduled.
+///
+/// # Safety
+/// The arguments must be those of a `clone` that does not share memory.
+pub(super) unsafe fn fork(shared: &Shared, arguments: Arguments) -> i64 {
+    let slot = request(shared, RESERVE_CHILD, []);
+    // SAFETY: The child continues on a copy of this stack, as after `fork`.
+    let pid = unsafe { syscall(sys::CLONE, arguments) };
+    if pid < 0 {
+        exhausted(shared, -pid);
+    }
+    if pid > 0 {
+        return request(shared, FORKED, [slot as u64, pid as u64]);
+    }
+    die_with_parent();
+    park(shared, slot as usize);
+    signals::deliver_pending(shared);
+    0
+}
+
+type StartRoutine = unsafe extern "C" fn(*mut c_void) -> *mut c_void;
+type PthreadCreate = unsafe extern "C" fn(u64, u64, StartRoutine, *mut c_void) -> i32;
+
+unsafe extern "C" {
+    fn dlsym(handle: isize, name: *const c_char) -> Option<PthreadCreate>;
+}
+
+/// The start routine and its argument for each thread slot.
+static STARTS: [[AtomicPtr<c_void>; 2]; MAX_THREADS] =
+    [const { [const { AtomicPtr::new(core::ptr::null_mut()) }; 2] }; MAX_THREADS];
+
+/// Creates a thread that sleeps until it is scheduled.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn pthread_create(
+    thread: u64,
+    attributes: u64,
+    routine: StartRoutine,
+    argument: *mut c_void,
+) -> i32 {
+    const RTLD_NEXT: isize = -1;
+    // SAFETY: The name is a C string, and libc's function has this signature.
+    let Some(create) = (unsafe { dlsym(RTLD_NEXT, c"pthread_create".as_ptr()) }) else {
+        runtime::abort("the C library has no pthread_create\n");
+    };
+    let Some(shared) = start::shared() else {
+        // SAFETY: The arguments are the caller's.
+        return unsafe { create(thread, attributes, routine, argument) };
+    };
+    let slot = request(shared, NEW_THREAD, []) as usize;
+    STARTS[slot][0].store(routine as *mut c_void, Relaxed);
+    STARTS[slot][1].store(argument, Relaxed);
+    // SAFETY: `run_thread` calls the caller's routine with the caller's argument.
+    let errno = unsafe { create(thread, attributes, run_thread, slot as *mut c_void) };
+    if errno != 0 {
+        exhausted(shared, errno.into());
+    }
+    0
+}
+
+unsafe extern "C" fn run_thread(slot: *mut c_void) -> *mut c_void {
+    if let Some(shared) = start::shared() {
+        park(shared, slot as usize);
+        let [routine, argument] = &STARTS[slot as usize];
+        // SAFETY: `pthread_create` stored a start routine and its argument in this slot.
+        unsafe {
+            let routine = core::mem::transmute::<*mut c_void, StartRoutine>(routine.load(Relaxed));
+            routine(argument.load(Relaxed));
+        }
+        // libc would tear the thread down in parallel with whichever thread runs next.
+        request(shared, THREAD_RETURNED, []);
+    }
+    runtime::abort("the simulator resumed a finished thread\n")
+}

@@ -1,0 +1,159 @@
+//! The `SIGSYS` handler that serves trapped system calls, and the delivery of virtual signals.
+
+use core::sync::atomic::Ordering::Relaxed;
+
+use super::scheduling::request;
+use super::{dispatch, start};
+use crate::abi::{Shared, request::KILLED};
+use crate::syscall::{self as sys, Arguments, syscall};
+
+/// The kernel kills a process that traps while `SIGSYS` is blocked, so no mask may contain it.
+const SIGSYS_BIT: u64 = 1 << (sys::SIGSYS - 1);
+
+const SIG_DFL: u64 = 0;
+const SIG_IGN: u64 = 1;
+
+/// The kernel's `struct sigaction`.
+#[derive(Copy, Clone, Default)]
+#[repr(C)]
+struct Action {
+    handler: u64,
+    flags: u64,
+    restorer: u64,
+    mask: u64,
+}
+
+/// The kernel's `struct ucontext`.
+#[repr(C)]
+struct Context {
+    header: [u64; 5],
+    registers: [u64; 32],
+    mask: u64,
+}
+
+// Indexes into `Context::registers`.
+const RAX: usize = 13;
+/// `rdi`, `rsi`, `rdx`, `r10`, `r8`, `r9`.
+const ARGUMENT_REGISTERS: [usize; 6] = [8, 9, 12, 2, 0, 1];
+
+// Debuggers and unwinders recognize a signal frame by this name and these instructions.
+core::arch::global_asm!(
+    ".globl __restore_rt",
+    ".hidden __restore_rt",
+    "nop",
+    "__restore_rt:",
+    "mov rax, 15",
+    "syscall",
+);
+
+unsafe extern "C" {
+    fn __restore_rt();
+}
+
+/// Sets the action for `signal` if one is given, and returns the previous one.
+fn swap_action(signal: u64, new: Option<&Action>) -> Action {
+    let mut old = Action::default();
+    let new = new.map_or(0, |action| core::ptr::from_ref(action) as u64);
+    // SAFETY: Both pointers are valid, and the handlers that this module passes are sound.
+    unsafe { syscall(sys::RT_SIGACTION, [signal, new, &raw mut old as u64, 8]) };
+    old
+}
+
+/// Installs the handler for trapped calls.
+pub(super) fn install() {
+    const SA_SIGINFO: u64 = 4;
+    const SA_RESTORER: u64 = 0x0400_0000;
+    // A handler of the server may run inside ours and trap again.
+    const SA_NODEFER: u64 = 0x4000_0000;
+    let trap = Action {
+        handler: on_trap as *const () as u64,
+        flags: SA_SIGINFO | SA_RESTORER | SA_NODEFER,
+        restorer: __restore_rt as *const () as u64,
+        mask: 0,
+    };
+    swap_action(sys::SIGSYS, Some(&trap));
+    // `wait4` is simulated, so the real kernel must reap the children.
+    let ignore = Action {
+        handler: SIG_IGN,
+        ..Action::default()
+    };
+    swap_action(sys::SIGCHLD, Some(&ignore));
+}
+
+unsafe extern "C" fn on_trap(_signal: i32, _info: u64, context: &mut Context) {
+    let Some(shared) = start::shared() else {
+        return;
+    };
+    let number = context.registers[RAX];
+    let arguments = ARGUMENT_REGISTERS.map(|index| context.registers[index]);
+    // SAFETY: The server passed these arguments to the system call.
+    let result = unsafe {
+        if number == sys::RT_SIGPROCMASK {
+            sigprocmask(&mut context.mask, arguments)
+        } else {
+            dispatch(shared, number, arguments)
+        }
+    };
+    context.registers[RAX] = result as u64;
+}
+
+/// Changes `mask`, which the kernel restores when the trap returns.
+///
+/// A new thread calls this before it is first scheduled, so it must not touch shared state.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+unsafe fn sigprocmask(mask: &mut u64, [how, set, old, ..]: Arguments) -> i64 {
+    const SIG_BLOCK: u32 = 0;
+    const SIG_UNBLOCK: u32 = 1;
+    let previous = *mask;
+    // SAFETY: Each pointer is null or refers to a signal set.
+    unsafe {
+        if let Some(&set) = (set as *const u64).as_ref() {
+            let wanted = match how as u32 {
+                SIG_BLOCK => previous | set,
+                SIG_UNBLOCK => previous & !set,
+                _ => set,
+            };
+            *mask = wanted & !SIGSYS_BIT;
+        }
+        if let Some(old) = (old as *mut u64).as_mut() {
+            *old = previous;
+        }
+    }
+    0
+}
+
+/// Changes a signal's action, but keeps the handler for trapped calls working.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn sigaction([signal, new, old, size, ..]: Arguments) -> i64 {
+    // SAFETY: The pointer is null or refers to an action.
+    let mut action = unsafe { (new as *const Action).as_ref() }.copied();
+    action.take_if(|_| signal == sys::SIGSYS);
+    let new = action.as_mut().map_or(0, |action| {
+        action.mask &= !SIGSYS_BIT;
+        core::ptr::from_mut(action) as u64
+    });
+    // SAFETY: `new` is null or a copy of the caller's action.
+    unsafe { syscall(sys::RT_SIGACTION, [signal, new, old, size]) }
+}
+
+/// Runs the server's handler for the signal that the simulator has posted, if any.
+pub(super) fn deliver_pending(shared: &Shared) {
+    let signal = u64::from(shared.signal.swap(0, Relaxed));
+    if signal == 0 {
+        return;
+    }
+    match swap_action(signal, None).handler {
+        SIG_IGN => {}
+        SIG_DFL => {
+            request(shared, KILLED, [signal]);
+        }
+        // SAFETY: The server installed the handler, and it runs at a system call.
+        _ => unsafe {
+            syscall(sys::TKILL, [syscall(sys::GETTID, []) as u64, signal]);
+        },
+    }
+}

@@ -1,0 +1,90 @@
+//! Reads, writes and `epoll_wait` on virtual descriptors, served from shared memory if possible.
+
+use core::slice;
+use core::sync::atomic::Ordering::Relaxed;
+
+use super::scheduling::call;
+use crate::abi::{Descriptor, EPOLL_EVENT_BYTES, JOURNAL_READ, Shared};
+use crate::syscall::{self as sys, Arguments};
+
+const ENTRY_HEADER_BYTES: usize = 8;
+
+/// Returns the cached state of `fd` if the journal has room for an entry with `payload` bytes.
+fn cached(shared: &Shared, fd: u64, payload: usize) -> Option<&Descriptor> {
+    let fits = shared.journal.free() >= ENTRY_HEADER_BYTES.saturating_add(payload);
+    let descriptor = shared.descriptors.get(fd as u32 as usize);
+    descriptor.filter(|_| fits && shared.cached.load(Relaxed))
+}
+
+fn begin_entry(shared: &Shared, fd: u64, length: u32) {
+    let header = u64::from(fd as u32) | u64::from(length) << 32;
+    shared.journal.append(&header.to_le_bytes());
+}
+
+/// Carries out `read` or `recvfrom`.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn read(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+    let [fd, buffer, capacity, flags, ..] = arguments;
+    if let Some(descriptor) = cached(shared, fd, 0)
+        && (number == sys::READ || flags as u32 == 0)
+        && capacity > 0
+    {
+        let start = descriptor.start.load(Relaxed);
+        let count = u64::from(descriptor.end.load(Relaxed) - start).min(capacity) as u32;
+        if count > 0 {
+            // SAFETY: The caller's buffer holds at least `count` bytes.
+            let into = unsafe { slice::from_raw_parts_mut(buffer as *mut u8, count as usize) };
+            shared.read_ahead.read(start as usize, into);
+            descriptor.start.store(start + count, Relaxed);
+            begin_entry(shared, fd, count | JOURNAL_READ);
+            return count.into();
+        }
+        if descriptor.drained.load(Relaxed) {
+            return -sys::EAGAIN;
+        }
+    }
+    call(shared, number, arguments)
+}
+
+/// Carries out `write`, `sendto` or `writev`.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn write(shared: &Shared, number: u64, arguments: Arguments) -> i64 {
+    let [fd, buffer, count, ..] = arguments;
+    let single = [[buffer, count]];
+    let parts: &[[u64; 2]] = if number == sys::WRITEV && count as u32 > 0 {
+        // SAFETY: The caller passes that many `struct iovec`, each an address and a length.
+        unsafe { slice::from_raw_parts(buffer as *const _, count as u32 as usize) }
+    } else {
+        &single
+    };
+    let total: usize = parts.iter().map(|[_, length]| *length as usize).sum();
+    if !cached(shared, fd, total).is_some_and(|descriptor| descriptor.writable.load(Relaxed)) {
+        return call(shared, number, arguments);
+    }
+    begin_entry(shared, fd, total as u32);
+    for &[address, length] in parts.iter().filter(|[_, length]| *length > 0) {
+        // SAFETY: The caller passes that many readable bytes.
+        let bytes = unsafe { slice::from_raw_parts(address as *const u8, length as usize) };
+        shared.journal.append(bytes);
+    }
+    total as i64
+}
+
+/// Carries out `epoll_wait`.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn epoll_wait(shared: &Shared, arguments: Arguments) -> i64 {
+    let count = call(shared, sys::EPOLL_WAIT, arguments);
+    if count > 0 {
+        let bytes = count as usize * EPOLL_EVENT_BYTES;
+        // SAFETY: The simulator returns no more events than the caller's array holds.
+        let events = unsafe { slice::from_raw_parts_mut(arguments[1] as *mut u8, bytes) };
+        shared.events.read(0, events);
+    }
+    count
+}

@@ -1,0 +1,122 @@
+//! The initializer, which takes control of a server and leaves any other process alone.
+
+use core::ffi::c_char;
+use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
+
+use super::{runtime, scheduling, signals};
+use crate::abi::{CHANNEL_FD, FIRST_VIRTUAL_FD, Shared, request::HELLO};
+use crate::seccomp::{ALLOW, Filter, TRAP, fail_with};
+use crate::syscall::{self as sys, syscall, trusted_address};
+
+/// The calls that go straight to the real kernel. They manage the process's own memory and
+/// threads, or use a file that is already open.
+const UNTRAPPED: &[u64] = &[
+    sys::MMAP,
+    sys::MUNMAP,
+    sys::MREMAP,
+    sys::MPROTECT,
+    sys::MADVISE,
+    sys::MINCORE,
+    sys::BRK,
+    sys::MEMBARRIER,
+    sys::RT_SIGRETURN,
+    sys::SIGALTSTACK,
+    sys::SET_ROBUST_LIST,
+    sys::SET_TID_ADDRESS,
+    sys::RSEQ,
+    sys::PRCTL,
+    sys::ARCH_PRCTL,
+    sys::FSTAT,
+    sys::LSEEK,
+    sys::PREAD64,
+    sys::FLOCK,
+    sys::FCHMOD,
+    sys::FTRUNCATE,
+    sys::GETDENTS64,
+    sys::UMASK,
+    sys::GETUID,
+    sys::GETEUID,
+    sys::GETGID,
+    sys::GETEGID,
+];
+
+static SHARED: AtomicPtr<Shared> = AtomicPtr::new(core::ptr::null_mut());
+
+/// Returns the shared memory, or `None` if this process is not the server.
+pub(super) fn shared() -> Option<&'static Shared> {
+    // SAFETY: The pointer is null or refers to a mapping that is never removed. `Shared` is not
+    // `Sync`, but threads use its buffers only while they are scheduled, one at a time.
+    unsafe { SHARED.load(Relaxed).as_ref() }
+}
+
+/// Returns the address of the server's event loop, or 0 in any other program.
+///
+/// Valkey and Redis link with `-rdynamic`, so even a stripped binary exports `aeMain`. A wrapper
+/// script's shell, and the tools that it runs, load the guest too and must behave as usual.
+fn event_loop() -> u64 {
+    let address: u64;
+    // SAFETY: The instruction only reads this library's global offset table.
+    unsafe {
+        core::arch::asm!(
+            ".weak aeMain",
+            "mov {}, qword ptr [rip + aeMain@GOTPCREL]",
+            out(reg) address,
+            options(nostack, readonly),
+        );
+    }
+    address
+}
+
+/// The server's only environment variable. `setproctitle` writes to it while copying it.
+static mut TIME_ZONE: [u8; 8] = *b"TZ=UTC0\0";
+
+type Initializer = unsafe extern "C" fn(i32, u64, *mut [*const c_char; 2]);
+
+#[used]
+#[unsafe(link_section = ".init_array")]
+static INITIALIZER: Initializer = initialize;
+
+unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*const c_char; 2]) {
+    const READ_WRITE: u64 = 3;
+    const MAP_SHARED: u64 = 1;
+    const PR_SET_PTRACER: u64 = 0x5961_6d61;
+    const PR_SET_PTRACER_ANY: u64 = u64::MAX;
+    if event_loop() == 0 {
+        return;
+    }
+    let bytes = size_of::<Shared>() as u64;
+    // SAFETY: The environment has at least `LD_PRELOAD` and its terminator, and nothing has read
+    // it yet. The mapping is new, and the server has not opened any descriptor.
+    let (address, pid) = unsafe {
+        // The server copies its environment to the heap, where it would shift other addresses.
+        environment.write([(&raw const TIME_ZONE).cast(), core::ptr::null()]);
+        // Inherited descriptors would change the numbers of the server's files.
+        for fd in 3..FIRST_VIRTUAL_FD as u64 {
+            syscall(sys::CLOSE, [fd]);
+        }
+        // Lets the user attach a debugger under Yama's default policy.
+        syscall(sys::PRCTL, [PR_SET_PTRACER, PR_SET_PTRACER_ANY]);
+        let address = syscall(sys::MMAP, [0, bytes, READ_WRITE, MAP_SHARED, CHANNEL_FD]);
+        syscall(sys::CLOSE, [CHANNEL_FD]);
+        syscall(sys::CLOSE, [CHANNEL_FD + 1]);
+        (address, syscall(sys::GETPID, []))
+    };
+    if address < 0 {
+        runtime::abort("the server did not inherit Rebound's shared memory\n");
+    }
+    SHARED.store(address as *mut Shared, Relaxed);
+    scheduling::die_with_parent();
+    signals::install();
+    let filter = Filter::new()
+        .allow_from(trusted_address())
+        .on(UNTRAPPED, ALLOW)
+        .allow_with_flag(sys::CLONE, sys::CLONE_THREAD)
+        // A filter cannot read the flags of `clone3`. This error makes libc use `clone`.
+        .on(&[sys::CLONE3], fail_with(sys::ENOSYS));
+    if filter.install(TRAP) < 0 {
+        runtime::abort("the kernel refused Rebound's seccomp filter\n");
+    }
+    if let Some(shared) = shared() {
+        scheduling::request(shared, HELLO, [pid as u64, event_loop()]);
+    }
+}

@@ -1,0 +1,110 @@
+//! A small assembler for seccomp filters, which works without allocation.
+
+#![allow(dead_code, reason = "the guest and the simulator each use a subset")]
+
+use crate::syscall::{PR_SET_NO_NEW_PRIVS, PRCTL, SECCOMP, syscall};
+
+pub(crate) const ALLOW: u32 = 0x7fff_0000;
+pub(crate) const TRAP: u32 = 0x0003_0000;
+const KILL_PROCESS: u32 = 0x8000_0000;
+
+/// Returns the action that fails a call with `errno`.
+pub(crate) const fn fail_with(errno: i64) -> u32 {
+    0x0005_0000 | errno as u32
+}
+
+// Classic BPF opcodes.
+const LOAD: u16 = 0x20;
+const JUMP_IF_EQUAL: u16 = 0x15;
+const JUMP_IF_SET: u16 = 0x45;
+const RETURN: u16 = 0x06;
+
+// Offsets in `struct seccomp_data`.
+const NUMBER: u32 = 0;
+const ARCHITECTURE: u32 = 4;
+const INSTRUCTION_POINTER: u32 = 8;
+const FIRST_ARGUMENT: u32 = 16;
+
+const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+
+/// `struct sock_filter`: opcode, instructions to skip if true and if false, operand.
+#[derive(Copy, Clone)]
+#[repr(C)]
+struct Instruction(u16, u8, u8, u32);
+
+/// A list of rules, of which the first that matches decides.
+pub(crate) struct Filter {
+    program: [Instruction; 128],
+    len: usize,
+}
+
+impl Filter {
+    /// Starts a filter that kills a process for using the 32-bit system call interface.
+    pub(crate) fn new() -> Filter {
+        let empty = Filter {
+            program: [Instruction(0, 0, 0, 0); 128],
+            len: 0,
+        };
+        empty.with([
+            Instruction(LOAD, 0, 0, ARCHITECTURE),
+            Instruction(JUMP_IF_EQUAL, 1, 0, AUDIT_ARCH_X86_64),
+            Instruction(RETURN, 0, 0, KILL_PROCESS),
+        ])
+    }
+
+    fn with<const N: usize>(mut self, instructions: [Instruction; N]) -> Filter {
+        self.program[self.len..][..N].copy_from_slice(&instructions);
+        self.len += N;
+        self
+    }
+
+    /// Allows every call that returns to `address`.
+    pub(crate) fn allow_from(self, address: u64) -> Filter {
+        self.with([
+            Instruction(LOAD, 0, 0, INSTRUCTION_POINTER),
+            Instruction(JUMP_IF_EQUAL, 0, 3, address as u32),
+            Instruction(LOAD, 0, 0, INSTRUCTION_POINTER + 4),
+            Instruction(JUMP_IF_EQUAL, 0, 1, (address >> 32) as u32),
+            Instruction(RETURN, 0, 0, ALLOW),
+        ])
+    }
+
+    /// Allows the call `number` if its first argument has `flag` set.
+    pub(crate) fn allow_with_flag(self, number: u64, flag: u64) -> Filter {
+        self.with([
+            Instruction(LOAD, 0, 0, NUMBER),
+            Instruction(JUMP_IF_EQUAL, 0, 3, number as u32),
+            Instruction(LOAD, 0, 0, FIRST_ARGUMENT),
+            Instruction(JUMP_IF_SET, 0, 1, flag as u32),
+            Instruction(RETURN, 0, 0, ALLOW),
+        ])
+    }
+
+    /// Takes `action` for each of the calls `numbers`.
+    pub(crate) fn on(self, numbers: &[u64], action: u32) -> Filter {
+        let loaded = self.with([Instruction(LOAD, 0, 0, NUMBER)]);
+        numbers.iter().fold(loaded, |filter, number| {
+            filter.with([
+                Instruction(JUMP_IF_EQUAL, 0, 1, *number as u32),
+                Instruction(RETURN, 0, 0, action),
+            ])
+        })
+    }
+
+    /// Installs the filter on the calling thread, with `default` for all other calls. Returns 0 or
+    /// a negated `errno`.
+    pub(crate) fn install(self, default: u32) -> i64 {
+        const SET_MODE_FILTER: u64 = 1;
+        // Older kernels otherwise turn on slow speculation mitigations for filtered processes.
+        const FLAG_SPEC_ALLOW: u64 = 4;
+        let filter = self.with([Instruction(RETURN, 0, 0, default)]);
+        // `struct sock_fprog`: a 16-bit length, padding, and a pointer.
+        let program = [filter.len as u64, filter.program.as_ptr() as u64];
+        // SAFETY: The kernel only reads `program` and the instructions, which outlive the call.
+        unsafe {
+            syscall(PRCTL, [PR_SET_NO_NEW_PRIVS, 1]);
+            let program = program.as_ptr() as u64;
+            syscall(SECCOMP, [SET_MODE_FILTER, FLAG_SPEC_ALLOW, program])
+        }
+    }
+}
