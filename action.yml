@@ -30,6 +30,9 @@ inputs:
   behaviour:
     description: "sweep: whose rules nodes follow; empty for the scenario's own choice"
     default: ""
+  server:
+    description: "check, sweep: a valkey-server or redis-server to run in virtual time; empty for the model"
+    default: ""
   max-time:
     description: "sweep: stop after so much time, such as 10m; empty for no limit"
     default: ""
@@ -124,6 +127,7 @@ runs:
         SEEDS_PER_SCENARIO: ${{ inputs.seeds-per-scenario }}
         SCENARIO: ${{ inputs.scenario }}
         SEEDS: ${{ inputs.seeds }}
+        SERVER: ${{ inputs.server }}
         BEHAVIOUR: ${{ inputs.behaviour }}
         MAX_TIME: ${{ inputs.max-time }}
         JOBS: ${{ inputs.jobs }}
@@ -159,11 +163,13 @@ runs:
         case $COMMAND in
         check)
             option --scenarios "$SCENARIOS"
+            option --server "$SERVER"
             option --seeds-per-scenario "$SEEDS_PER_SCENARIO"
             ;;
         sweep)
             option --seeds "$SEEDS"
             option --behaviour "$BEHAVIOUR"
+            option --server "$SERVER"
             option --max-time "$MAX_TIME"
             # The page draws it.
             if [ -n "$HTML" ]; then arguments+=(--detail); fi

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use rebound_engine::Duration;
+use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     Bounces, ChainHop, Clients, Commands, Finding, Hops, Resyncs, RunReport, Verdict, Writes,
 };
@@ -393,6 +394,22 @@ pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
     text.push_str(&format!("    {:>12}  {between} more hops\n", "…"));
     text.extend(hops[hops.len() - tail..].iter().map(line));
     text
+}
+
+/// Returns the row that names the checks left out on real servers. It is empty for the model.
+pub fn not_judged_row(real: Option<&RealServersReport>) -> String {
+    real.map_or_else(String::new, |real| {
+        long_row("not judged", &not_judged(real))
+    })
+}
+
+/// Names the checks that a run on real servers could not judge.
+pub fn not_judged(real: &RealServersReport) -> String {
+    let names: Vec<&str> = real.not_judged.iter().map(|check| check.name()).collect();
+    format!(
+        "{} (not visible from outside a real server)",
+        names.join(", ")
+    )
 }
 
 #[cfg(test)]

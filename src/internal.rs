@@ -1,7 +1,5 @@
 //! Panics: a defect of Rebound is one message and an exit code, not a wall of addresses.
 
-use rebound_batch::Error;
-
 use crate::exit::Failure;
 
 /// Lets panics be noted instead of printed. With `RUST_BACKTRACE` set they are printed as well.
@@ -15,8 +13,5 @@ pub fn listen() {
 /// # Errors
 /// If `work` panics.
 pub fn guard<T>(what: impl FnOnce() -> String, work: impl FnOnce() -> T) -> Result<T, Failure> {
-    rebound_batch::guard::guard(work).map_err(|panic| {
-        let what = what();
-        Error::Panicked { what, panic }.into()
-    })
+    Ok(rebound_batch::guard::guard_described(what, work)?)
 }

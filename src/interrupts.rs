@@ -1,11 +1,13 @@
 //! Ctrl-C: the first one ends long work after what is in hand, the second one ends it at once.
 
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use crate::exit::Failure;
 use crate::output::complain;
 
 static INTERRUPTS: AtomicU32 = AtomicU32::new(0);
+/// Whether the running command looks at [`interrupted`].
+static ORDERLY: AtomicBool = AtomicBool::new(false);
 
 /// The exit code of a program that was interrupted, as shells give it.
 const ABORTED: i32 = 130;
@@ -15,16 +17,33 @@ pub fn interrupted() -> bool {
     INTERRUPTS.load(Ordering::Relaxed) > 0
 }
 
-/// Takes note of interrupts from here on.
+/// Lets the first interrupt stop the work in an orderly way.
 ///
 /// # Errors
 /// If the system does not allow it.
 pub fn listen() -> Result<(), Failure> {
-    ctrlc::set_handler(|| {
+    ORDERLY.store(true, Ordering::Relaxed);
+    exit_with_a_message()
+}
+
+/// Makes an interrupt end the program with a message, until [`listen`] is called. The kernel then
+/// kills any real servers, and the next run removes their files.
+///
+/// # Errors
+/// If the system does not allow it.
+pub fn exit_with_a_message() -> Result<(), Failure> {
+    let installed = ctrlc::set_handler(|| {
+        if !ORDERLY.load(Ordering::Relaxed) {
+            complain("interrupted before there was a result");
+            std::process::exit(ABORTED);
+        }
         if INTERRUPTS.fetch_add(1, Ordering::Relaxed) > 0 {
             std::process::exit(ABORTED);
         }
         complain("stopping after the seeds in progress; press Ctrl-C again to stop immediately");
-    })
-    .map_err(|error| Failure::usage(format!("cannot listen for Ctrl-C: {error}")))
+    });
+    match installed {
+        Ok(()) | Err(ctrlc::Error::MultipleHandlers) => Ok(()),
+        Err(error) => Err(Failure::usage(format!("cannot listen for Ctrl-C: {error}"))),
+    }
 }

@@ -18,6 +18,7 @@ use rebound_batch::{
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
 use rebound_sim::scenario::{Plan, plain};
+use rebound_sim::valkey::Behaviour;
 
 use crate::exit::Failure;
 use crate::figures::{count, rate};
@@ -145,10 +146,17 @@ pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Fai
 ///
 /// # Errors
 /// As [`rebound_batch::check()`].
-pub fn check(options: &CheckOptions, out: &Output) -> Result<Checks, CheckError> {
+pub fn check(
+    options: &CheckOptions,
+    servers: Option<&'static Behaviour>,
+    out: &Output,
+) -> Result<Checks, CheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
     let mut watcher = Watcher::new(out, 0, template, &[]);
-    let checks = rebound_batch::check(options, &mut watcher);
+    let checks = match servers {
+        Some(servers) => rebound_batch::check::check_real_servers(options, servers, &mut watcher),
+        None => rebound_batch::check(options, &mut watcher),
+    };
     watcher.end();
     checks
 }

@@ -9,6 +9,8 @@ use std::iter::Peekable;
 
 use clap::{ArgGroup, Args, ValueEnum};
 use rebound_batch::verify::{Case, mismatch};
+use rebound_engine::Time;
+use rebound_net::HostId;
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::{Filter, Run, Story, StoryKind, StoryLine};
@@ -86,6 +88,8 @@ enum Kind {
     Message,
     /// The turning points, with --cause
     Cause,
+    /// The logs of real servers
+    Log,
 }
 
 impl From<Kind> for StoryKind {
@@ -100,6 +104,7 @@ impl From<Kind> for StoryKind {
             Kind::Connection => StoryKind::Connection,
             Kind::Message => StoryKind::Message,
             Kind::Cause => StoryKind::Cause,
+            Kind::Log => StoryKind::Log,
         }
     }
 }
@@ -266,6 +271,15 @@ impl Sink for Telling<'_> {
             self.run.observe(record);
             let print = |line: &StoryLine| self.printer.print(line);
             self.story.tell_each(&self.run, record, self.filter, print);
+        }
+    }
+
+    fn log(&mut self, at: Time, host: HostId, text: &str) {
+        for line in self
+            .story
+            .tell_log(&self.run, (at, host), text, self.filter)
+        {
+            self.printer.print(&line);
         }
     }
 }

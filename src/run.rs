@@ -7,13 +7,14 @@ use rebound_batch::verify::Case;
 use rebound_engine::Duration;
 use rebound_sim::check::RunHistory;
 use rebound_sim::results::{Alike, CheckId, Finding, RunReport, StepReport, Verdict};
-use rebound_sim::scenario::{ExpectedVerdict, shell_path, shell_word};
+use rebound_sim::scenario::{ExpectedVerdict, shell_path};
 use rebound_sim::trace::{NoTrace, Sink};
 
 use crate::arguments::{OneRun, session};
 use crate::exit::{Exit, Failure};
 use crate::figures::{
-    Figures, about, chain, figure_rows, from_source, grouped, instant, long_row, row, verdict,
+    Figures, about, chain, figure_rows, from_source, grouped, instant, long_row, not_judged_row,
+    row, verdict,
 };
 use crate::output::{Output, Style};
 use crate::progress;
@@ -144,14 +145,14 @@ fn next_command(case: &Case, report: &RunReport) -> Option<String> {
     if case.schedule.is_some() || case.plan.visit.is_some() {
         return None;
     }
-    let (path, behaviour) = (shell_path(&case.plan.path), shell_word(case.behaviour.name));
-    let run = format!("{path} --seed {} --behaviour {behaviour}", case.seed);
+    let (path, behaviour) = (shell_path(&case.plan.path), case.behaviour.options());
+    let run = format!("{path} --seed {} {behaviour}", case.seed);
     match report.verdict {
         Verdict::Flagged => Some(format!(
             "Next, see it in a diagram:\n  rebound report {run} --open\n"
         )),
         Verdict::Clean => Some(format!(
-            "Next, try other timings:\n  rebound sweep {path} --seeds 0..100 --behaviour {behaviour}\n"
+            "Next, try other timings:\n  rebound sweep {path} --seeds 0..100 {behaviour}\n"
         )),
         Verdict::Inconclusive if report.stopped.is_some() => None,
         Verdict::Inconclusive => Some(format!("Next, see the events:\n  rebound replay {run}\n")),
@@ -242,6 +243,7 @@ fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Con
     };
     layout.optional(3, figure_rows(out.verbose(), &figures));
     layout.required(from_source(report.not_compared.as_deref()));
+    layout.required(not_judged_row(report.real_servers.as_ref()));
     layout.required(unmet(&report.unmet_choices));
     if out.verbose() {
         layout.required(details(report));

@@ -10,6 +10,7 @@ use rebound_engine::Duration;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
 
+use crate::arguments::server_options;
 use crate::arguments::{Jobs, SeededRun, checks, session};
 use crate::exit::{Exit, Failure};
 use crate::figures::{count, grouped, instant, row, wrapped};
@@ -89,7 +90,10 @@ fn text(arguments: &Arguments, report: &ShrinkReport, quiet: bool) -> String {
     match &arguments.out {
         Some(path) => {
             let path = shell_path(&path.to_string_lossy());
-            text.push_str(&format!("rebound replay {path} --seed 1\n"));
+            text.push_str(&format!(
+                "rebound replay {path} --seed 1{}\n",
+                server_options(&report.behaviour)
+            ));
         }
         None => text.push_str(&report.text()),
     }

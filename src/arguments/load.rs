@@ -22,11 +22,34 @@ pub fn load(
     behaviour: Option<&str>,
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
     let behaviour = behaviour.map(behaviour_named).transpose()?;
-    let plan = Source::resolve_scenario(scenario)?
-        .load()
-        .map_err(|error| Failure::usage(error.to_string()))?;
+    let plan = load_plan(scenario)?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
-    Ok((Arc::new(plan), behaviour))
+    check_runnable(&plan, behaviour)?;
+    Ok((plan, behaviour))
+}
+
+/// Loads a scenario for which the caller chooses the behaviours.
+///
+/// # Errors
+/// If the file is missing or has a mistake.
+pub fn load_plan(scenario: &Path) -> Result<Arc<Plan>, Failure> {
+    let plan = Source::resolve_scenario(scenario)?.load();
+    plan.map(Arc::new)
+        .map_err(|error| Failure::usage(error.to_string()))
+}
+
+/// Checks that the model is not asked to run a step that only real servers have.
+///
+/// # Errors
+/// A message that names the step.
+pub fn check_runnable(plan: &Plan, behaviour: &Behaviour) -> Result<(), Failure> {
+    match plan.needs_real_servers() {
+        Some(place) if behaviour.launcher().is_none() => Err(Failure::usage(format!(
+            "{}: {place}: the model has no logs, files or wall clock; run this scenario with --server PATH",
+            plan.path
+        ))),
+        Some(_) | None => Ok(()),
+    }
 }
 
 /// The input that a scenario argument refers to.

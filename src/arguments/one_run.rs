@@ -4,11 +4,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use rebound_batch::verify::Case;
+use rebound_engine::Duration;
 use rebound_sim::results::RecordedChoices;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::{behaviour_named, load};
-use super::session;
+use super::{TargetArguments, session};
 use crate::exit::Failure;
 use crate::output::complain;
 
@@ -37,10 +38,13 @@ pub struct OneRun {
     pub scenario: PathBuf,
     /// The behaviour.
     #[command(flatten)]
-    pub behaviour: BehaviourArgument,
+    pub behaviour: TargetArguments,
     /// Replay the random choices saved by `run --record`
     #[arg(long, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
+    /// Stop at this virtual time, such as 1.5s, so that a debugger can attach to a server
+    #[arg(long, value_name = "TIME", value_parser = Duration::parse, requires = "servers", help_heading = "Real servers")]
+    pub stop_at: Option<Duration>,
 }
 
 /// A run.
@@ -75,7 +79,9 @@ impl OneRun {
         if session::is_one(&self.scenario) {
             return self.session(seed);
         }
-        let (plan, behaviour) = load(&self.scenario, self.behaviour.behaviour.as_deref())?;
+        let mut target = self.behaviour.clone();
+        target.servers.stop_at = self.stop_at;
+        let (plan, behaviour) = load(&self.scenario, target.name()?)?;
         let mut case = Case {
             plan,
             behaviour,

@@ -9,7 +9,7 @@ use clap::Args;
 use rebound_batch::CheckOptions;
 use rebound_batch::check::regression_file;
 
-use crate::arguments::Jobs;
+use crate::arguments::{Jobs, ServerArguments};
 use crate::ci::{self, Checked};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, complain};
@@ -32,8 +32,10 @@ pub struct Arguments {
     #[arg(long)]
     passed: bool,
     /// Update regressions.json with the current results
-    #[arg(long)]
+    #[arg(long, conflicts_with = "servers")]
     bless: bool,
+    #[command(flatten)]
+    servers: ServerArguments,
     /// The formats for build servers.
     #[command(flatten)]
     formats: ci::Formats,
@@ -66,7 +68,7 @@ fn printed(
         threads: arguments.jobs.threads(),
         bless: arguments.bless,
     };
-    let checks = match progress::check(&options, out) {
+    let checks = match progress::check(&options, arguments.servers.single()?, out) {
         Ok(checks) => checks,
         Err(error) => {
             cases::add_broken(checked, &error);

@@ -98,6 +98,7 @@ impl Rule {
                 CheckId::StaleRead => "A read returned an already overwritten value.",
                 CheckId::Linearizability => "The history of a key is not linearizable.",
                 CheckId::OrphanedReplica => "A replica was not replicating at the end of the run.",
+                CheckId::ServerCrash => "A real server crashed or failed an assertion.",
                 CheckId::BudgetExceeded => "A run was stopped before its end.",
             },
             Rule::Regression => "A regression seed does not give its recorded result.",

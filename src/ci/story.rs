@@ -150,6 +150,7 @@ impl<'a> Telling<'a> {
             StoryKind::Handshake
             | StoryKind::Connection
             | StoryKind::Message
+            | StoryKind::Log
             | StoryKind::Cause => false,
         };
         // How nodes start says nothing.

@@ -69,7 +69,9 @@ fn fault(action: &Action) -> Option<(FaultKind, Option<NodeId>)> {
         Action::Crash(node, _) => Some((FaultKind::Crash, Some(node))),
         Action::HostDown(node, _) => Some((FaultKind::HostDown, Some(node))),
         Action::Restart(node) => Some((FaultKind::Restart, Some(node))),
-        Action::Operator(..) | Action::Point(..) | Action::Sentinel(..) => None,
+        Action::Operator(..) | Action::Point(..) | Action::Sentinel(..) | Action::JumpClock(..) => {
+            None
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! The default text of a comparison: the conclusion, then the figures that matter most.
 
 use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison};
-use rebound_sim::scenario::{shell_path, shell_word};
+use rebound_sim::scenario::shell_path;
 
+use crate::arguments::options_for;
 use crate::compare::cells::{Row, spread, sum};
 use crate::compare::decision::{conclusion, sentences};
 use crate::compare::table::aligned;
@@ -62,9 +63,9 @@ fn next_command(scenario: &ScenarioComparison) -> Option<String> {
         })
     })?;
     Some(format!(
-        "rebound run {} --seed {seed} --behaviour {}",
+        "rebound run {} --seed {seed} {}",
         shell_path(&scenario.scenario_path),
-        shell_word(&column.behaviour)
+        options_for(&column.behaviour)
     ))
 }
 

@@ -8,6 +8,7 @@ mod table;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use clap::builder::ArgPredicate;
 use clap::{Args, ValueEnum};
 use rebound_batch::CompareOptions;
 use rebound_batch::compare::{
@@ -17,7 +18,9 @@ use rebound_sim::results::Writes;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::{Jobs, SeedArguments, behaviour_named, load};
+use crate::arguments::{
+    Jobs, SeedArguments, ServerArguments, behaviour_named, check_runnable, load_plan,
+};
 use crate::ci::SummaryArgument;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, complain};
@@ -41,9 +44,12 @@ pub struct Arguments {
         value_name = "NAME,…",
         alias = "behaviors",
         value_delimiter = ',',
-        default_value = COMPARED
+        default_value = COMPARED,
+        default_value_if("servers", ArgPredicate::IsPresent, None)
     )]
     behaviours: Vec<String>,
+    #[command(flatten)]
+    servers: ServerArguments,
     #[command(flatten)]
     jobs: Jobs,
     #[command(flatten)]
@@ -78,9 +84,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.summary.probe()?;
     arguments.table.check(out)?;
     let (seeds, part_of) = arguments.seeds.share()?;
-    let behaviours = behaviours(&arguments.behaviours)?;
+    // Real servers follow the modelled versions that `--behaviours` names, if any.
+    let real = arguments
+        .servers
+        .each()?
+        .into_iter()
+        .map(|real| real.name.to_owned());
+    let names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
+    let behaviours = behaviours(&names)?;
     let options = CompareOptions {
-        plans: plans(&arguments.scenarios)?,
+        plans: plans(&arguments.scenarios, &behaviours)?,
         behaviours,
         seeds,
         part_of,
@@ -195,7 +208,13 @@ pub fn behaviours(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> 
 ///
 /// # Errors
 /// A message that says what is wrong with one.
-pub fn plans(scenarios: &[PathBuf]) -> Result<Vec<Arc<Plan>>, Failure> {
-    let plans = scenarios.iter().map(|path| Ok(load(path, None)?.0));
+pub fn plans(scenarios: &[PathBuf], behaviours: &[&Behaviour]) -> Result<Vec<Arc<Plan>>, Failure> {
+    let plans = scenarios.iter().map(|path| {
+        let plan = load_plan(path)?;
+        behaviours
+            .iter()
+            .try_for_each(|behaviour| check_runnable(&plan, behaviour))?;
+        Ok(plan)
+    });
     plans.collect()
 }

@@ -41,7 +41,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         _ => arguments.broken.clone(),
     };
     let options = MutateOptions {
-        plans: plans(&arguments.scenarios)?,
+        plans: plans(&arguments.scenarios, &[])?,
         behaviour: arguments.behaviour.find()?,
         seeds: arguments
             .seeds

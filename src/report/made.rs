@@ -54,7 +54,7 @@ fn swept(
     seeds: Seeds,
     out: &Output,
 ) -> Result<Document, Failure> {
-    let (plan, behaviour) = load(scenario, arguments.behaviour.behaviour.as_deref())?;
+    let (plan, behaviour) = load(scenario, arguments.behaviour.name()?)?;
     let options = SweepOptions {
         behaviour,
         threads: arguments.jobs.threads(),
@@ -71,15 +71,15 @@ fn compared(
     seeds: Seeds,
     out: &Output,
 ) -> Result<Document, Failure> {
-    let behaviours = match (&arguments.behaviours, &arguments.behaviour.behaviour) {
+    let behaviours = match (&arguments.behaviours, arguments.behaviour.name()?) {
         (Some(names), _) => compare::behaviours(names)?,
-        (None, Some(name)) => compare::behaviours(std::slice::from_ref(name))?,
+        (None, Some(name)) => compare::behaviours(&[name.to_owned()])?,
         (None, None) => {
             let names = compare::COMPARED.split(',').map(str::to_owned);
             compare::behaviours(&names.collect::<Vec<_>>())?
         }
     };
-    let plans = compare::plans(scenarios)?;
+    let plans = compare::plans(scenarios, &behaviours)?;
     let options = CompareOptions {
         threads: arguments.jobs.threads(),
         ..CompareOptions::new(plans, behaviours, seeds)
@@ -135,7 +135,8 @@ pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Docum
         threads: arguments.jobs.threads(),
         ..CheckOptions::new(folder)
     };
-    let checks = progress::check(&options, out).map_err(|error| error.error)?;
+    let checks = progress::check(&options, arguments.behaviour.servers.single()?, out)
+        .map_err(|error| error.error)?;
     let report = checks.report;
     if report.items.is_empty() {
         return Err(Failure {
@@ -185,6 +186,7 @@ fn one(arguments: &Arguments, scenario: PathBuf, out: &Output) -> Result<Documen
         scenario,
         behaviour: arguments.behaviour.clone(),
         schedule: None,
+        stop_at: None,
     };
     let case = run.case(arguments.seed)?;
     let part = window(arguments.window)?;

@@ -25,7 +25,7 @@ use rebound_sim::scenario::plain;
 use serde::Serialize;
 
 use crate::arguments::stored::model_notice;
-use crate::arguments::{BehaviourArgument, Jobs, SeedRange, Source, WindowArguments, seed_range};
+use crate::arguments::{Jobs, SeedRange, Source, TargetArguments, WindowArguments, seed_range};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::{html, progress, since, visible};
@@ -59,14 +59,14 @@ pub struct Arguments {
     )]
     seeds: Option<SeedRange>,
     #[command(flatten)]
-    behaviour: BehaviourArgument,
+    behaviour: TargetArguments,
     /// Show the run under each of these server versions; with --seeds, compare them
     #[arg(
         long,
         value_name = "NAME,…",
         alias = "behaviors",
         value_delimiter = ',',
-        conflicts_with = "behaviour"
+        conflicts_with_all = ["behaviour", "servers"]
     )]
     behaviours: Option<Vec<String>>,
     /// The scenario file for a run's JSON [default: the one with that name next to the JSON or in

@@ -15,9 +15,9 @@ pub fn about(command: &str, (path, scenario): (&str, &str), seed: &str, behaviou
         path.to_owned()
     };
     format!(
-        "rebound {command} {} --seed {} --behaviour {}",
+        "rebound {command} {} --seed {} {}",
         shell_path(&file),
         shell_word(seed),
-        shell_word(behaviour)
+        crate::arguments::options_for(behaviour)
     )
 }

@@ -23,7 +23,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag;
 
 use self::program::Program;
-use crate::arguments::{BehaviourArgument, OneRun, load, session};
+use crate::arguments::{OneRun, TargetArguments, load, session};
 use crate::ci::{self, Checked};
 use crate::exit::{Exit, Failure};
 use crate::figures::counts;
@@ -44,7 +44,7 @@ pub struct Arguments {
     #[arg(last = true)]
     program: Vec<OsString>,
     #[command(flatten)]
-    behaviour: BehaviourArgument,
+    behaviour: TargetArguments,
     /// Determines the scenario's delays, losses and faults
     #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = OneRun::SEED)]
     seed: u64,
@@ -128,10 +128,7 @@ fn stop_requests() -> Result<impl Fn() -> bool, Failure> {
 /// The session, and what went wrong with the program.
 fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Failure>), Failure> {
     let is_stopped = stop_requests()?;
-    let (plan, behaviour) = load(
-        &arguments.scenario,
-        arguments.behaviour.behaviour.as_deref(),
-    )?;
+    let (plan, behaviour) = load(&arguments.scenario, arguments.behaviour.name()?)?;
     if (arguments.record.as_ref()).is_some_and(|path| files::are_same(path, plan.path.as_ref())) {
         return Err(Failure::usage(
             "--record names the scenario: expected another file",

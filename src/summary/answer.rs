@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BudgetStop, Cause, CheckId, Clients, Commands, Finding, GroupReport, RunReport, StepOutcome,
     StepReport, StepSummary, SweepReport, Writes,
@@ -45,6 +46,7 @@ impl Answer {
             max_chain: report.hops.max_chain,
             longest_chain: report.findings.iter().max_by_key(|it| it.chain.len()),
             checks_off: &report.checks_off,
+            real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
         };
         Answer {
@@ -88,6 +90,7 @@ impl Answer {
             max_chain: report.hops.max_chain,
             longest_chain: None,
             checks_off: &report.checks_off,
+            real_servers: report.real_servers.as_ref(),
             is_complete: report.stopped.is_none(),
         };
         let flagged = report.verdicts.flagged;
@@ -202,6 +205,7 @@ struct Totals<'a> {
     /// The finding with the most redirects.
     longest_chain: Option<&'a Finding>,
     checks_off: &'a [CheckId],
+    real_servers: Option<&'a RealServersReport>,
     is_complete: bool,
 }
 
@@ -247,6 +251,10 @@ impl Totals<'_> {
         sentences.extend(self.outage());
         if self.checks_off.contains(&CheckId::LostWrite) {
             sentences.push("The check for lost writes is off.".to_owned());
+        } else if (self.real_servers)
+            .is_some_and(|real| real.not_judged.contains(&CheckId::LostWrite))
+        {
+            sentences.push("Lost writes cannot be judged.".to_owned());
         } else if self.writes.lost == 0 && self.is_complete {
             sentences.push("No writes lost.".to_owned());
         }

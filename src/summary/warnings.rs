@@ -22,6 +22,10 @@ pub struct Versions<'a> {
 /// Returns the warnings that follow from the scenario alone.
 pub fn of_scenario(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
     let mut warnings: Vec<String> = ignored_sentinels(plan).collect();
+    // Real servers have their own versions, whatever the scenario names.
+    if versions.simulated.iter().all(|it| it.launcher().is_some()) {
+        return warnings;
+    }
     warnings.extend(default_version(plan, versions));
     warnings.extend(sentinel_version(plan, versions));
     warnings.extend(substituted_versions(plan, versions));

@@ -90,7 +90,8 @@ impl Over<'_> {
         Case {
             ending: match check {
                 CheckId::BudgetExceeded => Ending::Inconclusive,
-                CheckId::Bounce
+                CheckId::ServerCrash
+                | CheckId::Bounce
                 | CheckId::LostWrite
                 | CheckId::DuplicateWrite
                 | CheckId::LostMessage
@@ -174,6 +175,7 @@ impl Over<'_> {
             | CheckId::StaleRead
             | CheckId::Linearizability
             | CheckId::OrphanedReplica
+            | CheckId::ServerCrash
             | CheckId::BudgetExceeded => Vec::new(),
         }
     }

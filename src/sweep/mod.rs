@@ -19,7 +19,7 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::{BehaviourArgument, Jobs, SeedArguments, Source};
+use crate::arguments::{Jobs, SeedArguments, Source, TargetArguments};
 use crate::ci::{self, Case, Checked, Place, Subject};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -35,7 +35,7 @@ pub struct Arguments {
     #[command(flatten)]
     seeds: SeedArguments,
     #[command(flatten)]
-    behaviour: BehaviourArgument,
+    behaviour: TargetArguments,
     #[command(flatten)]
     jobs: Jobs,
     /// Run every seed twice and compare
@@ -120,5 +120,6 @@ fn load(
         .load()
         .map_err(|error| broken(Place::of_error(&error), error.to_string()))?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);
+    crate::arguments::check_runnable(&plan, behaviour)?;
     Ok((Arc::new(plan), behaviour))
 }

@@ -6,12 +6,13 @@ use std::time;
 use clap::Args;
 use rebound_batch::swarm::{CoverageReport, Find, Guide, SwarmReport, Way};
 use rebound_batch::{Seeds, SwarmOptions, SweepOptions, files};
-use rebound_sim::scenario::{shell_path, shell_word};
+use rebound_sim::scenario::shell_path;
 
 use super::Arguments;
 use super::over::Over;
 use super::text::summary;
 use crate::arguments::load;
+use crate::arguments::server_options;
 use crate::exit::{Exit, Failure};
 use crate::figures::{count, grouped, long_row, verdict, wrapped};
 use crate::output::Output;
@@ -38,7 +39,7 @@ pub struct SwarmArguments {
 /// Searches, and prints what was found.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     refuse(arguments)?;
-    let behaviour = arguments.behaviour.behaviour.as_deref();
+    let behaviour = arguments.behaviour.name()?;
     let (plan, behaviour) = load(&arguments.scenario, behaviour)?;
     let earlier = arguments.since.earlier(&plan.name)?;
     let own = &arguments.swarm;
@@ -174,14 +175,18 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
             {
                 let path = folder.join(find.path(way));
                 let path = shell_path(&path.to_string_lossy());
-                text.push_str(&format!("rebound run {path} --seed {}\n", way.run_seed));
+                text.push_str(&format!(
+                    "rebound run {path} --seed {}{}\n",
+                    way.run_seed,
+                    server_options(over.behaviour.name)
+                ));
             }
         }
         None => {
             let path = shell_path(&over.path());
-            let (behaviour, budget) = (shell_word(over.behaviour.name), arguments.swarm.budget);
+            let (behaviour, budget) = (over.behaviour.options(), arguments.swarm.budget);
             text.push_str(&format!(
-                "rebound sweep {path} --behaviour {behaviour} --swarm --budget {budget} --seeds {} \
+                "rebound sweep {path} {behaviour} --swarm --budget {budget} --seeds {} \
                  --keep finds\n",
                 over.seeds
             ));

@@ -6,12 +6,13 @@ use rebound_batch::verify::Case;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_engine::Duration;
 use rebound_sim::results::{ChainLengths, CheckId, Finding, MODEL, SeedList, SweepReport, Verdict};
-use rebound_sim::scenario::{Plan, shell_path, shell_word};
+use rebound_sim::scenario::{Plan, shell_path};
 use rebound_sim::trace::NoTrace;
 
 use super::over::Over;
 use crate::figures::{
-    Figures, count, figure_rows, from_source, grouped, long_row, rate, row, share, verdict,
+    Figures, count, figure_rows, from_source, grouped, long_row, not_judged_row, rate, row, share,
+    verdict,
 };
 use crate::output::{Output, Style};
 use crate::summary::warnings::{self, Versions};
@@ -65,9 +66,9 @@ fn body(out: &Output, over: &Over<'_>) -> String {
         current_plan(over),
     ) {
         text += &format!(
-            "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} --behaviour {}\n",
+            "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",
             shell_path(&plan.path),
-            shell_word(over.behaviour.name)
+            over.behaviour.options()
         );
     }
     let versions = Versions {
@@ -154,6 +155,7 @@ fn figures(out: &Output, over: &Over<'_>) -> String {
             long_row("speed", &speed_of(progress))
         }),
         from_source(report.not_compared.as_deref()),
+        not_judged_row(report.real_servers.as_ref()),
     ]
     .concat()
 }

@@ -19,6 +19,8 @@ mod mistakes;
 mod mutants;
 mod outputs;
 mod program;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod real_servers;
 mod regressions;
 mod reports;
 mod serve;

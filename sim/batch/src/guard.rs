@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 
+use rebound_sim::real::ServerError;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -20,6 +21,16 @@ thread_local! {
 pub struct Panic {
     /// What it said and, if [`note_panics`] was called, where.
     pub message: String,
+}
+
+impl Panic {
+    fn caught(payload: &(dyn Any + Send)) -> Panic {
+        let noted = LAST.with_borrow_mut(Option::take);
+        let noted = noted.or_else(|| payload.downcast_ref().map(ServerError::to_string));
+        Panic {
+            message: noted.unwrap_or_else(|| message(payload).to_owned()),
+        }
+    }
 }
 
 impl fmt::Display for Panic {
@@ -60,30 +71,49 @@ fn message(payload: &(dyn Any + Send)) -> &str {
 /// If `work` panics.
 pub fn guard<T>(work: impl FnOnce() -> T) -> Result<T, Panic> {
     // Whatever a panic leaves half-done is never looked at: callers drop it.
-    catch_unwind(AssertUnwindSafe(work)).map_err(|payload| {
-        let noted = LAST.with_borrow_mut(Option::take);
-        Panic {
-            message: noted.unwrap_or_else(|| message(&*payload).to_owned()),
-        }
-    })
+    catch_unwind(AssertUnwindSafe(work)).map_err(|payload| Panic::caught(&*payload))
 }
 
 /// Makes a run; if it panics, the error names its scenario, behaviour and seed.
 ///
 /// # Errors
-/// If the model panics.
+/// If the model panics, or a real server cannot continue.
 pub(crate) fn guard_seed<T>(
     plan: &Plan,
     behaviour: &Behaviour,
     seed: u64,
     run: impl FnOnce() -> T,
 ) -> Result<T, Error> {
-    guard(run).map_err(|panic| Error::Panicked {
-        what: format!(
+    let what = || {
+        format!(
             "while running seed {seed} of {} under {}",
             plan.path, behaviour.name
-        ),
-        panic,
+        )
+    };
+    guard_described(what, run).map_err(|error| {
+        let Error::Input(message) = error else {
+            return error;
+        };
+        Error::Input(format!("{}, seed {seed}: {message}", plan.name))
+    })
+}
+
+/// Does `work`, which `what` describes for the message of a panic.
+///
+/// # Errors
+/// [`Error::Input`] if a real server cannot continue, and [`Error::Panicked`] for a panic.
+pub fn guard_described<T>(
+    what: impl FnOnce() -> String,
+    work: impl FnOnce() -> T,
+) -> Result<T, Error> {
+    catch_unwind(AssertUnwindSafe(work)).map_err(|payload| {
+        match payload.downcast_ref::<ServerError>() {
+            Some(error) => Error::Input(error.to_string()),
+            None => Error::Panicked {
+                what: what(),
+                panic: Panic::caught(&*payload),
+            },
+        }
     })
 }
 

@@ -207,7 +207,10 @@ fn reproduce(work: &Work, keeper: &Keeper, threads: usize) -> Result<(), Error> 
 
 fn report(options: &SweepOptions, state: &SavedSweep) -> SweepReport {
     let of = sweep_of(&options.plan, options.behaviour, &options.seeds);
-    state.tally.report(of)
+    SweepReport {
+        real_servers: state.real_servers.clone(),
+        ..state.tally.report(of)
+    }
 }
 
 /// What a sweep of a scenario is over.

@@ -50,6 +50,7 @@ pub(crate) fn in_brief(story: Vec<StoryLine>) -> Vec<StoryLine> {
         | StoryKind::Gate
         | StoryKind::Connection
         | StoryKind::Message
+        | StoryKind::Log
         | StoryKind::Cause => false,
     };
     let is_step = |line: &StoryLine| matches!(line.kind, StoryKind::Operator | StoryKind::Fault);

@@ -217,6 +217,7 @@ fn is_polled(trigger: Trigger) -> bool {
         Trigger::FailoverState(..)
         | Trigger::Promoted(_)
         | Trigger::Demoted(_)
+        | Trigger::Real(_)
         | Trigger::Says(..) => true,
         Trigger::Sends(..) | Trigger::Receives(..) => false,
     }

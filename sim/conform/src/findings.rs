@@ -39,6 +39,7 @@ pub const fn judged_live(check: CheckId) -> Result<(), &'static str> {
         CheckId::UndoneMigration => Err("needs each node's view of slot ownership at every moment"),
         CheckId::LostMessage => Err("needs each message's path through the servers"),
         CheckId::OrphanedReplica => Err("needs a run that outlasts a full resync"),
+        CheckId::ServerCrash => Err("the model has no crashes to compare with"),
         CheckId::BudgetExceeded => Err("it concerns only the model's budget"),
     }
 }

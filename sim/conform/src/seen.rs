@@ -222,7 +222,8 @@ impl Seen {
                     self.answered(at, (ends.1, ends.0), link, told);
                 }
             }
-            Message::Stream(_) | Message::Snapshot(_) | Message::Bus(_) => {}
+            Message::Stream(_) | Message::Snapshot(_) | Message::Bus(_) | Message::Bytes { .. } => {
+            }
         }
     }
 }

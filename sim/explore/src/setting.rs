@@ -168,6 +168,7 @@ fn sure(action: &Action) -> Option<Vec<Sure>> {
         }
         Action::Restart(node) => Some(vec![Sure::Restart(*node)]),
         Action::Point(..)
+        | Action::JumpClock(..)
         | Action::Sentinel(..)
         | Action::Paths(..)
         | Action::Reset(_)

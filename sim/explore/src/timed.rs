@@ -120,7 +120,7 @@ fn kind(message: Message) -> (Option<u32>, std::mem::Discriminant<Message>, u64)
         ),
         Message::Reply { tag, .. } => (Some(tag.word()), what, 0),
         Message::Stream(entry) => (None, what, entry.end.bytes()),
-        Message::Snapshot(_) | Message::Bus(_) => (None, what, 0),
+        Message::Snapshot(_) | Message::Bus(_) | Message::Bytes { .. } => (None, what, 0),
     }
 }
 

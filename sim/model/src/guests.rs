@@ -7,11 +7,11 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use crate::client::{self, ClientId, Pending, Policy, Workload};
+use crate::client::{self, ClientId, ConnSlot, Pending, Policy, Workload};
 use crate::scenario::{Action, ClientGroup, Plan, Selector};
 use crate::sentinel::Survey;
-use crate::valkey::{Addr, CallId, Module, WriteId};
-use rebound_engine::Time;
+use crate::valkey::{Addr, CallId, Module, NodeId, Reply, Request, WriteId};
+use rebound_engine::{Duration, Time};
 
 /// What guests want done, and for which of them. Slots are numbered through all guests, in the order
 /// of their dials, and none is used twice.
@@ -34,6 +34,46 @@ pub trait Guests: Module {
 
     /// Whether they have all left for good.
     fn are_gone(&self) -> bool;
+
+    /// Returns the bytes of a request that has reached a real server.
+    fn request_bytes(&mut self, _request: Request) -> Vec<u8> {
+        Vec::new()
+    }
+
+    /// Takes bytes that a real server has written to a connection, and returns the replies that
+    /// they complete. The guests keep the bytes until the network delivers each reply.
+    fn server_wrote(
+        &mut self,
+        _on: ConnSlot,
+        _bytes: &[u8],
+        _server: &RealServer<'_>,
+    ) -> Vec<RealReply> {
+        Vec::new()
+    }
+
+    /// Returns the guests' wall clock at the start of the run, since 1970.
+    fn wall_clock(&self) -> Option<Duration> {
+        None
+    }
+}
+
+/// A reply of a real server, with the request that it answers unless it was pushed.
+pub type RealReply = (Option<Request>, Reply);
+
+/// A real server that has written to a guest.
+#[non_exhaustive]
+pub struct RealServer<'a> {
+    /// The node, or `None` for a Sentinel.
+    pub node: Option<NodeId>,
+    /// Translates the text of an error reply, if it is a redirect or an error that the model has.
+    pub read_error: &'a dyn Fn(&str) -> Option<Reply>,
+}
+
+impl<'a> RealServer<'a> {
+    /// Describes a server.
+    pub fn new(node: Option<NodeId>, read_error: &'a dyn Fn(&str) -> Option<Reply>) -> Self {
+        RealServer { node, read_error }
+    }
 }
 
 /// What guests did, so that it can be run again and put into words.

@@ -3,6 +3,7 @@
 pub mod check;
 pub mod client;
 pub mod guests;
+pub mod real;
 pub mod results;
 pub mod scenario;
 pub mod sentinel;

@@ -80,6 +80,8 @@ pub(crate) struct Exchange {
     pub words: Vec<Word>,
     pub spec: Option<&'static Spec>,
     pub kind: CommandKind,
+    /// Whether it is a data command that only a real server knows.
+    pub is_other_data: bool,
     /// In a cluster, the numbers of its keys.
     pub keys: Vec<u32>,
     pub sent: Moment,
@@ -96,7 +98,7 @@ impl Exchange {
     /// Whether an application wanted it: what a library says by itself is not about data.
     pub(crate) fn is_about_data(&self) -> bool {
         let data = Flags::READ.with(Flags::WRITE).with(Flags::MAY_REPLICATE);
-        self.kind.flags().any(data) || self.kind == CommandKind::EvalNoWrites
+        self.kind.flags().any(data) || self.kind == CommandKind::EvalNoWrites || self.is_other_data
     }
 
     /// The first word of its reply, if that is an error or a redirect.

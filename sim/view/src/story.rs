@@ -22,7 +22,7 @@ pub(super) use phrases::is_handshake;
 use rebound_engine::Time;
 use rebound_net::{HostId, Note as NetNote};
 use rebound_sim::client::{ClientId, Note as ClientNote};
-use rebound_sim::scenario::{HostRole, Names};
+use rebound_sim::scenario::{HostRole, Names, plain};
 use rebound_sim::sentinel::Party;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{NodeId, Note as NodeNote};
@@ -65,6 +65,8 @@ pub enum StoryKind {
     Message,
     /// What the run's cause says of an instant.
     Cause,
+    /// A line of a real server's log.
+    Log,
 }
 
 impl StoryKind {
@@ -245,6 +247,33 @@ impl Story {
             write(run, record, &scene, false, &mut self.slate);
             take(&self.slate.line);
         }
+    }
+
+    /// Returns the lines to print for a line of a real server's log.
+    pub fn tell_log(
+        &mut self,
+        run: &Run,
+        (at, host): (Time, HostId),
+        text: &str,
+        filter: &Filter,
+    ) -> Vec<StoryLine> {
+        let scene = Scene {
+            kind: StoryKind::Log,
+            who: host,
+            other: None,
+        };
+        if !filter.admits(at, &scene, run.names()) {
+            return Vec::new();
+        }
+        let mut lines = self.finish(run);
+        lines.push(StoryLine {
+            at_ns: at.nanos(),
+            kind: scene.kind,
+            who: run.host_name(host).to_owned(),
+            words: format!("logs: {}", plain(text)),
+            ..Slate::default().line
+        });
+        lines
     }
 
     /// The lines that remain to be printed when the run has ended.

@@ -5,12 +5,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_batch::CauseReport;
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Record, Sending, Sink, Wants};
 use rebound_view::{Painter, Picture, Window};
 
+use super::logs::ServerLogs;
 use crate::arguments::{WindowArguments, behaviour_named, load};
 use crate::diagram::{self, FirstTroubled};
 use crate::exit::Failure;
@@ -40,6 +42,8 @@ pub struct Shown {
     pub story: Story,
     /// The whole run.
     pub picture: Picture,
+    /// The logs of real servers.
+    pub logs: ServerLogs,
 }
 
 /// What one client met.
@@ -71,7 +75,9 @@ pub fn window(arguments: WindowArguments) -> Result<Window, Failure> {
 pub fn draw(case: &Case, window: Window) -> Result<Drawn, Failure> {
     let mut painter = Painter::new(&case.plan, case.behaviour, window);
     let mut troubled = FirstTroubled::default();
-    let report = case.run(&mut Both(&mut painter, &mut troubled))?;
+    let mut logs = ServerLogs::default();
+    let mut log = |at, host, text: &str| logs.push(case.names(), at, host, text);
+    let report = case.run(&mut Both(&mut painter, &mut troubled, &mut log))?;
     let worst = report.worst_first();
     let worst = worst.iter().find_map(|finding| finding.client_id());
     let client = worst.or_else(|| troubled.client(case));
@@ -82,6 +88,7 @@ pub fn draw(case: &Case, window: Window) -> Result<Drawn, Failure> {
         warnings: run::warnings(case, None, &report),
         story: story(case, client, &report)?,
         picture: with_main_finding(case, painter.finish(&report), &report)?,
+        logs,
     };
     Ok(Drawn {
         report,
@@ -141,8 +148,12 @@ pub fn story(case: &Case, client: Option<ClientId>, report: &RunReport) -> Resul
 /// Rows of a story's picture: more are looked at in the diagram of the whole run.
 const STORY_ROWS: usize = 60;
 
-/// Two sinks of one run.
-struct Both<'a>(&'a mut Painter, &'a mut FirstTroubled);
+/// Two sinks of one run, and a receiver for its log lines.
+struct Both<'a>(
+    &'a mut Painter,
+    &'a mut FirstTroubled,
+    &'a mut dyn FnMut(Time, HostId, &str),
+);
 
 impl Sink for Both<'_> {
     fn wants(&self) -> Wants {
@@ -156,6 +167,10 @@ impl Sink for Both<'_> {
 
     fn sent(&mut self, sending: &Sending) {
         self.0.sent(sending);
+    }
+
+    fn log(&mut self, at: Time, host: HostId, line: &str) {
+        self.2(at, host, line);
     }
 }
 

@@ -6,6 +6,7 @@ mod cause;
 mod diagram;
 mod drawn;
 mod lead;
+mod logs;
 
 pub use beside::{Beside, page as pages_beside};
 use drawn::Shown;
@@ -54,6 +55,7 @@ pub fn page(run: &Drawn, since: &[Followed]) -> String {
             .map_or_else(Markup::default, cause::section),
         diagram::section(shown.map(|shown| &shown.picture)),
         findings(report, shown.is_ok()),
+        shown.map(|shown| shown.logs.section()).unwrap_or_default(),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",
             html::facts(&facts(report))
@@ -116,6 +118,9 @@ fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
         ("scenario", code(&report.scenario_hash)),
         ("trace", code(&report.trace_hash)),
     ];
+    if let Some(real) = &report.real_servers {
+        facts.push(("not judged", text(figures::not_judged(real))));
+    }
     if let Some(what) = &report.not_compared {
         facts.push(("from source", text(unconfirmed(what))));
     }

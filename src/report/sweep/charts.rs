@@ -193,10 +193,10 @@ pub fn without_detail(report: &SweepReport) -> Markup {
          report has neither the distribution of outages nor the times of redirects. {} and a sweep with \
          <code>--detail</code> do.</p>\n</section>\n",
         command(&format!(
-            "rebound report {} --seeds {} --behaviour {}",
+            "rebound report {} --seeds {} {}",
             shell_path(&path),
             shell_word(&format!("{}..{}", report.seeds.from, report.seeds.to)),
-            shell_word(&report.behaviour)
+            crate::arguments::options_for(&report.behaviour)
         ))
     )
 }

@@ -81,6 +81,9 @@ pub fn facts(report: &SweepReport) -> Markup {
             .iter()
             .map(|step| ("step", text(step_count(step)))),
     );
+    if let Some(real) = &report.real_servers {
+        facts.push(("not judged", text(crate::figures::not_judged(real))));
+    }
     if let Some(what) = &report.not_compared {
         facts.push(("from source", text(unconfirmed(what))));
     }

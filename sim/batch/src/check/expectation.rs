@@ -245,6 +245,7 @@ mod tests {
             scenario: String::new(),
             scenario_hash: String::new(),
             behaviour: String::new(),
+            real_servers: None,
             not_compared: None,
             model: MODEL.to_owned(),
             seed: String::new(),

@@ -25,6 +25,19 @@ pub struct Item {
     pub location: Location,
 }
 
+impl Item {
+    /// Makes the item run on `servers`, if there are real ones. Returns whether it applies at all.
+    pub(super) fn retarget(&mut self, servers: Option<&'static Behaviour>) -> bool {
+        let (Some(servers), What::Expectation(place, _)) = (servers, &self.what) else {
+            return self.plan.needs_real_servers().is_none();
+        };
+        let for_any = self.plan.written["expect"][*place]["behaviours"].is_null();
+        let applies = for_any || self.behaviour.name == servers.name_in_scenarios();
+        self.behaviour = servers;
+        applies
+    }
+}
+
 /// What is checked.
 #[derive(Clone, Debug)]
 pub enum What {

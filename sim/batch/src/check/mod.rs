@@ -13,6 +13,8 @@ use std::path::{Path, PathBuf};
 
 use rebound_sim::results::{CheckItem, CheckOutcome, CheckReport, CheckTotals, MODEL};
 
+use rebound_sim::valkey::Behaviour;
+
 use crate::error::Error;
 use crate::observer::Observer;
 use crate::pool::{Collector, Order, Outcome, Pool, available_threads};
@@ -113,10 +115,37 @@ pub fn check(
     options: &CheckOptions,
     observer: &mut impl Observer<CheckProgress>,
 ) -> Result<Checks, CheckError> {
+    run(options, None, observer)
+}
+
+/// Checks real servers against the expectations that apply to them: those that name the modelled
+/// version nearest to theirs, and those that name no behaviour.
+///
+/// Regression entries are left out, because their seeds reproduce runs of the model only.
+///
+/// # Errors
+/// As [`check`].
+pub fn check_real_servers(
+    options: &CheckOptions,
+    servers: &'static Behaviour,
+    observer: &mut impl Observer<CheckProgress>,
+) -> Result<Checks, CheckError> {
+    run(options, Some(servers), observer)
+}
+
+fn run(
+    options: &CheckOptions,
+    servers: Option<&'static Behaviour>,
+    observer: &mut impl Observer<CheckProgress>,
+) -> Result<Checks, CheckError> {
     let file = regression_file(&options.folder);
-    let entries = RegressionFile::read(&file)?;
+    let entries = match servers {
+        None => RegressionFile::read(&file)?,
+        Some(_) => Vec::new(),
+    };
     let regressions: Vec<_> = entries.iter().map(RegressionEntry::regression).collect();
-    let items = items::all(&options.folder, options.seeds_per_scenario, &regressions)?;
+    let mut items = items::all(&options.folder, options.seeds_per_scenario, &regressions)?;
+    items.retain_mut(|item| item.retarget(servers));
     let rooms = items.iter().map(|item| room::worlds(&item.plan));
     let threads = options.threads.min(rooms.min().unwrap_or(1));
     let judged = judge_all(&items, &entries, &file, threads, observer)?;
@@ -128,7 +157,7 @@ pub fn check(
         });
     }
     let mut judged: Vec<Judged> = judged.into_iter().flatten().collect();
-    let blessed = if options.bless {
+    let blessed = if options.bless && servers.is_none() {
         bless::bless(&file, &entries, &items, &mut judged, threads)?
     } else {
         Vec::new()

@@ -74,7 +74,7 @@ fn report(
     find: FindScenario<'_>,
 ) -> Result<CompareReport, Error> {
     let names = saved.behaviours.iter();
-    let behaviours = names.map(|name| rebound_sim::scenario::behaviour_named(name));
+    let behaviours = names.map(|name| rebound_sim::valkey::Behaviour::of_results(name));
     let behaviours = behaviours.collect::<Result<Vec<_>, String>>();
     let behaviours = behaviours.map_err(|why| file.refusal(&why))?;
     let mut scenarios = Vec::new();

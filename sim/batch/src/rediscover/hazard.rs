@@ -61,6 +61,7 @@ impl Hazard {
 fn of_action(action: &Action) -> Vec<&'static str> {
     let one = match action {
         Action::Operator(_, commands) => return commands.iter().map(of_command).collect(),
+        Action::JumpClock(..) => "a clock jump",
         Action::Point(..) | Action::Restart(_) => return Vec::new(),
         Action::Sentinel(_, SentinelAction::Commands(_)) => "SENTINEL",
         Action::Sentinel(..) => "a fault of a Sentinel",

@@ -15,6 +15,7 @@ use std::time::Duration;
 use rebound_sim::results::{CheckId, Finding, RunReport, Same};
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
+use rebound_sim::valkey::Behaviour;
 use rebound_view::StoryLine;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -133,7 +134,7 @@ pub fn shrink(
         Err(Ended::Failed(error)) => return Err(error),
     };
     let shrunk = written::scenario(&search.best, &search.wanted.same, case);
-    let story = story(&shrunk, &search.wanted.same)?;
+    let story = story(&shrunk, case.behaviour, &search.wanted.same)?;
     Ok(ShrinkReport {
         schema: ShrinkReport::SCHEMA.to_owned(),
         scenario: plan.name.clone(),
@@ -150,10 +151,14 @@ pub fn shrink(
 }
 
 /// The story of the smallest run.
-fn story(shrunk: &Value, same: &Same) -> Result<Vec<StoryLine>, Error> {
+fn story(
+    shrunk: &Value,
+    behaviour: &'static Behaviour,
+    same: &Same,
+) -> Result<Vec<StoryLine>, Error> {
     let plan = parse(&shrunk.to_string(), "shrunk.json")?;
     let case = Case {
-        behaviour: plan.behaviour,
+        behaviour,
         plan: Arc::new(plan),
         seed: 1,
         schedule: None,

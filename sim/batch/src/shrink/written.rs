@@ -38,11 +38,15 @@ pub(super) fn scenario(run: &Candidate, same: &Same, case: &Case) -> Value {
         origin, seed, behaviour
     ));
     scenario["choices"] = json!(*run.choices);
-    scenario["expect"] = json!([{
-        "behaviours": [behaviour],
-        "verdict": "flagged",
-        "findings": [same.check.name()],
-    }]);
+    scenario["behaviour"] = json!(case.behaviour.name_in_scenarios());
+    // An expectation would also apply to the model, which may not have a real server's defect.
+    if case.behaviour.launcher().is_none() {
+        scenario["expect"] = json!([{
+            "behaviours": [behaviour],
+            "verdict": "flagged",
+            "findings": [same.check.name()],
+        }]);
+    }
     scenario
 }
 

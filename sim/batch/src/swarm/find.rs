@@ -224,6 +224,6 @@ fn described(mut scenario: Value, same: &Same, seed: u64, options: &SwarmOptions
     scenario["source"] = json!(format!(
         "Found by rebound sweep --swarm in {origin}, under {behaviour}."
     ));
-    scenario["behaviour"] = json!(behaviour);
+    scenario["behaviour"] = json!(options.behaviour.name_in_scenarios());
     scenario
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use rebound_sim::results::SweepOf;
-use rebound_sim::scenario::behaviour_named;
+use rebound_sim::valkey::Behaviour;
 
 use super::state::SavedSweep;
 use crate::checkpoint::{self, CheckpointFile, Origin};
@@ -64,7 +64,7 @@ fn report(
     saved: &SavedSweep,
     find: FindScenario<'_>,
 ) -> Result<StoredSweep, Error> {
-    let behaviour = behaviour_named(&saved.behaviour).map_err(|why| file.refusal(&why))?;
+    let behaviour = Behaviour::of_results(&saved.behaviour).map_err(|why| file.refusal(&why))?;
     let scenario = saved.scenario();
     let plan = find(scenario).map_err(|error| file.refusal(&error.to_string()))?;
     let mut report = saved.tally.report(SweepOf {
@@ -75,6 +75,7 @@ fn report(
         not_compared: plan.as_ref().and_then(|plan| plan.not_compared(behaviour)),
         seeds: saved.seeds.0.clone(),
     });
+    report.real_servers.clone_from(&saved.real_servers);
     report.model.clone_from(&origin.model);
     if let (Some(detail), Some([reads, writes])) = (&mut report.detail, &saved.outages) {
         detail.read_outages_ns = reads.report();

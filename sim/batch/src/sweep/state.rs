@@ -1,5 +1,6 @@
 //! The state of a sweep on disk, from which it can go on.
 
+use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{Buckets, SweepTally};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -21,6 +22,9 @@ pub(crate) struct SavedSweep {
     pub scenario_path: String,
     pub scenario_hash: String,
     pub behaviour: String,
+    /// The binaries that `behaviour` stands for, if the servers are real.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real_servers: Option<RealServersReport>,
     pub seeds: Seeds,
     /// The whole range, if these seeds are one shard of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -65,6 +69,7 @@ impl SavedSweep {
             scenario_path: options.plan.path.clone(),
             scenario_hash: format!("{:032x}", options.plan.hash),
             behaviour: options.behaviour.name.to_owned(),
+            real_servers: RealServersReport::of(options.behaviour, &options.plan),
             seeds: options.seeds.clone(),
             part_of: options.part_of.clone(),
             verify: options.verify,

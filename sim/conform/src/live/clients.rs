@@ -26,7 +26,7 @@ use super::connection::connect;
 use super::keys::{Kept, Written};
 use super::ops::Ops;
 use super::stage::Stage;
-use super::wire::encode;
+use rebound_host::resp::encode;
 
 /// One of a client's connections.
 struct Wire {

@@ -12,7 +12,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use super::carry::{collect, hand_over, write_all};
 use super::clients::{Clients, Place, conn_id};
 use super::stage::Stage;
-use super::wire::Decoder;
+use rebound_host::resp::Decoder;
 
 /// Connects to a host, behind which a process listens at this port, sends what the client says, and
 /// tells it what comes.
@@ -105,7 +105,7 @@ pub async fn connect(
 /// Tells the client each reply that is there as a whole.
 fn hear(clients: &Rc<Clients>, stage: &Stage, place: Place, decoder: &mut Decoder) {
     loop {
-        match decoder.next() {
+        match decoder.next_frame() {
             Ok(Some(reply)) => clients.reply(place, &reply),
             Ok(None) => return,
             Err(why) => {

@@ -3,51 +3,18 @@
 //! and epochs are those of the model's cluster (`Cluster::form`).
 
 use rebound_engine::Duration;
+use rebound_host::config_files;
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::scenario::{ClusterPlan, Plan};
-use rebound_sim::valkey::{Config, HashSlot, NodeId};
+use rebound_sim::valkey::{Config, NodeId};
 
 use super::binary::Binary;
 use super::server::{BusPorts, Ports};
 use super::stage::{Stage, letter};
 use crate::recording::Event as LineEvent;
 
-/// A shard's id. Replicas of several failed primaries stand for election in the order of these,
-/// which in the model is that of the primaries.
-fn shard_id(primary: NodeId) -> String {
-    format!("{:039x}f", u64::from(primary.0) + 1)
-}
-
 fn millis(span: Duration) -> u64 {
     span.as_nanos() / 1_000_000
-}
-
-fn ids(plan: &Plan) -> impl Iterator<Item = NodeId> + use<> {
-    (0..plan.nodes.len() as u16).map(NodeId)
-}
-
-/// The config epoch of each node: all have had one of their own, primaries first.
-fn epochs(plan: &Plan, cluster: &ClusterPlan) -> Vec<u64> {
-    let mut epochs = vec![0; plan.nodes.len()];
-    let mut last = 0;
-    for primaries in [true, false] {
-        for ((id, epoch), node) in ids(plan).zip(&mut epochs).zip(&plan.nodes) {
-            if node.replica_of.is_none() == primaries && !cluster.is_alone(id) {
-                last += 1;
-                *epoch = last;
-            }
-        }
-    }
-    epochs
-}
-
-/// `first-last`, or the only one.
-pub(super) fn range((first, last): (HashSlot, HashSlot)) -> String {
-    if first == last {
-        first.0.to_string()
-    } else {
-        format!("{}-{}", first.0, last.0)
-    }
 }
 
 /// The `nodes.conf` that a node finds when it is started first (`clusterSaveConfig`,
@@ -59,38 +26,11 @@ pub(super) fn nodes_conf(
     me: NodeId,
     with_shards: bool,
 ) -> String {
-    let epochs = epochs(plan, cluster);
-    let mut lines = Vec::new();
-    for ((node, ports), epoch) in ids(plan).zip(ports).zip(&epochs) {
-        if !cluster.are_acquainted(me, node) {
-            continue;
-        }
-        let root = plan.root_of(node);
-        let port = ports.proxy;
+    config_files::nodes_conf(plan, cluster, me, with_shards, |node| {
+        let ports = ports[usize::from(node.0)];
         let bus = ports.bus.map_or(0, |bus| bus.proxy);
-        let shard = match with_shards {
-            true => format!(",,shard-id={}", shard_id(root)),
-            false => String::new(),
-        };
-        let (role, primary) = match root == node {
-            true => ("master", "-".to_owned()),
-            false => ("slave", cluster_id(root)),
-        };
-        let myself = if node == me { "myself," } else { "" };
-        let id = cluster_id(node);
-        let mut line = format!(
-            "{id} 127.0.0.1:{port}@{bus}{shard} {myself}{role} {primary} 0 0 {epoch} connected"
-        );
-        for slots in &cluster.slots[usize::from(node.0)] {
-            line.push(' ');
-            line.push_str(&range(*slots));
-        }
-        lines.push(line);
-    }
-    let greatest = epochs.iter().max().copied().unwrap_or(0);
-    let current = if cluster.is_alone(me) { 0 } else { greatest };
-    lines.push(format!("vars currentEpoch {current} lastVoteEpoch 0"));
-    lines.join("\n") + "\n"
+        format!("127.0.0.1:{}@{bus}", ports.proxy)
+    })
 }
 
 /// Writes down what each node of a cluster is, if there is one.
@@ -157,41 +97,12 @@ pub(super) fn directives(
     bus: BusPorts,
     binary: &Binary,
 ) -> Vec<String> {
-    let yes = |on: bool| if on { "yes" } else { "no" };
     let mut lines = vec![
         "cluster-enabled yes".to_owned(),
         "cluster-config-file nodes.conf".to_owned(),
         "cluster-announce-ip 127.0.0.1".to_owned(),
         format!("cluster-announce-port {}", ports.proxy),
         format!("cluster-announce-bus-port {}", bus.proxy),
-        format!(
-            "cluster-node-timeout {}",
-            millis(config.cluster_node_timeout)
-        ),
-        format!(
-            "cluster-replica-validity-factor {}",
-            config.cluster_replica_validity_factor
-        ),
-        format!(
-            "cluster-replica-no-failover {}",
-            yes(config.cluster_replica_no_failover)
-        ),
-        format!(
-            "cluster-require-full-coverage {}",
-            yes(config.cluster_require_full_coverage)
-        ),
-        format!(
-            "cluster-allow-reads-when-down {}",
-            yes(config.cluster_allow_reads_when_down)
-        ),
-        format!(
-            "cluster-allow-replica-migration {}",
-            yes(config.cluster_allow_replica_migration)
-        ),
-        format!(
-            "cluster-migration-barrier {}",
-            config.cluster_migration_barrier
-        ),
         // What nodes say of failures and votes.
         "loglevel verbose".to_owned(),
     ];
@@ -199,10 +110,10 @@ pub(super) fn directives(
         // By default it is the server's own port and 10000, which may be taken, or too large.
         lines.push(format!("cluster-port {}", bus.own));
     }
-    if binary.is_at_least(8, 1) {
-        let timeout = millis(config.cluster_manual_failover_timeout);
-        lines.push(format!("cluster-manual-failover-timeout {timeout}"));
-    }
+    lines.extend(config_files::cluster_settings(
+        config,
+        binary.is_at_least(8, 1),
+    ));
     lines
 }
 

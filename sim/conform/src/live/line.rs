@@ -6,7 +6,7 @@ use crate::answer::Resp;
 use tokio::net::TcpStream;
 
 use super::carry::{read, write_all};
-use super::wire::{Decoder, encode};
+use rebound_host::resp::{Decoder, encode};
 
 /// A connection to a server.
 pub struct Line {
@@ -44,7 +44,7 @@ impl Line {
     pub(crate) async fn hear(&mut self) -> std::io::Result<Resp> {
         let mut buffer = [0; 16 * 1024];
         loop {
-            let reply = self.decoder.next();
+            let reply = self.decoder.next_frame();
             let reply =
                 reply.map_err(|why| std::io::Error::new(std::io::ErrorKind::InvalidData, why))?;
             if let Some(reply) = reply {
@@ -90,7 +90,7 @@ mod tests {
             while asked < 3 {
                 let length = read(&stream, &mut buffer).await.expect("bytes");
                 decoder.push(&buffer[..length]);
-                while let Some(_request) = decoder.next().expect("RESP") {
+                while let Some(_request) = decoder.next_frame().expect("RESP") {
                     asked += 1;
                 }
             }

@@ -38,7 +38,6 @@ mod server;
 mod stage;
 mod stagger;
 mod views;
-mod wire;
 
 pub use binary::Binary;
 pub use drive::{LiveRun, drive};

@@ -20,7 +20,7 @@ use super::door::Door;
 use super::script::{Answered, Script};
 use super::sentinels;
 use super::stage::{Stage, letter};
-use super::wire::Decoder;
+use rebound_host::resp::Decoder;
 
 /// What two servers say while they shake hands.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -353,7 +353,7 @@ fn asked(link: &Link, bytes: &[u8]) -> Vec<Said> {
     let mut decoder = link.asks.borrow_mut();
     decoder.push(bytes);
     let mut said = Vec::new();
-    while let Ok(Some(request)) = decoder.next() {
+    while let Ok(Some(request)) = decoder.next_frame() {
         let Resp::Array(words) = request else {
             continue;
         };
@@ -386,7 +386,7 @@ fn answered(link: &Link, bytes: &[u8]) -> Vec<Said> {
     }
     let mut decoder = link.answers.borrow_mut();
     decoder.push(bytes);
-    while let Ok(Some(reply)) = decoder.next() {
+    while let Ok(Some(reply)) = decoder.next_frame() {
         let text = match &reply {
             Resp::Simple(text) => format!("+{}", text.split(' ').next().unwrap_or(text)),
             Resp::Error(text) => format!("-{text}"),

@@ -168,7 +168,11 @@ impl Script {
             }
             Action::Restart(node) => self.restart(node),
             Action::Sentinel(which, ref action) => sentinels::act(self, which, action),
-            Action::Operator(..) | Action::Point(..) | Action::Slow(..) | Action::HostDown(..) => {
+            Action::Operator(..)
+            | Action::Point(..)
+            | Action::Slow(..)
+            | Action::HostDown(..)
+            | Action::JumpClock(..) => {
                 stage.fail("the timeline has a step that cannot run on real servers".to_owned());
             }
         }

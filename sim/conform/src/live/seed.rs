@@ -63,6 +63,7 @@ fn lasting(action: &Action, lasts: Duration) -> Action {
         | Action::Sentinel(..)
         | Action::Reset(_)
         | Action::Crash(_, None)
+        | Action::JumpClock(..)
         | Action::Restart(_)) => other,
     }
 }

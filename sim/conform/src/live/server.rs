@@ -9,9 +9,8 @@ use std::process::{Child, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::SystemTime;
 
-use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};
-use rebound_sim::valkey::{Command, Config, NodeId, Persistence};
+use rebound_sim::valkey::{Command, NodeId, Persistence};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::binary::Binary;
@@ -380,45 +379,6 @@ fn configuration(
     ports: Ports,
     since_7_0: bool,
 ) -> Vec<String> {
-    // Each is named, so that a new one does not compile until it is written here or refused.
-    let Config {
-        hz,
-        repl_ping_replica_period,
-        repl_timeout,
-        repl_diskless_sync_delay,
-        repl_backlog_size,
-        replica_serve_stale_data,
-        replica_read_only,
-        replica_priority,
-        min_replicas_to_write,
-        min_replicas_max_lag,
-        timeout,
-        maxclients,
-        shutdown_timeout,
-        // `formation::directives` writes these.
-        cluster_node_timeout: _,
-        cluster_manual_failover_timeout: _,
-        cluster_replica_validity_factor: _,
-        cluster_replica_no_failover: _,
-        cluster_allow_replica_migration: _,
-        cluster_migration_barrier: _,
-        cluster_require_full_coverage: _,
-        cluster_allow_reads_when_down: _,
-        // What is dropped here is refused by `undrivable`, but for `persistence`, which decides
-        // what is saved.
-        requirepass: _,
-        primaryauth: _,
-        dual_channel_replication_enabled: _,
-        service_time: _,
-        turn_time: _,
-        snapshot_save: _,
-        snapshot_load: _,
-        boot: _,
-        dataset_load: _,
-        persistence: _,
-    } = &plan.config;
-    let yes = |on: &bool| if *on { "yes" } else { "no" };
-    let seconds = |span: &Duration| span.as_nanos() / 1_000_000_000;
     let mut lines = vec![
         match ports.from {
             // It dials from the first address on which it listens.
@@ -432,25 +392,13 @@ fn configuration(
         format!("dir {}", quoted(folder)),
         "replica-announce-ip 127.0.0.1".to_owned(),
         format!("replica-announce-port {}", ports.proxy),
-        format!("hz {hz}"),
-        format!("repl-ping-replica-period {repl_ping_replica_period}"),
-        format!("repl-timeout {}", seconds(repl_timeout)),
-        format!(
-            "repl-diskless-sync-delay {}",
-            seconds(repl_diskless_sync_delay)
-        ),
-        format!("repl-backlog-size {repl_backlog_size}"),
-        format!("replica-serve-stale-data {}", yes(replica_serve_stale_data)),
-        format!("replica-read-only {}", yes(replica_read_only)),
-        format!("replica-priority {replica_priority}"),
-        format!("min-replicas-to-write {min_replicas_to_write}"),
-        format!("min-replicas-max-lag {}", seconds(min_replicas_max_lag)),
-        format!("timeout {}", seconds(timeout)),
-        format!("maxclients {maxclients}"),
     ];
+    lines.extend(rebound_host::config_files::node_settings(
+        &plan.config,
+        since_7_0,
+    ));
     if since_7_0 {
         lines.push("enable-debug-command no".to_owned());
-        lines.push(format!("shutdown-timeout {}", seconds(shutdown_timeout)));
         lines.extend(ports.from.map(|from| format!("bind-source-addr {from}")));
     }
     lines
@@ -470,6 +418,8 @@ fn quoted(path: &std::path::Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rebound_engine::Duration;
+    use rebound_sim::valkey::Config;
 
     fn written(config: Config, since_7_0: bool) -> Vec<String> {
         let plan = NodePlan {

@@ -135,6 +135,7 @@ fn when(plan: &Plan, trigger: Trigger) -> Value {
         Trigger::Demoted(node) => (node, "becomes", "replica"),
         Trigger::Sends(node, message) => (node, "sends", name(message)),
         Trigger::Receives(node, message) => (node, "receives", name(message)),
+        Trigger::Real(_) => unreachable!("a search does not add triggers for real servers"),
         Trigger::Says(who, what) => {
             let who = who.map_or("sentinel".to_owned(), |one| format!("sentinel/{}", one.0));
             return json!({"node": who, "says": what.name()});

@@ -447,9 +447,9 @@ macro_rules! checks {
         }
 
         /// No id is without its check; `BudgetExceeded` is what a run says, or any check that
-        /// cannot decide.
+        /// cannot decide, and the world reports `ServerCrash`.
         const _: fn(CheckId) = |check| match check {
-            $(CheckId::$Check)|* | CheckId::BudgetExceeded => {}
+            $(CheckId::$Check)|* | CheckId::BudgetExceeded | CheckId::ServerCrash => {}
         };
     };
 }

@@ -147,6 +147,8 @@ pub enum Cause {
     DeadPrimary,
     /// The replica's primary is running, and the link to it never came up.
     NeverSynced,
+    /// A real server or one of its children ended abnormally.
+    ServerCrashed,
 }
 
 impl Cause {
@@ -200,6 +202,7 @@ impl Cause {
             Cause::NoOrder => CheckId::Linearizability,
             Cause::Stopped | Cause::Undecided => CheckId::BudgetExceeded,
             Cause::DeadPrimary | Cause::NeverSynced => CheckId::OrphanedReplica,
+            Cause::ServerCrashed => CheckId::ServerCrash,
         }
     }
 

@@ -71,7 +71,7 @@ impl CheckConfig {
             CheckId::StaleRead => self.stale_read.enabled,
             CheckId::Linearizability => self.linearizability.enabled,
             CheckId::OrphanedReplica => self.orphaned_replica.enabled,
-            CheckId::BudgetExceeded => true,
+            CheckId::BudgetExceeded | CheckId::ServerCrash => true,
         }
     }
 

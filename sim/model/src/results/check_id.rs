@@ -64,6 +64,8 @@ pub enum CheckId {
     // New checks go last, which keeps the discriminants of the released ones.
     /// A replica does not replicate at the end of the run, although its shard has a primary.
     OrphanedReplica,
+    /// A real server crashed or failed an assertion.
+    ServerCrash,
 }
 
 impl CheckId {

@@ -66,6 +66,9 @@ pub struct RunReport {
     /// `clusters of 9.2`; missing if all were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
+    /// The binaries, if the servers were real.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real_servers: Option<crate::real::RealServersReport>,
     /// The model's version.
     pub model: String,
     /// The seed, as a decimal string.
@@ -252,6 +255,8 @@ impl RunReport {
                 count: counts.and_then(|counts| counts.get(&finding.cause)),
             });
         }
+        // A crash usually explains the other findings, although its check comes last.
+        causes.sort_by_key(|alike| alike.findings[0].check != CheckId::ServerCrash);
         causes
     }
 

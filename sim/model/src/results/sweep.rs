@@ -34,6 +34,9 @@ pub struct SweepReport {
     /// `clusters of 9.2`; missing if all were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
+    /// The server binaries, if the nodes were real.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real_servers: Option<crate::real::RealServersReport>,
     /// The model's version.
     pub model: String,
     /// The seeds.

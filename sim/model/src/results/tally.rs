@@ -270,6 +270,7 @@ impl SweepTally {
             scenario_hash: of.scenario_hash,
             behaviour: of.behaviour.to_owned(),
             not_compared: of.not_compared,
+            real_servers: None,
             model: MODEL.to_owned(),
             seeds: SeedSpan {
                 from: of.seeds.start.to_string(),
@@ -450,6 +451,7 @@ mod tests {
             scenario: "s".to_owned(),
             scenario_hash: "0".repeat(32),
             behaviour: "8.0.1".to_owned(),
+            real_servers: None,
             not_compared: None,
             model: MODEL.to_owned(),
             seed: String::new(),

@@ -8,7 +8,13 @@ use crate::valkey::{BEHAVIOURS, Behaviour, CombinationError, Defect, Remedy};
 /// # Errors
 /// A sentence that names the part which is wrong and what is valid instead.
 pub fn behaviour_named(name: &str) -> Result<&'static Behaviour, String> {
-    Behaviour::find(name).map_err(|error| in_words(name, &error))
+    Behaviour::find(name).map_err(|error| {
+        if name.contains('@') {
+            crate::real::binaries_missing(name)
+        } else {
+            in_words(name, &error)
+        }
+    })
 }
 
 /// The defect of that name.

@@ -8,6 +8,9 @@ impl Plan {
     /// of its versions were compared with servers in this mode. The server model page has it rule by
     /// rule.
     pub fn not_compared(&self, behaviour: &Behaviour) -> Option<String> {
+        if behaviour.launcher().is_some() {
+            return None;
+        }
         let own = self.nodes.iter().map(|node| node.behaviour);
         let bases = own.map(|own| own.map_or(behaviour.base, |own| own.base));
         let read_only = |base: &Base| match base {

@@ -1,6 +1,8 @@
 //! Which parts of a scenario can be carried out on real servers, and why the others cannot.
 
-use super::plan::{Action, NodePlan, PathFault, Paths, Plan, Selector, SentinelAction};
+use super::plan::{
+    Action, NodePlan, Occasion, PathFault, Paths, Plan, Selector, SentinelAction, Trigger,
+};
 use super::request::request;
 use super::resolve::is_usual;
 use crate::valkey::{Config, HASH_SLOTS, Persistence};
@@ -108,6 +110,18 @@ pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
     for (place, action) in timeline {
         if let Some(why) = action_cannot(plan, action) {
             cannot(format!("timeline[{place}]"), &why);
+        }
+    }
+    for (place, item) in plan.timeline.iter().enumerate() {
+        if let Occasion::When {
+            trigger: Trigger::Real(_),
+            ..
+        } = item.occasion
+        {
+            cannot(
+                format!("timeline[{place}]"),
+                "this trigger fires only in virtual time",
+            );
         }
     }
     for (place, spec) in plan.faults.specs.iter().enumerate() {
@@ -256,6 +270,7 @@ fn action_cannot(plan: &Plan, action: &Action) -> Option<String> {
         Action::Paths(paths, PathFault::Cut(_) | PathFault::Clog(_) | PathFault::Spike(_), _)
         | Action::Reset(paths) => paths_cannot(plan, paths),
         Action::Slow(..) => Some("a real server cannot be made slower".to_owned()),
+        Action::JumpClock(..) => Some("servers share this machine's clock".to_owned()),
         Action::HostDown(..) => {
             Some("servers run on this machine, which cannot be taken down".to_owned())
         }

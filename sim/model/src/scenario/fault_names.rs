@@ -39,6 +39,7 @@ fn action_name(plan: &Plan, action: &Action) -> String {
         Action::Slow(node, ..) => ("slow", plan.node_name(*node).to_owned()),
         Action::Crash(node, _) => ("crash", plan.node_name(*node).to_owned()),
         Action::HostDown(node, _) => ("host-down", plan.node_name(*node).to_owned()),
+        Action::JumpClock(process, _) => ("jump-clock", plan.names().party(*process)),
         Action::Restart(node) => ("restart", plan.node_name(*node).to_owned()),
     };
     format!("{what}/{whom}")

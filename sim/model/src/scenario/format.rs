@@ -50,6 +50,10 @@ pub struct Scenario {
     pub cluster: Option<Cluster>,
     /// Configuration of all nodes, by the names of valkey.conf.
     pub config: Option<ConfigOverrides>,
+    /// Further valkey.conf settings for all nodes when they are real (`--server`). The model
+    /// ignores them.
+    #[serde(default)]
+    pub server_config: ServerConfig,
     /// The password that nodes with `requirepass` want from real clients in `rebound serve`.
     /// Default: they accept any.
     pub password: Option<String>,
@@ -123,6 +127,9 @@ pub struct Node {
     pub behaviour: Option<BehaviourName>,
     /// Its configuration; overrides the scenario's field by field.
     pub config: Option<ConfigOverrides>,
+    /// Further valkey.conf settings for this node when it is real. They follow the scenario's.
+    #[serde(default)]
+    pub server_config: ServerConfig,
     /// In a cluster, whether it begins as one of its own, without slots, that knows no other node:
     /// `CLUSTER MEET` brings them together. Default false.
     #[serde(default)]
@@ -274,6 +281,10 @@ pub struct Sentinel {
     /// How long it takes a Sentinel to write its configuration file, which it does at every change
     /// before anything else. Default: log-normal, median 2ms, p99 20ms.
     pub config_write: Option<Latency>,
+    /// Further sentinel.conf settings for real Sentinels, such as
+    /// `{"sentinel resolve-hostnames": "no"}`.
+    #[serde(default)]
+    pub server_config: ServerConfig,
 }
 
 /// Something that always happens: `do`, `at` a time or `when` a condition holds.
@@ -316,6 +327,13 @@ pub struct When {
     pub receives: Option<HandoverMessage>,
     /// The Sentinel's log has this event, such as `+switch-master`.
     pub says: Option<String>,
+    /// It has logged a line that contains this text. Needs real servers.
+    pub logs: Option<String>,
+    /// It is about to write a file whose name contains this text, such as `nodes.conf`. Needs real
+    /// servers.
+    pub writes: Option<String>,
+    /// It has just written such a file. Needs real servers.
+    pub wrote: Option<String>,
 }
 
 /// A failover state, as `INFO` names it.
@@ -460,7 +478,19 @@ pub enum Act {
         /// The node.
         node: String,
     },
+    /// A machine's wall clock jumps and stays at the new offset. Needs real servers.
+    JumpClock {
+        /// The node or Sentinel.
+        node: String,
+        /// How far it jumps forward.
+        forward: Option<Duration>,
+        /// How far it jumps back.
+        back: Option<Duration>,
+    },
 }
+
+/// Settings of a real server, by name. A list repeats the setting on several lines.
+pub type ServerConfig = serde_json::Map<String, serde_json::Value>;
 
 /// Paths that are cut or clogged.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]

@@ -20,6 +20,7 @@ mod nearest;
 mod plain;
 mod plan;
 mod policy;
+mod real;
 pub mod request;
 mod resolve;
 mod shell;
@@ -42,6 +43,7 @@ pub use plan::{
     TimelineItem, Trigger, TriggerMessage, WhichSentinel,
 };
 
+pub use real::{Condition, RealPlan, ServerSetting};
 pub use shell::{replay_command, shell_path, shell_word};
 
 #[cfg(test)]

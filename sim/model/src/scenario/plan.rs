@@ -2,10 +2,11 @@
 //! built from; nothing downstream of it can be wrong.
 
 use super::cluster_plan::ClusterPlan;
+use super::real::RealPlan;
 use crate::client::{ClientId, Policy, Workload};
 use crate::guests::Visit;
 use crate::results::{CheckConfig, CheckId};
-use crate::sentinel::{Note as SentinelNote, SentinelCommand, SentinelConfig, SentinelId};
+use crate::sentinel::{Note as SentinelNote, Party, SentinelCommand, SentinelConfig, SentinelId};
 use crate::valkey::{
     Addr, AddressBook, Behaviour, Command, CommandKind, Config, FailoverState, NodeId,
 };
@@ -63,6 +64,8 @@ pub struct Plan {
     pub checks: CheckConfig,
     /// What a sweep is expected to find, per behaviour.
     pub expect: Vec<Expectation>,
+    /// The settings and trigger conditions that only real servers use.
+    pub real: RealPlan,
 }
 
 /// A server.
@@ -204,6 +207,8 @@ pub enum Trigger {
     Receives(NodeId, TriggerMessage),
     /// A Sentinel, or any of them, tells of this.
     Says(Option<SentinelId>, SentinelNote),
+    /// A real server meets the condition at this index of [`RealPlan::conditions`].
+    Real(u16),
 }
 
 /// A message of the hand-over that can be waited for.
@@ -265,6 +270,8 @@ pub enum Action {
     HostDown(NodeId, Duration),
     /// A dead process is started.
     Restart(NodeId),
+    /// The wall clock of a real server's machine jumps by this many nanoseconds.
+    JumpClock(Party, i64),
 }
 
 impl Action {
@@ -281,6 +288,7 @@ impl Action {
             | Action::Slow(..)
             | Action::Crash(..)
             | Action::HostDown(..)
+            | Action::JumpClock(..)
             | Action::Restart(_) => &[],
         }
     }

@@ -7,9 +7,9 @@ use crate::valkey::Behaviour;
 /// The command that tells the story of a run.
 pub fn replay_command(plan: &Plan, behaviour: &Behaviour, seed: u64) -> String {
     format!(
-        "rebound replay {} --seed {seed} --behaviour {}",
+        "rebound replay {} --seed {seed} {}",
         shell_path(plan.visit.as_ref().map_or(&plan.path, |visit| visit.file())),
-        shell_word(behaviour.name)
+        behaviour.options()
     )
 }
 

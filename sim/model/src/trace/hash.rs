@@ -2,7 +2,7 @@
 
 use rebound_engine::{Hashed, MOST_BYTES, Time};
 use rebound_net::{ConnId, HostId};
-use xxhash_rust::xxh3::Xxh3;
+use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 use super::event::Event;
 use crate::client::{self, ClientId};
@@ -40,6 +40,11 @@ impl TraceHash {
     /// Takes in one record.
     pub fn absorb(&mut self, at: Time, event: &Event) {
         self.absorb_parts(at, &(), &(), event);
+    }
+
+    /// Absorbs a line of a real server's log.
+    pub(crate) fn absorb_log(&mut self, at: Time, host: HostId, line: &str) {
+        self.absorb_parts(at, &u8::MAX, &host, &xxh3_64(line.as_bytes()));
     }
 
     /// The same as of an [`Event::Net`] with this note.

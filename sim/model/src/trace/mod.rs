@@ -6,6 +6,7 @@ mod hash;
 use crate::results::Finding;
 use crate::valkey::Message;
 use rebound_engine::Time;
+use rebound_net::HostId;
 
 pub use event::{Event, FaultKind, Record};
 pub use hash::TraceHash;
@@ -42,6 +43,9 @@ pub trait Sink {
 
     /// Takes note of a message that is sent, if it wants to.
     fn sent(&mut self, _: &Sending) {}
+
+    /// Receives a line of a real server's log. The line is raw text from the server.
+    fn log(&mut self, _at: Time, _host: HostId, _line: &str) {}
 }
 
 /// A run's sink, and what it wants. The model is compiled for all sinks at once.
@@ -78,6 +82,12 @@ impl<'a> Listener<'a> {
     #[inline(never)]
     fn pass(&mut self, at: Time, event: &Event) {
         self.sink.record(&Record { at, event: *event });
+    }
+
+    pub(crate) fn log(&mut self, at: Time, host: HostId, line: &str) {
+        if self.wants_records() {
+            self.sink.log(at, host, line);
+        }
     }
 
     pub(crate) fn sent(&mut self, sending: &Sending) {

@@ -63,7 +63,7 @@ impl AddressBook {
     /// it has one (`clusterNodePreferredEndpoint`, 7.0 on, with `cluster-preferred-endpoint-type
     /// hostname`). Nodes reach each other at [`AddressBook::of`].
     #[inline]
-    pub(crate) fn endpoint(&self, node: NodeId) -> Addr {
+    pub fn endpoint(&self, node: NodeId) -> Addr {
         self.endpoints[usize::from(node.0)]
     }
 
@@ -92,6 +92,11 @@ impl AddressBook {
     /// The entry of `addr`.
     pub fn entry(&self, addr: Addr) -> &AddressEntry {
         &self.entries[usize::from(addr.0)]
+    }
+
+    /// Returns whether the book has an entry for `addr`.
+    pub fn contains(&self, addr: Addr) -> bool {
+        usize::from(addr.0) < self.entries.len()
     }
 
     /// The server that listens at `addr`.

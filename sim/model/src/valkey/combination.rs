@@ -141,7 +141,7 @@ impl Behaviour {
             let known = BEHAVIOURS.iter().find(known);
             known.or_else(|| Behaviour::of_release(name))
         };
-        if let Some(known) = is(name) {
+        if let Some(known) = is(name).or_else(|| crate::real::registered(name)) {
             return Ok(known);
         }
         let mut parts = name.split('+');

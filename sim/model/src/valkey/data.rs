@@ -47,7 +47,7 @@ impl ElementLog {
     }
 
     /// Keeps the values of a reply.
-    pub(super) fn keep(&mut self, values: impl Iterator<Item = Value>) -> Elements {
+    pub fn keep(&mut self, values: impl Iterator<Item = Value>) -> Elements {
         let first = self.0.len();
         self.0.extend(values);
         Elements {

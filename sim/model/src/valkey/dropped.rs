@@ -35,6 +35,19 @@ pub struct Dropped {
 }
 
 impl Dropped {
+    /// Returns the writes that `old` has and `new` lacks, if any. Each is paired with its
+    /// replication offset.
+    pub fn between(
+        at: Time,
+        how: Replaced,
+        old: (u64, &Data),
+        new: (u64, &Data),
+    ) -> Option<Dropped> {
+        let mut dropped = DroppedWrites::default();
+        dropped.note((at, how), old, new);
+        dropped.0.pop()
+    }
+
     /// Whether a write was among them.
     pub fn has(&self, write: WriteId) -> bool {
         let word = self.writes.get((write.0 / 64) as usize);

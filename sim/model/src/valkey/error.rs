@@ -238,6 +238,8 @@ errors! {
     Arity = "-ERR wrong number of arguments",
     /// What a real client reads before its connection is closed, above `maxclients`.
     MaxClients = "-ERR max number of clients reached",
+    /// An error of a real server that the model has no text for.
+    Other = "-ERR (an error that the model does not know)",
 }
 
 hashed!(list ErrorKind);

@@ -477,6 +477,13 @@ pub enum Message {
     Snapshot(SnapshotId),
     /// On the cluster bus.
     Bus(BusMessage),
+    /// Bytes between two real servers. The driver keeps them.
+    Bytes {
+        /// How many.
+        len: u32,
+        /// Their checksum, which stands for them in the trace hash.
+        sum: u32,
+    },
 }
 
 hashed!(enum Message {
@@ -485,6 +492,7 @@ hashed!(enum Message {
     Stream(stream_entry),
     Snapshot(snapshot_id),
     Bus(bus_message),
+    Bytes { len, sum },
 });
 
 impl Message {
@@ -501,7 +509,9 @@ impl Message {
     pub const fn number(&self) -> Option<u32> {
         match self {
             Message::Request(Request { tag, .. }) | Message::Reply { tag, .. } => tag.number(),
-            Message::Stream(_) | Message::Snapshot(_) | Message::Bus(_) => None,
+            Message::Stream(_) | Message::Snapshot(_) | Message::Bus(_) | Message::Bytes { .. } => {
+                None
+            }
         }
     }
 }

@@ -16,12 +16,19 @@ impl Session<'_> {
     /// Something happened in the network.
     #[inline(never)]
     pub(super) fn net_event(&mut self, event: NetEvent, agenda: &mut Pending) {
-        match self.state.net.handle(agenda, event) {
-            None => {}
-            Some(Notice::Arrivals(conn, side)) => self.arrivals(conn, side, agenda),
-            Some(Notice::Accepted(conn)) => self.accepted(conn, agenda),
-            Some(Notice::Connected(conn)) => self.connected(conn, agenda),
-            Some(Notice::ConnectFailed(conn, why)) => self.connect_failed(conn, why, agenda),
+        if let Some(notice) = self.state.net.handle(agenda, event) {
+            self.notice(notice, agenda);
+        }
+    }
+
+    /// Passes a notice of the network to a modelled process.
+    #[inline(always)]
+    pub(super) fn notice(&mut self, notice: Notice, agenda: &mut Pending) {
+        match notice {
+            Notice::Arrivals(conn, side) => self.arrivals(conn, side, agenda),
+            Notice::Accepted(conn) => self.accepted(conn, agenda),
+            Notice::Connected(conn) => self.connected(conn, agenda),
+            Notice::ConnectFailed(conn, why) => self.connect_failed(conn, why, agenda),
         }
     }
 

@@ -6,7 +6,7 @@
 use crate::client::ClientId;
 use crate::sentinel::SentinelId;
 use crate::valkey::NodeId;
-use rebound_net::{ConnId, NetEvent, Side};
+use rebound_net::{ConnId, HostId, NetEvent, Side};
 
 /// What is pending in a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -33,6 +33,8 @@ pub(super) enum Event {
     FaultOver(u16),
     /// A dead process is started.
     Boot(NodeId),
+    /// The next turn of the real process at a host.
+    RealWake(HostId),
 }
 
 /// An event in two words: what, and to whom.
@@ -63,6 +65,7 @@ enum What {
     SentinelWake,
     SentinelBoot,
     SentinelReady,
+    RealWake,
 }
 
 impl From<NetEvent> for Packed {
@@ -100,6 +103,7 @@ impl From<Event> for Packed {
             Event::Timeline(item) => (What::Timeline, u64::from(item)),
             Event::Fault(fault) => (What::Fault, u64::from(fault)),
             Event::FaultOver(fault) => (What::FaultOver, u64::from(fault)),
+            Event::RealWake(host) => (What::RealWake, u64::from(host.0)),
             Event::Boot(node) => (What::Boot, u64::from(node.0)),
         };
         Packed { what, whom }
@@ -134,6 +138,7 @@ impl Packed {
             What::Timeline => Event::Timeline(small),
             What::Fault => Event::Fault(small),
             What::FaultOver => Event::FaultOver(small),
+            What::RealWake => Event::RealWake(HostId(self.whom as u32)),
             What::Boot => Event::Boot(NodeId(small)),
             What::SentinelWake => Event::SentinelWake(SentinelId((self.whom >> 16) as u8), small),
             What::SentinelReady => Event::SentinelReady(SentinelId((self.whom >> 16) as u8), small),

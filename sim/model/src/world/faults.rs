@@ -2,8 +2,9 @@
 //! everything heals.
 
 use super::{Event, Pending, Session};
+use crate::real;
 use crate::scenario::{Action, PathFault, Paths, Plan, fault_names};
-use crate::sentinel::SentinelId;
+use crate::sentinel::{Party, SentinelId};
 use crate::trace::{Event as TraceEvent, FaultKind};
 use crate::valkey::{NodeId, Way};
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
@@ -240,6 +241,7 @@ impl Session<'_> {
                 self.lasting(Undo::HostUp(id), lasts.unwrap_or(own), agenda);
             }
             Action::Restart(node) => self.restart(node, agenda),
+            Action::JumpClock(process, nanos) => self.jump_clock(process, nanos, agenda),
         }
     }
 
@@ -344,6 +346,10 @@ impl Session<'_> {
     }
 
     fn forget_process(&mut self, id: NodeId) {
+        if self.is_real() {
+            self.kill_real(Party::Node(id));
+            self.node(id).alive = false;
+        }
         let node = &mut self.state.nodes[usize::from(id.0)];
         if node.alive {
             node.alive = false;
@@ -390,7 +396,11 @@ impl Session<'_> {
                 if node.process == process {
                     node.stopped -= 1;
                     self.trace_node(FaultKind::Healed, FaultKind::Pause, id, agenda);
-                    self.node_ready(id, agenda);
+                    if self.is_real() {
+                        self.real_input(Party::Node(id), real::Input::Continue, agenda);
+                    } else {
+                        self.node_ready(id, agenda);
+                    }
                 }
             }
             Undo::Listen(id) => {

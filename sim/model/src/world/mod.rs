@@ -16,6 +16,7 @@ mod nodes;
 mod outages;
 mod pops;
 mod prefetch;
+mod real;
 mod recorder;
 mod runner;
 mod sentinel;
@@ -36,6 +37,7 @@ use self::event::{Event, Packed};
 use self::faults::Active;
 use self::guests::GuestPort;
 use self::nodes::Node;
+use self::real::RealServers;
 use self::recorder::Recorder;
 use self::sentinel::SentinelPort;
 use self::timeline::Waiting;
@@ -91,6 +93,8 @@ pub(crate) struct State {
     sentinel_effects: Vec<sentinel_model::Effect>,
     /// Slots for which the present client has dialled an address that does not resolve.
     unresolved: Vec<client::ConnSlot>,
+    /// The processes that run in place of `Node::server` and the modelled Sentinels, if any.
+    real: Option<Box<RealServers>>,
 }
 
 /// A run in progress: the state, and where its records go.
@@ -179,6 +183,7 @@ impl rebound_engine::World for Session<'_> {
     #[inline]
     fn handle(&mut self, event: Packed, agenda: &mut Pending) {
         match event.unpack() {
+            Event::Net(event) if self.is_real() => self.real_net_event(event, agenda),
             Event::Net(NetEvent::Arrives(conn, Side::Acceptor)) => {
                 self.arrives::<true>(conn, agenda)
             }
@@ -197,6 +202,7 @@ impl rebound_engine::World for Session<'_> {
             Event::Timeline(item) => self.timeline_item(item, agenda),
             Event::Fault(fault) => self.drawn_fault(fault, agenda),
             Event::FaultOver(index) => self.end_fault(index, agenda),
+            Event::RealWake(host) => self.real_wake(host, agenda),
             Event::Boot(node) => self.boot(node, true, agenda),
         }
     }

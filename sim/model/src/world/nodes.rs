@@ -4,7 +4,9 @@ use super::bus::{Bus, NodeChance};
 use super::guests::GuestPort;
 use super::prefetch::EFFECTS_AHEAD;
 use super::{Event, Pending, Session, State, transmit};
+use crate::real;
 use crate::scenario::{Trigger, TriggerMessage};
+use crate::sentinel::Party;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use crate::valkey::{
     Behaviour, Clock, Command, CommandKind, Config, ConnSlot, Effect, FailoverState, Input, LinkNo,
@@ -180,9 +182,10 @@ impl Session<'_> {
         if self.node(id).alive || self.node(id).down > 0 {
             return;
         }
-        let start = match restarted {
-            true => Start::Now,
-            false => self.started_earlier(id, agenda),
+        let start = if restarted || self.is_real() {
+            Start::Now
+        } else {
+            self.started_earlier(id, agenda)
         };
         let primary = self.state.plan.nodes[usize::from(id.0)]
             .replica_of
@@ -199,6 +202,10 @@ impl Session<'_> {
                     to: host,
                 },
             );
+        }
+        if self.is_real() {
+            self.node(id).alive = true;
+            return self.start_real(Party::Node(id), agenda);
         }
         let listens = self.node(id).refusing == 0;
         self.state.net.listen(host, listens);
@@ -539,6 +546,10 @@ impl Session<'_> {
         if !node.alive {
             return;
         }
+        if self.is_real() {
+            return self.real_input(Party::Node(id), real::Input::Command(command), agenda);
+        }
+        let node = self.node(id);
         node.operator.push(command.kind());
         let tag = operators_tag(node.operator.len() - 1);
         node.server.operator(tag, command);
@@ -548,7 +559,7 @@ impl Session<'_> {
     /// Checks whether a trigger waits for what a server has just become. A replica notes its role
     /// whenever its link changes, too, and has become nothing then.
     #[inline]
-    fn state_triggers(&mut self, node: NodeId, note: NodeNote, agenda: &mut Pending) {
+    pub(super) fn state_triggers(&mut self, node: NodeId, note: NodeNote, agenda: &mut Pending) {
         if let NodeNote::Failover { state, .. } = note {
             self.trigger(Trigger::FailoverState(node, state), agenda);
         } else if let NodeNote::Role { role, .. } = note

@@ -8,6 +8,7 @@ use super::{Pending, Session, State};
 use crate::check::{Ending, Found, NodeAtEnd, Unfinished};
 use crate::client::ClientId;
 use crate::guests::{Guests, Visit};
+use crate::real::RealServersReport;
 use crate::results::{
     BudgetStop, Cause, CheckId, Clients, Finding, FindingData, GroupTally, MODEL, Resyncs,
     RunReport, ServiceKind, StepReport, Verdict, Writes,
@@ -28,6 +29,9 @@ pub struct Runner {
 impl Runner {
     /// Builds the world of `plan`, in which nodes follow `behaviour` unless the plan binds them to
     /// another.
+    ///
+    /// If the behaviour stands for [real servers](crate::real), all nodes are real, and a run that
+    /// cannot continue unwinds with a [`ServerError`](crate::real::ServerError).
     pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour) -> Runner {
         let mut agenda = Agenda::new(plan.tie_break);
         let state = State::new(plan.clone(), behaviour, &mut agenda.chooser);
@@ -132,7 +136,7 @@ impl Runner {
         if let Some(choices) = &self.plan.choices {
             self.agenda.chooser.follow(choices, self.plan.unnamed);
         }
-        self.play(Some(GuestPort::new(guests)), sink);
+        self.play(seed, Some(GuestPort::new(guests)), sink);
     }
 
     fn go(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
@@ -141,12 +145,17 @@ impl Runner {
         let port = guests
             .as_mut()
             .map(|guests| GuestPort::new(guests.as_mut()));
-        let stop = self.play(port, sink);
+        let stop = self.play(seed, port, sink);
         self.end(stop);
         self.report(seed, stop)
     }
 
-    fn play<'a>(&'a mut self, guests: Option<GuestPort<'a>>, sink: &'a mut dyn Sink) -> Stop {
+    fn play<'a>(
+        &'a mut self,
+        seed: u64,
+        guests: Option<GuestPort<'a>>,
+        sink: &'a mut dyn Sink,
+    ) -> Stop {
         self.state.reset();
         self.state.recorder.checks.keep(sink.findings());
         let limits = self.plan.limits;
@@ -155,8 +164,15 @@ impl Runner {
             sink: Listener::new(sink),
             guests,
         };
+        if session.is_real() {
+            session.begin_real(seed, &mut self.agenda);
+        }
         session.begin(&mut self.agenda);
-        self.agenda.run(&mut session, &limits)
+        let stop = self.agenda.run(&mut session, &limits);
+        if session.is_real() {
+            session.finish_real(&mut self.agenda);
+        }
+        stop
     }
 
     /// Ends the counts of guests. Returns the commands for which they had waited too long when they
@@ -275,6 +291,12 @@ impl Runner {
                 .collect(),
             unfinished,
         };
+        let finals = state.real.iter().flat_map(|real| &real.finals);
+        for (node, real) in ending.nodes.iter_mut().zip(finals) {
+            node.data = &real.data;
+            node.dropped = &real.dropped;
+            node.is_primary = real.is_primary;
+        }
         if budget.is_some() {
             // Stopped before the end: only who has waited for too long already is stuck.
             let within = self.plan.checks.stuck_client.within;
@@ -345,6 +367,7 @@ impl Runner {
             scenario_hash: format!("{:032x}", self.plan.hash),
             behaviour: state.behaviour.name.to_owned(),
             not_compared: self.plan.not_compared(state.behaviour),
+            real_servers: RealServersReport::of(state.behaviour, &self.plan),
             model: MODEL.to_owned(),
             seed: seed.to_string(),
             unmet_choices: Vec::new(),

@@ -6,6 +6,7 @@ use std::collections::{BinaryHeap, VecDeque};
 use super::faults::Undo;
 use super::{Event, Pending, Session};
 
+use crate::real;
 use crate::scenario::{SENTINEL, SentinelAction, SentinelPlan, Trigger, WhichSentinel};
 use crate::sentinel::{
     ConnSlot, Context, Effect, Input, Note, Party, PeerSlot, Sentinel, SentinelId,
@@ -81,6 +82,11 @@ impl SentinelPort {
         self.sentinel.reset();
     }
 
+    /// Returns whether a fault holds the process stopped.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.stopped > 0
+    }
+
     fn forget_process(&mut self) {
         let SentinelPort {
             sentinel: _,
@@ -123,6 +129,9 @@ impl Session<'_> {
             return;
         }
         port.alive = true;
+        if self.is_real() {
+            return self.start_real(Party::Sentinel(id), agenda);
+        }
         self.state.net.listen(host, true);
         self.sentinel_input(id, Input::Start, agenda);
     }
@@ -342,7 +351,12 @@ impl Session<'_> {
         match *action {
             SentinelAction::Commands(ref commands) => {
                 for command in commands {
-                    self.sentinel_input(id, Input::Command(*command), agenda);
+                    if self.is_real() {
+                        let input = real::Input::SentinelCommand(*command);
+                        self.real_input(Party::Sentinel(id), input, agenda);
+                    } else {
+                        self.sentinel_input(id, Input::Command(*command), agenda);
+                    }
                 }
             }
             SentinelAction::Pause(own) => {
@@ -387,6 +401,9 @@ impl Session<'_> {
         if stopped {
             return;
         }
+        if self.is_real() {
+            return self.real_input(Party::Sentinel(id), real::Input::Continue, agenda);
+        }
         if std::mem::take(&mut self.port(id).is_late) {
             self.sentinel_turn(id, Input::Wake, agenda);
         }
@@ -416,7 +433,7 @@ impl Session<'_> {
     }
 
     /// The process dies; its kernel goes on and resets its connections.
-    fn kill_sentinel(&mut self, id: SentinelId, agenda: &mut Pending) {
+    pub(super) fn kill_sentinel(&mut self, id: SentinelId, agenda: &mut Pending) {
         let host = self.state.plan.sentinel_host(id);
         self.trace_sentinel(id, Note::Dies, agenda.now());
         self.state.net.listen(host, false);
@@ -425,6 +442,9 @@ impl Session<'_> {
     }
 
     fn end_process(&mut self, id: SentinelId) {
+        if self.is_real() {
+            self.kill_real(Party::Sentinel(id));
+        }
         let port = self.port(id);
         if port.alive {
             port.sentinel.crash();

@@ -7,10 +7,12 @@ use super::clients::ClientPort;
 use super::faults::fault_streams;
 use super::names::Led;
 use super::nodes::Node;
+use super::real::RealServers;
 use super::sentinel::SentinelPort;
 use super::{Event, Pending, Recorder, Session, State};
 use crate::check::Checks;
 use crate::client::{Backoff, Client, ClientId, ClientSpec, ClientStreams, Input};
+use crate::real::can_judge;
 use crate::scenario::{PathPlan, Plan};
 use crate::sentinel::{Hellos, Party, SentinelId};
 use crate::valkey::{
@@ -194,6 +196,9 @@ impl State {
             .map(|client| client_port(&plan, ClientId(client), chooser))
             .collect();
         let fault_streams = fault_streams(&plan, chooser);
+        let launcher = behaviour.launcher();
+        let real = launcher.map(|launcher| Box::new(RealServers::new(launcher, &plan, chooser)));
+        let judged = |check| launcher.is_none() || can_judge(&plan, check);
         State {
             behaviour,
             net,
@@ -217,11 +222,12 @@ impl State {
             drawn: Vec::new(),
             fault_streams,
             healed: false,
-            recorder: Recorder::new(&plan, Checks::new(&plan, |_| true)),
+            recorder: Recorder::new(&plan, Checks::new(&plan, judged)),
             node_effects: Vec::new(),
             client_effects: Vec::new(),
             sentinel_effects: Vec::new(),
             unresolved: Vec::new(),
+            real,
             plan,
         }
     }
@@ -258,6 +264,7 @@ impl State {
             client_effects,
             sentinel_effects,
             unresolved,
+            real,
         } = self;
         net.reset();
         for (index, node) in nodes.iter_mut().enumerate() {
@@ -288,6 +295,9 @@ impl State {
         client_effects.clear();
         sentinel_effects.clear();
         unresolved.clear();
+        if let Some(real) = real {
+            real.reset();
+        }
     }
 }
 

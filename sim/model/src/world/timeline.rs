@@ -121,7 +121,7 @@ impl Session<'_> {
         };
         let too_late = state.healed.then_some(Problem::AfterHealing);
         match *action {
-            Action::Point(..) => None,
+            Action::Point(..) | Action::JumpClock(..) => None,
             Action::Operator(id, _) => not_serving(id),
             Action::Restart(id) if node(id).down > 0 => Some(Problem::HostIsDown(id)),
             Action::Restart(id) => {

@@ -2,14 +2,15 @@
 //! brings becomes bytes. It does no I/O and reads no clock.
 
 mod execution;
+mod relay;
 mod replies;
 
 use std::collections::BTreeMap;
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_net::Closing;
 use rebound_sim::client::{ConnSlot, Effect, Input};
-use rebound_sim::guests::{Effects, Guests};
+use rebound_sim::guests::{Effects, Guests, RealReply, RealServer};
 use rebound_sim::sentinel::Survey;
 use rebound_sim::trace::Sink;
 use rebound_sim::valkey::{Addr, CallId, Command, CommandKind, Request, Tag};
@@ -17,6 +18,7 @@ use rebound_sim::world::Runner;
 use xxhash_rust::xxh3::Xxh3;
 
 use self::execution::Prepared;
+use self::relay::Relay;
 use crate::commands::{Client, Mode, Side, lookup};
 use crate::hindsight::Hindsight;
 use crate::resp::{Frame, Word};
@@ -24,6 +26,12 @@ use crate::session::Recorded;
 use crate::setting::Setting;
 use crate::step::Action;
 use crate::transcript::{Closer, Connection, Exchange, Moment, Subscription, Transcript};
+
+/// The commands whose subcommands do not read or write an application's data.
+const ADMINISTRATIVE: [&str; 11] = [
+    "acl", "client", "cluster", "command", "config", "function", "latency", "memory", "pubsub",
+    "script", "slowlog",
+];
 
 /// Where steps come from and bytes go: sockets, or a recording.
 pub(crate) trait Outside {
@@ -61,6 +69,10 @@ pub(crate) struct Bridge<'a, O> {
     pub transcript: Transcript,
     /// Replies that are on their way.
     prepared: BTreeMap<CallId, Prepared>,
+    /// The connections to real servers.
+    relays: BTreeMap<u32, Relay>,
+    /// Whether the servers are real.
+    is_real: bool,
     /// Bytes that connections, requests and those replies take.
     size: usize,
     /// See [`Status::is_busy`].
@@ -76,6 +88,8 @@ impl<'a, O: Outside> Bridge<'a, O> {
             outside,
             transcript: Transcript::default(),
             prepared: BTreeMap::new(),
+            relays: BTreeMap::new(),
+            is_real: setting.behaviour.launcher().is_some(),
             size: 0,
             awaited: 0,
             digest: Xxh3::new(),
@@ -149,7 +163,14 @@ impl<'a, O: Outside> Bridge<'a, O> {
         let call = CallId(exchanges.len() as u32);
         connection.is_quitting = words.is_empty() || kind == CommandKind::Quit;
         connection.unanswered.push_back(call);
+        // A real server knows many commands that the model's table lacks. Nearly all use data.
+        let is_other_data = self.is_real
+            && spec.is_none()
+            && connection.side == Side::Node
+            && words.len() > 1
+            && !ADMINISTRATIVE.iter().any(|name| words[0].is(name));
         exchanges.push(Exchange {
+            is_other_data,
             connection: on,
             words,
             spec,
@@ -292,5 +313,22 @@ impl<O: Outside> Guests for Bridge<'_, O> {
 
     fn are_gone(&self) -> bool {
         self.transcript.end.is_some()
+    }
+
+    fn request_bytes(&mut self, request: Request) -> Vec<u8> {
+        self.relay_request(request)
+    }
+
+    fn server_wrote(
+        &mut self,
+        on: ConnSlot,
+        bytes: &[u8],
+        server: &RealServer<'_>,
+    ) -> Vec<RealReply> {
+        self.relay_output(on, bytes, server)
+    }
+
+    fn wall_clock(&self) -> Option<Duration> {
+        Some(Duration::millis(self.setting.unix_ms.unsigned_abs()))
     }
 }

@@ -16,15 +16,22 @@ impl<O: Outside> Bridge<'_, O> {
     fn send(&mut self, on: u32, frame: &Frame) {
         let mut bytes = Vec::new();
         frame.encode(self.transcript.connection(on).mode.protocol, &mut bytes);
+        self.send_bytes(on, &bytes);
+    }
+
+    pub(super) fn send_bytes(&mut self, on: u32, bytes: &[u8]) {
         self.digest
             .update(&self.transcript.latest.at.nanos().to_le_bytes());
         self.digest.update(&on.to_le_bytes());
-        self.digest.update(&bytes);
-        self.outside.send(on, &bytes);
+        self.digest.update(bytes);
+        self.outside.send(on, bytes);
     }
 
     /// A published message, an event of a Sentinel, or why a connection is turned away.
     pub(super) fn pushed(&mut self, on: u32, reply: Reply) {
+        if self.deliver_relayed(on).is_some() {
+            return;
+        }
         if let Reply::Error(error) = reply {
             return self.send(on, &Frame::Error(error.text()[1..].to_owned()));
         }
@@ -57,14 +64,19 @@ impl<O: Outside> Bridge<'_, O> {
         let unanswered = &mut self.transcript.connections[on as usize].unanswered;
         let call = unanswered.pop_front().expect("each reply has a request");
         self.awaited -= usize::from(self.is_awaited(call));
-        let frame = self.frame(on, call, reply);
-        if frame.size() > LARGEST_REPLY {
-            return self.hang_up(on, Closing::Reset, effects);
-        }
-        self.send(on, &frame);
+        let summary = if let Some(summary) = self.deliver_relayed(on) {
+            summary
+        } else {
+            let frame = self.frame(on, call, reply);
+            if frame.size() > LARGEST_REPLY {
+                return self.hang_up(on, Closing::Reset, effects);
+            }
+            self.send(on, &frame);
+            frame.brief()
+        };
         let exchange = &mut self.transcript.exchanges[call.0 as usize];
         exchange.answer = Some((self.transcript.latest, reply));
-        exchange.told = frame.brief();
+        exchange.told = summary;
         let connection = &self.transcript.connections[on as usize];
         self.outside.answered(connection, exchange);
         if connection.is_quitting && connection.unanswered.is_empty() {

@@ -3,6 +3,7 @@
 
 mod frame;
 mod reader;
+pub(crate) mod tokens;
 mod word;
 
 pub(crate) use frame::{Frame, Protocol};

@@ -22,7 +22,8 @@ pub(super) fn of(run: &Run, (from, to): (HostId, HostId), message: Message) -> (
             | Message::Reply { .. }
             | Message::Stream(_)
             | Message::Snapshot(_)
-            | Message::Bus(_) => (StoryKind::Message, false),
+            | Message::Bus(_)
+            | Message::Bytes { .. } => (StoryKind::Message, false),
         },
     }
 }
@@ -71,6 +72,7 @@ fn between_nodes(message: Message, from_unlinked: bool, to_unlinked: bool) -> (S
             | Reply::Sentinel(_)
             | Reply::Module(_) => (StoryKind::Handshake, true),
         },
+        Message::Bytes { .. } => (StoryKind::Message, false),
         Message::Snapshot(_) => (StoryKind::Handshake, to_unlinked),
         Message::Stream(entry) => match entry.op {
             ReplOp::HandOver(_) | ReplOp::HandOverOff => (StoryKind::Handshake, false),

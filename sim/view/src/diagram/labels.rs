@@ -64,6 +64,7 @@ pub(super) fn message(
             (label, look(meant))
         }
         Message::Stream(entry) => (stream(entry.op).to_owned(), look(ArrowLook::Reply)),
+        Message::Bytes { len, .. } => (format!("{len} bytes"), look(ArrowLook::Reply)),
         Message::Snapshot(_) => ("a snapshot".to_owned(), look(ArrowLook::Reply)),
         Message::Bus(bus) => (self::bus(bus.kind).to_owned(), ArrowLook::Handshake),
     };
@@ -145,6 +146,7 @@ pub(super) fn detail(names: Names<'_>, message: Message) -> String {
         Message::Request(request) => request.command.in_words(names),
         Message::Reply { reply, .. } => reply.in_words(names),
         Message::Stream(entry) => stream(entry.op).to_owned(),
+        Message::Bytes { len, .. } => format!("{len} bytes"),
         Message::Snapshot(_) => "a snapshot".to_owned(),
         Message::Bus(message) => format!("{} on the cluster bus", message.kind.name()),
     }

@@ -32,6 +32,7 @@ fn report() -> RunReport {
         scenario: "drawn".to_owned(),
         scenario_hash: String::new(),
         behaviour: "8.0.1".to_owned(),
+        real_servers: None,
         not_compared: None,
         model: MODEL.to_owned(),
         unmet_choices: Vec::new(),

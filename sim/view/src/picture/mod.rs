@@ -212,7 +212,8 @@ impl Painter {
             | Message::Reply { .. }
             | Message::Stream(_)
             | Message::Snapshot(_)
-            | Message::Bus(_) => between(message),
+            | Message::Bus(_)
+            | Message::Bytes { .. } => between(message),
         }
     }
 

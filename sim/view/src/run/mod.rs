@@ -348,6 +348,7 @@ impl Run {
             Message::Reply { .. }
             | Message::Request(_)
             | Message::Snapshot(_)
+            | Message::Bytes { .. }
             | Message::Bus(_) => return,
         };
         for node in self.plan.node_at(from).into_iter().chain(receiver) {

@@ -279,6 +279,7 @@ impl Phrase for Message {
                 | ReplOp::Import(..)
                 | ReplOp::ImportEnds(_) => say!(text, "the replication stream up to ", entry.end),
             },
+            Message::Bytes { len, .. } => say!(text, words::count(u64::from(len), "byte")),
             Message::Snapshot(_) => say!(text, "a snapshot"),
             Message::Bus(message) => say!(text, message.kind.name(), " on the cluster bus"),
         }
@@ -390,6 +391,6 @@ pub(crate) fn is_handshake(message: Message) -> bool {
         Message::Stream(entry) => {
             matches!(entry.op, ReplOp::HandOver(_) | ReplOp::HandOverOff)
         }
-        Message::Bus(_) => false,
+        Message::Bus(_) | Message::Bytes { .. } => false,
     }
 }

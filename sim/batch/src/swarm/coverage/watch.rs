@@ -178,7 +178,7 @@ fn carried(message: &Message) -> Carried {
     match message {
         Message::Request(request) => asked(request),
         Message::Reply { reply, .. } => answered(reply),
-        Message::Stream(_) => Carried::Stream,
+        Message::Stream(_) | Message::Bytes { .. } => Carried::Stream,
         Message::Snapshot(_) => Carried::Snapshot,
         Message::Bus(message) => match message.kind {
             BusKind::Ping | BusKind::Pong | BusKind::Meet => Carried::Gossip,

@@ -10,6 +10,7 @@ mod names;
 mod network;
 mod nodes;
 mod process;
+mod real;
 mod sentinel;
 mod timeline;
 
@@ -75,7 +76,9 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
         let added = addresses.intern(name, crate::sentinel::PORT);
         added.map_err(|message| Problem::new("sentinel.count", message))?;
     }
+    let mut real = real::plan(scenario)?;
     let mut known = timeline::Known {
+        real: &mut real,
         names: &names,
         addresses: &mut addresses,
         sentinel: sentinel.as_ref(),
@@ -115,6 +118,7 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
         },
         checks: scenario.checks.clone(),
         expect,
+        real,
     };
     fits_memory(&plan)?;
     if plan.live

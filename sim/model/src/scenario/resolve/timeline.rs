@@ -2,7 +2,8 @@
 
 use super::names::Names;
 use super::process::Process;
-use super::{Problem, Result, check, sentinel};
+use super::{Problem, Result, check, real, sentinel};
+use crate::scenario::RealPlan;
 use crate::scenario::command_line;
 use crate::scenario::either::Ends;
 use crate::scenario::format::{
@@ -28,6 +29,7 @@ pub struct Known<'k> {
     pub addresses: &'k mut AddressBook,
     pub sentinel: Option<&'k SentinelPlan>,
     pub limits: &'k Limits,
+    pub real: &'k mut RealPlan,
 }
 
 /// What always happens.
@@ -52,7 +54,9 @@ fn timeline_item(path: &str, item: &Item, known: &mut Known<'_>) -> Result<Timel
             (Occasion::At(at), "at", at)
         }
         (None, Some(when)) => {
-            let trigger = trigger(&format!("{path}.when"), when, known.names)?;
+            let path = format!("{path}.when");
+            let trigger = real::trigger(&path, when, known.names, known.real)?
+                .map_or_else(|| trigger(&path, when, known.names), Ok)?;
             let not_before = Time::ZERO + item.not_before.unwrap_or(Duration::ZERO);
             let occasion = Occasion::When {
                 trigger,
@@ -126,6 +130,7 @@ fn is_fault(act: &Act) -> bool {
         | Act::Refuse { .. }
         | Act::Slow { .. }
         | Act::Crash { .. }
+        | Act::JumpClock { .. }
         | Act::HostDown { .. } => true,
     }
 }
@@ -144,7 +149,11 @@ fn length(action: &Action) -> Option<Duration> {
             SentinelAction::Crash(restart_after) => *restart_after,
             SentinelAction::Commands(_) | SentinelAction::Restart => None,
         },
-        Action::Operator(..) | Action::Point(..) | Action::Reset(_) | Action::Restart(_) => None,
+        Action::Operator(..)
+        | Action::Point(..)
+        | Action::Reset(_)
+        | Action::Restart(_)
+        | Action::JumpClock(..) => None,
     }
 }
 
@@ -359,6 +368,11 @@ fn action(path: &str, act: &Act, length: Length, known: &mut Known<'_>) -> Resul
             process("host_down", name)?.host_down(length.of(&at("host_down"), *lasts)?)
         }
         Act::Restart { node: name } => process("restart", name)?.restart(),
+        Act::JumpClock {
+            node,
+            forward,
+            back,
+        } => real::clock_jump(&at("jump_clock"), node, [*forward, *back], names)?,
     })
 }
 
@@ -434,7 +448,7 @@ fn trigger(path: &str, when: &When, names: &Names<'_>) -> Result<Trigger> {
         (Some(trigger), None) => Ok(trigger),
         (None, _) | (Some(_), Some(_)) => Err(Problem::new(
             path,
-            "expected \"node\" and exactly one of \"failover_state\", \"becomes\", \"sends\", \"receives\", \"says\"",
+            "expected \"node\" and exactly one of \"failover_state\", \"becomes\", \"sends\", \"receives\", \"says\", \"logs\", \"writes\", \"wrote\"",
         )),
     }
 }

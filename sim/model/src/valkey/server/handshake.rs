@@ -348,7 +348,7 @@ impl Server {
             Message::Stream(entry) => self.stream_arrives(entry, turn),
             Message::Snapshot(id) => self.snapshot_arrives(id, turn),
             Message::Bus(_) => unreachable!("the bus has links of its own"),
-            Message::Request(_) => {}
+            Message::Request(_) | Message::Bytes { .. } => {}
         }
     }
 

@@ -2,10 +2,10 @@
 
 use crate::scenario::request::{cluster_id, request};
 use crate::scenario::{
-    Action, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage, WhichSentinel,
-    nearest,
+    Action, Condition, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage,
+    WhichSentinel, nearest, quoted,
 };
-use crate::sentinel::{SentinelCommand, Way};
+use crate::sentinel::{Party, SentinelCommand, Way};
 use crate::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 use crate::world::steps::{Problem, Process};
 
@@ -43,6 +43,14 @@ pub(super) fn action(plan: &Plan, action: &Action) -> String {
         Action::Crash(node, _) => on_node("crash", node),
         Action::HostDown(node, _) => on_node("host_down", node),
         Action::Restart(node) => on_node("restart", node),
+        Action::JumpClock(process, _) => format!("jump_clock {}", process_name(plan, *process)),
+    }
+}
+
+fn process_name(plan: &Plan, process: Party) -> String {
+    match process {
+        Party::Node(node) => plan.node_name(node).to_owned(),
+        Party::Sentinel(sentinel) => plan.names().sentinel(sentinel),
     }
 }
 
@@ -152,6 +160,16 @@ fn never_triggered(plan: &Plan, occasion: Occasion) -> String {
         Trigger::Demoted(node) => format!("{} never became a replica", name(node)),
         Trigger::Sends(node, sent) => format!("{} never sent {}", name(node), message(sent)),
         Trigger::Receives(node, sent) => format!("{} never received {}", name(node), message(sent)),
+        Trigger::Real(index) => {
+            let (process, condition) = &plan.real.conditions[usize::from(index)];
+            let process = process_name(plan, *process);
+            match condition {
+                Condition::Logs(text) => format!("{process} never logged {}", quoted(text)),
+                Condition::Writes(file) | Condition::Wrote(file) => {
+                    format!("{process} never wrote {}", quoted(file))
+                }
+            }
+        }
         Trigger::Says(None, note) => format!("no Sentinel logged {}", note.name()),
         Trigger::Says(Some(sentinel), note) => {
             format!(

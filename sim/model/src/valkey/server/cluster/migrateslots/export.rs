@@ -271,7 +271,11 @@ impl Server {
                 command: Command::ClusterSyncSlots(said),
                 ..
             }) => said,
-            Message::Request(_) | Message::Stream(_) | Message::Snapshot(_) | Message::Bus(_) => {
+            Message::Request(_)
+            | Message::Stream(_)
+            | Message::Snapshot(_)
+            | Message::Bus(_)
+            | Message::Bytes { .. } => {
                 return Ok(());
             }
         };

@@ -1,13 +1,13 @@
-//! RESP2 as bytes: commands out, replies in.
+//! The RESP2 codec: encodes commands and decodes replies.
 
-use crate::answer::Resp;
+use crate::reply::Resp;
 use redis_protocol::resp2::decode::decode;
 use redis_protocol::resp2::types::OwnedFrame;
 
 /// A command as bytes.
-pub fn encode(words: &[String]) -> Vec<u8> {
+pub fn encode(words: &[impl AsRef<str>]) -> Vec<u8> {
     let mut bytes = format!("*{}\r\n", words.len()).into_bytes();
-    for word in words {
+    for word in words.iter().map(AsRef::as_ref) {
         bytes.extend(format!("${}\r\n", word.len()).into_bytes());
         bytes.extend(word.as_bytes());
         bytes.extend(b"\r\n");
@@ -17,7 +17,7 @@ pub fn encode(words: &[String]) -> Vec<u8> {
 
 /// Takes bytes in and gives whole replies, or whole requests, out.
 #[derive(Debug, Default)]
-pub(crate) struct Decoder {
+pub struct Decoder {
     buffer: Vec<u8>,
 }
 
@@ -31,7 +31,7 @@ impl Decoder {
     ///
     /// # Errors
     /// If it is not RESP2; a sentence that says what was found.
-    pub fn next(&mut self) -> Result<Option<Resp>, String> {
+    pub fn next_frame(&mut self) -> Result<Option<Resp>, String> {
         // A server that prepares a snapshot sends empty lines to be heard of.
         while self.buffer.first().is_some_and(|byte| *byte == b'\n') {
             self.buffer.remove(0);
@@ -75,7 +75,7 @@ mod tests {
         let mut found = Vec::new();
         for byte in bytes {
             decoder.push(&[*byte]);
-            while let Some(reply) = decoder.next().expect("RESP") {
+            while let Some(reply) = decoder.next_frame().expect("RESP") {
                 found.push(reply);
             }
         }
@@ -92,7 +92,7 @@ mod tests {
     fn what_is_not_resp_is_quoted() {
         let mut decoder = Decoder::default();
         decoder.push(b"HTTP/1.1 400 Bad Request\r\n");
-        let error = decoder.next().expect_err("no RESP");
+        let error = decoder.next_frame().expect_err("no RESP");
         assert!(error.contains("HTTP/1.1 400"), "{error}");
     }
 

@@ -1,0 +1,150 @@
+//! The IP addresses of the simulated machines.
+
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use rebound_net::HostId;
+use rebound_sim::real::{Destination, simulated_ip};
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::request::cluster_id;
+use rebound_sim::sentinel::Party;
+use rebound_sim::valkey::{Addr, AddressBook, NodeId};
+
+/// The distance from a node's port to its cluster bus port (`CLUSTER_PORT_INCR`).
+const BUS_OFFSET: u16 = 10_000;
+
+fn addr_of(plan: &Plan, ip: Ipv4Addr) -> Option<Addr> {
+    let addr = match ip.octets() {
+        [192, 0, 2, low @ 1..=255] => Addr(u16::from(low) - 1),
+        [198, 18, high, low] => Addr(u16::from_be_bytes([high, low])),
+        _ => return None,
+    };
+    plan.addresses.contains(addr).then_some(addr)
+}
+
+/// Returns where a node or Sentinel listens.
+pub(super) fn of_process(plan: &Plan, process: Party) -> SocketAddrV4 {
+    let addr = match process {
+        Party::Node(node) => AddressBook::of(node),
+        Party::Sentinel(sentinel) => plan.sentinel_address(sentinel),
+    };
+    SocketAddrV4::new(simulated_ip(addr), plan.addresses.entry(addr).port)
+}
+
+pub(super) fn bus_port(port: u16) -> u16 {
+    port.wrapping_add(BUS_OFFSET)
+}
+
+/// Returns the node or Sentinel that a host belongs to, or `None` for a client.
+pub(super) fn process_at(plan: &Plan, host: HostId) -> Option<Party> {
+    let sentinel = || plan.sentinels().find(|id| plan.sentinel_host(*id) == host);
+    (plan.node_at(host).map(Party::Node)).or_else(|| sentinel().map(Party::Sentinel))
+}
+
+/// Returns the address from which a host opens connections.
+pub(super) fn of_host(plan: &Plan, host: HostId) -> Ipv4Addr {
+    match process_at(plan, host) {
+        Some(process) => *of_process(plan, process).ip(),
+        // Real clients share one machine, however a session later tells them apart.
+        None if plan.visit.is_some() => Ipv4Addr::new(198, 19, 0, 1),
+        None => Ipv4Addr::new(198, 19, (host.0 >> 8) as u8, host.0 as u8),
+    }
+}
+
+/// Returns the host and port by which a server knows `addr`.
+pub(super) fn endpoint(plan: &Plan, addr: Addr) -> (String, u16) {
+    (
+        simulated_ip(addr).to_string(),
+        plan.addresses.entry(addr).port,
+    )
+}
+
+/// Returns the entry of the address book for a host that a server has named.
+pub(super) fn lookup(plan: &Plan, host: &str) -> Option<Addr> {
+    addr_of(plan, host.parse().ok()?)
+}
+
+/// Returns the node or Sentinel at a host that a server has named.
+pub(super) fn process_named(plan: &Plan, host: &str) -> Option<Party> {
+    let addr = lookup(plan, host)?;
+    let sentinel = || plan.sentinel_listening(addr).map(Party::Sentinel);
+    plan.addresses.node(addr).map(Party::Node).or_else(sentinel)
+}
+
+/// Returns what listens at `to`, and whether it is a cluster bus port.
+pub(super) fn destination(plan: &Plan, to: SocketAddrV4) -> Option<(Destination, bool)> {
+    let addr = addr_of(plan, *to.ip())?;
+    let (node, port) = (plan.addresses.node(addr), plan.addresses.entry(addr).port);
+    if to.port() == bus_port(port) && plan.cluster.is_some() {
+        return Some((Destination::Host(plan.bus_host(node?)), true));
+    }
+    let sentinel = plan
+        .sentinel_listening(addr)
+        .map(|id| plan.sentinel_host(id));
+    let host = node.map(|node| plan.node_host(node)).or(sentinel);
+    let destination = host.map_or(Destination::Name(addr), Destination::Host);
+    (to.port() == port).then_some((destination, false))
+}
+
+/// Returns the index behind a 40-digit ID that Rebound has assigned to a node or Sentinel.
+pub(super) fn index_of_id(id: &str) -> Option<u16> {
+    let digits = Some(id).filter(|id| id.len() == 40)?;
+    u16::from_str_radix(digits, 16).ok()?.checked_sub(1)
+}
+
+/// Returns the cluster node with this ID.
+pub(super) fn node_with_id(plan: &Plan, id: &str) -> Option<NodeId> {
+    let node = NodeId(index_of_id(id)?);
+    (usize::from(node.0) < plan.nodes.len() && cluster_id(node) == id).then_some(node)
+}
+
+/// Replaces the IP addresses and cluster node IDs in a log line with the scenario's names.
+pub(super) fn with_names(plan: &Plan, line: &str) -> String {
+    let is_separator = |c: char| !c.is_ascii_alphanumeric() && c != '.';
+    let mut named = String::with_capacity(line.len());
+    for part in line.split_inclusive(is_separator) {
+        let word = part.trim_end_matches(is_separator).trim_end_matches('.');
+        let node = plan.cluster.as_ref().and_then(|_| node_with_id(plan, word));
+        let addr = lookup(plan, word).or(node.map(AddressBook::of));
+        named += addr.map_or(word, |addr| &plan.addresses.entry(addr).host);
+        named += &part[word.len()..];
+    }
+    named
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn cluster() -> Plan {
+        let text = r#"{"name": "two", "cluster": {}, "nodes": [{"name": "a"}, {"name": "b"}]}"#;
+        rebound_sim::scenario::parse(text, "two.json").unwrap()
+    }
+
+    #[test]
+    fn log_lines_get_the_scenarios_names() {
+        let line = format!(
+            "{} () at 192.0.2.2:6379, not 192.0.2.22. Or 192.0.2.1.",
+            cluster_id(NodeId(0))
+        );
+        assert_eq!(
+            with_names(&cluster(), &line),
+            "a () at b:6379, not 192.0.2.22. Or a."
+        );
+    }
+
+    #[test]
+    fn a_port_selects_the_client_port_or_the_bus() {
+        let plan = cluster();
+        let to = |address: &str| destination(&plan, address.parse().unwrap());
+        assert_eq!(
+            to("192.0.2.2:6379"),
+            Some((Destination::Host(HostId(1)), false))
+        );
+        assert_eq!(
+            to("192.0.2.2:16379"),
+            Some((Destination::Host(HostId(3)), true))
+        );
+        assert_eq!(to("192.0.2.2:80"), None);
+        assert_eq!(to("192.0.2.3:6379"), None);
+    }
+}

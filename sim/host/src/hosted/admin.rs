@@ -1,0 +1,87 @@
+//! A connection from a server's own machine, for the operator or for observation.
+
+use std::collections::VecDeque;
+use std::net::Ipv4Addr;
+
+use crate::kernel::{FileId, Files};
+use crate::reply::Resp;
+use crate::resp::{Decoder, encode};
+
+/// A pipelined loopback connection that reopens itself on demand. `T` says what a reply is for.
+pub(super) struct AdminConnection<T> {
+    port: u16,
+    password: Option<String>,
+    socket: Option<FileId>,
+    decoder: Decoder,
+    unsent: Vec<u8>,
+    /// The purpose of each outstanding reply. `None` is the reply to `AUTH`.
+    awaited: VecDeque<Option<T>>,
+}
+
+impl<T> AdminConnection<T> {
+    pub(super) fn new(port: u16, password: Option<String>) -> AdminConnection<T> {
+        AdminConnection {
+            port,
+            password,
+            socket: None,
+            decoder: Decoder::default(),
+            unsent: Vec::new(),
+            awaited: VecDeque::new(),
+        }
+    }
+
+    pub(super) fn socket(&self) -> Option<FileId> {
+        self.socket
+    }
+
+    /// Returns whether every command has been answered.
+    pub(super) fn is_idle(&self) -> bool {
+        self.awaited.is_empty()
+    }
+
+    /// Queues a command for the next [`flush`](Self::flush).
+    pub(super) fn send(&mut self, words: &[impl AsRef<str>], purpose: T) {
+        self.unsent.extend(encode(words));
+        self.awaited.push_back(Some(purpose));
+    }
+
+    /// Delivers the queued commands, unless the server is not listening yet.
+    pub(super) fn flush(&mut self, files: &mut Files) {
+        if self.unsent.is_empty() {
+            return;
+        }
+        if self.socket.is_none() {
+            self.socket = files.incoming(self.port, Ipv4Addr::LOCALHOST);
+            if let (Some(socket), Some(password)) = (self.socket, &self.password) {
+                files.receive(socket, &encode(&["AUTH", password]), None);
+                self.awaited.push_front(None);
+            }
+        }
+        if let Some(socket) = self.socket {
+            files.receive(socket, &std::mem::take(&mut self.unsent), None);
+        }
+    }
+
+    /// Takes bytes from the server and returns the replies that they complete.
+    ///
+    /// # Errors
+    /// If the bytes are not RESP.
+    pub(super) fn receive(&mut self, bytes: &[u8]) -> Result<Vec<(T, Resp)>, String> {
+        self.decoder.push(bytes);
+        let mut replies = Vec::new();
+        while let Some(reply) = self.decoder.next_frame()? {
+            replies.extend(
+                self.awaited
+                    .pop_front()
+                    .flatten()
+                    .map(|purpose| (purpose, reply)),
+            );
+        }
+        Ok(replies)
+    }
+
+    /// Forgets the connection and its outstanding commands. `CLIENT KILL` and `timeout` close it.
+    pub(super) fn reset(&mut self) {
+        *self = AdminConnection::new(self.port, self.password.take());
+    }
+}

@@ -1,0 +1,306 @@
+//! Finding and identifying server binaries.
+
+use std::fs;
+use std::io::{self, Read};
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::SystemTime;
+
+use rebound_engine::{Chooser, Duration, Time};
+use rebound_sim::real::{Launcher, ServerBuild, ServerError, Servers};
+use rebound_sim::scenario::{Plan, cut, shell_word};
+use xxhash_rust::xxh3::Xxh3;
+
+use super::directory::{RunDirectory, unwritable};
+use super::fleet::Fleet;
+use crate::kernel::{Boot, Exit, FileId, Files, KernelError, Machine, Output};
+use crate::{Breakpoint, Selection};
+
+/// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
+pub(super) const EPOCH: Duration = Duration::secs(1_767_225_600);
+
+/// A program that has proved to be a server.
+#[derive(Debug)]
+pub(super) struct Binary {
+    /// The program as the user named it.
+    pub(super) given: PathBuf,
+    /// The same as an absolute path.
+    pub(super) program: PathBuf,
+    pub(super) build: ServerBuild,
+    /// The file that was hashed, which differs from `program` behind a wrapper.
+    executable: PathBuf,
+    modified: Option<SystemTime>,
+    fixed_addresses: bool,
+}
+
+fn modified(path: &Path) -> Option<SystemTime> {
+    fs::metadata(path).and_then(|file| file.modified()).ok()
+}
+
+/// Resolves a path, or a bare name through `PATH`.
+fn find(given: &Path) -> Result<PathBuf, String> {
+    let bare = given.parent() == Some(Path::new(""));
+    let path = if bare {
+        let directories = std::env::var_os("PATH").unwrap_or_default();
+        let mut candidates =
+            std::env::split_paths(&directories).map(|directory| directory.join(given));
+        candidates
+            .find(|candidate| candidate.is_file())
+            .ok_or_else(|| {
+                format!(
+                    "is not in PATH; for a file in this directory write ./{}",
+                    given.display()
+                )
+            })?
+    } else {
+        given.to_owned()
+    };
+    match fs::metadata(&path) {
+        Ok(file) if file.is_file() => std::path::absolute(path).map_err(|error| error.to_string()),
+        Ok(_) => {
+            Err("is not a file; expected the path of valkey-server or redis-server".to_owned())
+        }
+        Err(error) => Err(format!("cannot be read: {error}")),
+    }
+}
+
+fn hash(path: &Path) -> io::Result<String> {
+    let (mut file, mut hash) = (fs::File::open(path)?, Xxh3::new());
+    let mut buffer = vec![0; 1 << 16];
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(format!("{:032x}", hash.digest128())),
+            count => hash.update(&buffer[..count]),
+        }
+    }
+}
+
+/// Parses a line such as `Valkey server v=9.1.0 sha=…` into the product and the version.
+fn parse_version(line: &str) -> Option<(&'static str, &str)> {
+    let (name, rest) = line.split_once("erver v=")?;
+    let product = if name.starts_with("Redis") {
+        "redis"
+    } else {
+        "valkey"
+    };
+    let version = rest.split(' ').next()?;
+    let plain = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
+    (version.starts_with(char::is_numeric) && version.chars().all(plain))
+        .then_some((product, version))
+}
+
+fn not_a_server(output: &str) -> String {
+    let printed = match output.lines().next() {
+        Some(line) => format!("printed {:?}", cut(line, 200)),
+        None => "printed nothing".to_owned(),
+    };
+    format!("is not a Valkey or Redis server: with --version it {printed}")
+}
+
+const NOT_LOADED: &str = "cannot load Rebound's library; it must be dynamically linked against \
+    glibc and export its symbols (-rdynamic), as a default build does";
+
+impl Binary {
+    /// Runs `--version` under the simulated kernel.
+    fn probe(given: &Path) -> Result<Binary, ServerError> {
+        let problem = |why: String| {
+            ServerError::new(format!("--server {}: the program {why}", given.display()))
+        };
+        let program = find(given).map_err(problem)?;
+        let directory = RunDirectory::create()?;
+        let failed = |error: KernelError| {
+            if let KernelError::NotHosted { output, .. } = &error {
+                let is_server = output.lines().any(|line| parse_version(line).is_some());
+                return problem(if is_server {
+                    NOT_LOADED.to_owned()
+                } else {
+                    not_a_server(output)
+                });
+            }
+            if let KernelError::Spawn(error) = &error
+                && error.kind() == io::ErrorKind::StorageFull
+            {
+                return unwritable(error);
+            }
+            problem(error.to_string())
+        };
+        let mut machine = Machine::boot(Boot {
+            program: &program,
+            arguments: &["--version"],
+            directory: directory.path(),
+            seed: 0,
+            files: Files::new(Ipv4Addr::UNSPECIFIED, FileId(0)),
+            watch_files: false,
+        })
+        .map_err(failed)?;
+        machine.set_wall_clock(EPOCH);
+        let executable = machine.executable().unwrap_or_else(|| program.clone());
+        let fixed_addresses = machine.has_fixed_addresses();
+        let mut now = Time::ZERO;
+        while now < Time::ZERO + Duration::secs(1) {
+            machine.run(now, &mut |_| Duration::ZERO).map_err(failed)?;
+            now = machine.next_turn().max(now + Duration::millis(1));
+        }
+        let mut output = String::new();
+        for item in &machine.files.output {
+            if let Output::Log(line) = item {
+                output += &format!("{line}\n");
+            } else if let Output::Exited {
+                exit: exit @ Exit::Signal(_),
+                ..
+            } = item
+            {
+                return Err(problem(format!("{exit} when run with --version")));
+            }
+        }
+        let (product, version) = (output.lines().find_map(parse_version))
+            .ok_or_else(|| problem(not_a_server(&output)))?;
+        let mut build = ServerBuild::default();
+        (build.product, build.version) = (product.to_owned(), version.to_owned());
+        build.hash =
+            hash(&executable).map_err(|error| problem(format!("cannot be read: {error}")))?;
+        let binary = Binary {
+            given: given.to_owned(),
+            program,
+            build,
+            modified: modified(&executable),
+            executable,
+            fixed_addresses,
+        };
+        if !binary.is_at_least(6, 2) {
+            return Err(problem(format!(
+                "has version {version}; Rebound needs 6.2 or later"
+            )));
+        }
+        Ok(binary)
+    }
+
+    pub(super) fn is_at_least(&self, major: u32, minor: u32) -> bool {
+        let mut numbers = self
+            .build
+            .version
+            .split('.')
+            .map(|part| part.parse().unwrap_or(0));
+        (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (major, minor)
+    }
+
+    /// Returns whether the executable is still the one that was hashed.
+    pub(super) fn is_unchanged(&self) -> bool {
+        modified(&self.executable) == self.modified
+    }
+}
+
+/// A [`Selection`] whose programs have been probed.
+#[derive(Clone, Debug)]
+pub(crate) struct Binaries {
+    pub(super) default: Arc<Binary>,
+    pub(super) overrides: Vec<(String, Arc<Binary>)>,
+    pub(super) logs: Option<PathBuf>,
+    breakpoint: Arc<Mutex<Option<Breakpoint>>>,
+}
+
+impl Binaries {
+    pub(crate) fn probe(selection: Selection) -> Result<Binaries, ServerError> {
+        let default = Arc::new(Binary::probe(&selection.default)?);
+        if !default.fixed_addresses {
+            (selection.warn)(
+                "this system does not let Rebound turn off address randomization (Docker's default \
+                 seccomp profile is one cause). A seed may then give different runs; each flagged \
+                 seed is run twice to detect that.",
+            );
+        }
+        let overrides = (selection.overrides.into_iter())
+            .map(|(name, program)| Ok((name, Arc::new(Binary::probe(&program)?))))
+            .collect::<Result<_, ServerError>>()?;
+        Ok(Binaries {
+            default,
+            overrides,
+            logs: selection.logs,
+            breakpoint: Arc::new(Mutex::new(selection.breakpoint)),
+        })
+    }
+
+    /// Returns the binary for the node or Sentinel called `name`.
+    pub(super) fn for_process(&self, name: &str) -> Arc<Binary> {
+        let named = |name: &str| self.overrides.iter().rev().find(|(other, _)| other == name);
+        let found = named(name).or_else(|| named(name.split_once('/')?.0));
+        Arc::clone(found.map_or(&self.default, |(_, binary)| binary))
+    }
+
+    /// Returns the breakpoint, unless an earlier run has taken it.
+    pub(super) fn take_breakpoint(&self) -> Option<Breakpoint> {
+        self.breakpoint
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
+    }
+}
+
+impl Launcher for Binaries {
+    fn builds(&self) -> Vec<ServerBuild> {
+        let overrides = self.overrides.iter().map(|(name, binary)| {
+            let mut build = binary.build.clone();
+            build.node = Some(name.clone());
+            build
+        });
+        [self.default.build.clone()]
+            .into_iter()
+            .chain(overrides)
+            .collect()
+    }
+
+    fn options(&self) -> String {
+        let option = |prefix: &str, binary: &Binary| {
+            let path = binary.given.display().to_string();
+            // Without a directory in front, such a path would be read as an option or as NODE=PATH.
+            let ambiguous = path.starts_with('-')
+                || path
+                    .split('/')
+                    .next()
+                    .is_some_and(|first| first.contains('='));
+            let directory = if ambiguous { "./" } else { "" };
+            format!(
+                "--server {} ",
+                shell_word(&format!("{prefix}{directory}{path}"))
+            )
+        };
+        let overrides =
+            (self.overrides.iter()).map(|(name, binary)| option(&format!("{name}="), binary));
+        let builds = self.builds();
+        let hashes: Vec<&str> = builds.iter().map(ServerBuild::short_hash).collect();
+        format!(
+            "{}{}--build {}",
+            option("", &self.default),
+            overrides.collect::<String>(),
+            hashes.join(",")
+        )
+    }
+
+    fn prepare(&self, plan: &Arc<Plan>, chooser: &mut Chooser) -> Box<dyn Servers> {
+        Box::new(Fleet::new(self.clone(), plan, chooser))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn version_lines_of_both_products_are_recognized() {
+        assert_eq!(
+            parse_version("Valkey server v=9.1.0 sha=0:0"),
+            Some(("valkey", "9.1.0"))
+        );
+        assert_eq!(
+            parse_version("Server v=7.2.5 sha=0:0"),
+            Some(("valkey", "7.2.5"))
+        );
+        assert_eq!(
+            parse_version("Redis server v=7.0.15 sha=0:0"),
+            Some(("redis", "7.0.15"))
+        );
+        assert_eq!(parse_version("valkey-cli 9.1.0"), None);
+        assert_eq!(parse_version("Valkey server v=9$(x)"), None);
+    }
+}

@@ -1,0 +1,465 @@
+//! Connections from the model's clients to real servers. Requests and replies are RESP only here.
+
+use std::collections::VecDeque;
+
+use rebound_engine::{Duration, Time};
+use rebound_net::HostId;
+use rebound_sim::client::ConnSlot;
+use rebound_sim::guests::RealServer;
+use rebound_sim::real::{Context, Effect};
+use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::request::{request, value};
+use rebound_sim::sentinel::Party;
+use rebound_sim::trace::Event;
+use rebound_sim::valkey::{
+    Belief, Command, CommandKind, ErrorKind, Execution, Gate, GateVerdict, Message, MessageId,
+    NodeId, Note, RedirectKind, ReplOp, Reply, Request, Role, Script, Tag, Value,
+};
+
+use super::addresses;
+use super::fleet::Fleet;
+use super::server::owner;
+use crate::kernel::FileId;
+use crate::reply::{Resp, answer, topology, write_of};
+use crate::resp::{Decoder, encode};
+
+/// A request that awaits its reply.
+#[derive(Copy, Clone, Debug)]
+struct Pending {
+    request: Request,
+    /// For `PUBLISH`, the number that the message carries.
+    message: MessageId,
+}
+
+/// The server's end of a client's connection.
+#[derive(Debug)]
+pub(super) struct ClientConnection {
+    client: HostId,
+    /// The number by which real clients know the connection.
+    slot: ConnSlot,
+    decoder: Decoder,
+    /// `None` stands for the `AUTH` that Rebound sends for the client.
+    pending: VecDeque<Option<Pending>>,
+    /// The writes of the open transaction.
+    queued: Vec<ReplOp>,
+    /// Delivered bytes that the server has not read.
+    pub(super) unread: usize,
+    /// Whether the server has read the first pending request and is holding it.
+    postponed: bool,
+}
+
+impl ClientConnection {
+    pub(super) fn new(client: HostId, slot: ConnSlot, authenticates: bool) -> ClientConnection {
+        ClientConnection {
+            client,
+            slot,
+            decoder: Decoder::default(),
+            pending: authenticates.then_some(None).into_iter().collect(),
+            queued: Vec::new(),
+            unread: 0,
+            postponed: false,
+        }
+    }
+
+    /// Returns how many of its unanswered requests can write.
+    pub(super) fn open_writes(&self) -> usize {
+        self.pending
+            .iter()
+            .flatten()
+            .filter(|pending| can_write(pending.request.command))
+            .count()
+    }
+
+    fn gate(&self, request: Request, verdict: GateVerdict, belief: Belief) -> Note {
+        Note::Gate {
+            peer: self.client,
+            number: request
+                .tag
+                .number()
+                .filter(|_| request.command != Command::Asking),
+            command: request.command.kind(),
+            verdict,
+            belief,
+        }
+    }
+}
+
+fn can_write(command: Command) -> bool {
+    command == Command::Exec || operation(command).is_some()
+}
+
+/// Returns the change that a client's command makes if it succeeds.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the clients send no other write"
+)]
+fn operation(command: Command) -> Option<ReplOp> {
+    match command {
+        Command::Set(key, write) | Command::Script(Script::Set(write), key) => {
+            Some(ReplOp::Set(key, write))
+        }
+        Command::Incr(key, write) => Some(ReplOp::Incr(key, write)),
+        Command::Del(key, write) => Some(ReplOp::Del(key, write)),
+        Command::LPush(key, write) => Some(ReplOp::LPush(key, write)),
+        Command::BlPop { key, write, .. } => Some(ReplOp::LPop(key, write)),
+        _ => None,
+    }
+}
+
+/// Returns the words of a client's command at time `now`.
+fn words(
+    plan: &Plan,
+    now: Time,
+    Pending {
+        request: asked,
+        message,
+    }: Pending,
+) -> Option<Vec<String>> {
+    let mut command = asked.command;
+    // The model ends a pop without a timeout when the load ends, so that the run can settle.
+    if let Command::BlPop {
+        timeout_ms: timeout @ 0,
+        ..
+    } = &mut command
+    {
+        let left = plan.limits.load_until.nanos().saturating_sub(now.nanos());
+        *timeout = (left / 1_000_000 + 1) as u32;
+    }
+    let mut words = request(command, plan.cluster.as_ref(), |addr| {
+        addresses::endpoint(plan, addr)
+    })
+    .ok()?;
+    // The checks recognize a value or a message by its contents.
+    if let Command::Script(Script::Set(write), _) = command {
+        words[1] = "return redis.call('SET',KEYS[1],ARGV[1])".to_owned();
+        words.push(value(write));
+    } else if let Command::Publish(_) = command {
+        words[2] = message.0.to_string();
+    }
+    Some(words)
+}
+
+/// Translates a reply to a command of kind `kind`. Returns `None` if the model has no such reply.
+pub(super) fn translate(
+    plan: &Plan,
+    kind: CommandKind,
+    reply: &Resp,
+    belief: Belief,
+    context: &mut Context<'_>,
+) -> Option<Reply> {
+    let address = |host: &str, _| addresses::lookup(plan, host);
+    if kind == CommandKind::ClusterSlots
+        && let Some(table) = topology(reply, address)
+    {
+        return Some(Reply::Topology(context.topologies.keep(table)));
+    }
+    if let (CommandKind::MGet, Resp::Array(items)) = (kind, reply) {
+        let values = items.iter().map(|item| {
+            let Resp::Bulk(bytes) = item else {
+                return Value::Absent;
+            };
+            Value::Text(write_of(bytes))
+        });
+        return Some(Reply::Elements(context.elements.keep(values)));
+    }
+    answer(kind, reply, belief, address).ok().or_else(|| {
+        // Clients act on an error's code, whatever text a version gives it.
+        let Resp::Error(text) = reply else {
+            return None;
+        };
+        let code = text.split(' ').next().filter(|code| *code != "ERR");
+        let known = ErrorKind::ALL.iter().find(|kind| Some(kind.code()) == code);
+        Some(Reply::Error(known.copied().unwrap_or(ErrorKind::Other)))
+    })
+}
+
+/// Returns the message that a subscriber has been sent, if the frame is one.
+fn pushed(plan: &Plan, frame: &Resp, context: &mut Context<'_>) -> Option<Option<Reply>> {
+    let Resp::Array(items) = frame else {
+        return None;
+    };
+    match &items[..] {
+        [Resp::Bulk(kind), _, Resp::Bulk(payload)] if kind == b"message" => {
+            Some(Some(Reply::Published(MessageId(write_of(payload).0))))
+        }
+        // Sentinel has events that no client preset reacts to. They are left out.
+        [Resp::Bulk(kind), _, _, _] if kind == b"pmessage" => Some(translate(
+            plan,
+            CommandKind::Subscribe,
+            frame,
+            Belief::default(),
+            context,
+        )),
+        _ => None,
+    }
+}
+
+/// Returns the check of `processCommand` that a reply points to.
+fn verdict(reply: Reply) -> GateVerdict {
+    if let Reply::Redirect(redirect) = reply {
+        let standalone = redirect.kind == RedirectKind::Redirect;
+        let gate = if standalone {
+            Gate::StandaloneRedirect
+        } else {
+            Gate::ClusterRedirect
+        };
+        return GateVerdict::Redirected(gate, redirect.to);
+    }
+    let Reply::Error(error) = reply else {
+        return GateVerdict::Passed;
+    };
+    let gate = match error.code() {
+        "READONLY" => Gate::ReadOnlyReplica,
+        "NOREPLICAS" => Gate::MinReplicas,
+        "MASTERDOWN" => Gate::StaleData,
+        "LOADING" => Gate::Loading,
+        "NOAUTH" => Gate::Authentication,
+        "CLUSTERDOWN" | "TRYAGAIN" | "CROSSSLOT" => Gate::ClusterRedirect,
+        _ => return GateVerdict::Passed,
+    };
+    GateVerdict::Rejected(gate, error)
+}
+
+/// What a server has written to its clients during one turn, translated.
+#[derive(Default)]
+pub(super) struct Replies {
+    /// The server's state before and after the turn.
+    pub(super) beliefs: [Belief; 2],
+    pub(super) notes: Vec<Note>,
+    pub(super) count: u64,
+    /// How many postponed commands have run.
+    pub(super) released: u32,
+}
+
+impl Replies {
+    /// Returns the server's state when it made a reply. A node that was promoted in this turn can
+    /// have refused a command only before that.
+    fn belief(&self, refused: bool) -> Belief {
+        let [before, after] = self.beliefs;
+        let promoted = (before.role, after.role) == (Role::Replica, Role::Primary);
+        if promoted && refused { before } else { after }
+    }
+}
+
+impl Fleet {
+    /// Encodes a client's request that has arrived at a server.
+    pub(super) fn client_request(
+        &mut self,
+        socket: FileId,
+        request: Request,
+        context: &mut Context<'_>,
+    ) -> Option<Vec<u8>> {
+        if let Some(guests) = &mut context.guests {
+            return Some(guests.request_bytes(request));
+        }
+        let connection = self.clients.get_mut(&socket)?;
+        let process = self.servers[owner(socket)].process.as_mut()?;
+        self.messages += u32::from(matches!(request.command, Command::Publish(_)));
+        let pending = Pending {
+            request,
+            message: MessageId(self.messages),
+        };
+        let bytes = encode(&words(&self.plan, context.now, pending)?);
+        connection.pending.push_back(Some(pending));
+        connection.unread += bytes.len();
+        process.open_writes += usize::from(can_write(request.command));
+        if let Some(op) = operation(request.command) {
+            self.writes.delivered(op);
+        }
+        Some(bytes)
+    }
+
+    /// Translates what a server has written to a client, and sends it.
+    ///
+    /// # Errors
+    /// If the bytes are not a reply that a client can be given.
+    pub(super) fn client_output(
+        &mut self,
+        socket: FileId,
+        bytes: &[u8],
+        replies: &mut Replies,
+        context: &mut Context<'_>,
+    ) -> Result<(), String> {
+        let Some(mut connection) = self.clients.remove(&socket) else {
+            return Ok(());
+        };
+        if context.guests.is_some() {
+            self.relay(socket, &connection, bytes, replies, context);
+        } else {
+            connection.decoder.push(bytes);
+        }
+        while let Some(frame) = connection.decoder.next_frame()? {
+            let (tag, reply) = match pushed(&self.plan, &frame, context) {
+                Some(Some(message)) => (Tag::PUSHED, message),
+                Some(None) => continue,
+                None => match connection.pending.pop_front() {
+                    Some(Some(pending)) => {
+                        let reply = self.answered(
+                            socket,
+                            &mut connection,
+                            pending,
+                            &frame,
+                            replies,
+                            context,
+                        )?;
+                        (pending.request.tag, reply)
+                    }
+                    // The reply to `AUTH`, or the error before a connection over `maxclients` closes.
+                    Some(None) | None => continue,
+                },
+            };
+            let message = Message::Reply { tag, reply };
+            context
+                .effects
+                .push(Effect::Send(socket.0.into(), message, Duration::ZERO));
+        }
+        self.clients.insert(socket, connection);
+        // A client reads whatever arrives.
+        self.with_files(socket, |files| files.acknowledge(socket, bytes.len()));
+        Ok(())
+    }
+
+    /// Passes a server's bytes to real clients, which pair the replies with their requests.
+    fn relay(
+        &self,
+        socket: FileId,
+        connection: &ClientConnection,
+        bytes: &[u8],
+        replies: &mut Replies,
+        context: &mut Context<'_>,
+    ) {
+        let belief = replies.belief(true);
+        let read_error = |text: &str| {
+            let address = |host: &str, _| addresses::lookup(&self.plan, host);
+            let reply = answer(
+                CommandKind::Unknown,
+                &Resp::Error(text.to_owned()),
+                belief,
+                address,
+            );
+            // Any other error is the application's own, and not a failover's.
+            reply.ok().filter(|reply| {
+                verdict(*reply) != GateVerdict::Passed
+                    || text.starts_with("UNBLOCKED")
+                    || text.starts_with("EXECABORT")
+            })
+        };
+        let node = match self.servers[owner(socket)].party {
+            Party::Node(node) => Some(node),
+            Party::Sentinel(_) => None,
+        };
+        let server = RealServer::new(node, &read_error);
+        let relayed = (context.guests.as_mut())
+            .map(|guests| guests.server_wrote(connection.slot, bytes, &server));
+        for (request, reply) in relayed.into_iter().flatten() {
+            replies.count += 1;
+            replies
+                .notes
+                .extend(request.map(|request| connection.gate(request, verdict(reply), belief)));
+            let tag = request.map_or(Tag::PUSHED, |request| request.tag);
+            let message = Message::Reply { tag, reply };
+            context
+                .effects
+                .push(Effect::Send(socket.0.into(), message, Duration::ZERO));
+        }
+    }
+
+    /// Translates the reply to a request and records what it shows.
+    fn answered(
+        &mut self,
+        socket: FileId,
+        connection: &mut ClientConnection,
+        pending: Pending,
+        frame: &Resp,
+        replies: &mut Replies,
+        context: &mut Context<'_>,
+    ) -> Result<Reply, String> {
+        let command = pending.request.command;
+        let belief = replies.belief(matches!(frame, Resp::Error(_)));
+        let reply =
+            translate(&self.plan, command.kind(), frame, belief, context).ok_or_else(|| {
+                format!(
+                    "the reply {} to {} is not understood",
+                    frame.json(),
+                    command.kind().name()
+                )
+            })?;
+        replies.count += 1;
+        let server = &mut self.servers[owner(socket)];
+        if let Some(process) = &mut server.process {
+            process.open_writes -= usize::from(can_write(command));
+        }
+        let Party::Node(node) = server.party else {
+            return Ok(reply);
+        };
+        replies.released += u32::from(std::mem::take(&mut connection.postponed));
+        replies
+            .notes
+            .push(connection.gate(pending.request, verdict(reply), belief));
+        let peer = connection.client;
+        let succeeded = !matches!(reply, Reply::Error(_) | Reply::Redirect(_) | Reply::Nil);
+        if reply == Reply::Queued {
+            connection.queued.extend(operation(command));
+        } else if let Command::Exec | Command::Discard = command {
+            for op in connection
+                .queued
+                .drain(..)
+                .filter(|_| succeeded && command == Command::Exec)
+            {
+                self.executed(context.now, node, peer, op, replies);
+            }
+        } else if let (Command::Publish(channel), true) = (command, succeeded) {
+            let message = pending.message;
+            replies.notes.push(Note::Published {
+                peer,
+                channel,
+                message,
+            });
+        } else if let Some(op) = operation(command)
+            && succeeded
+            && (reply != Reply::Int(0) || !matches!(op, ReplOp::Del(..)))
+        {
+            self.executed(context.now, node, peer, op, replies);
+        }
+        Ok(reply)
+    }
+
+    fn executed(
+        &mut self,
+        now: Time,
+        node: NodeId,
+        peer: HostId,
+        op: ReplOp,
+        replies: &mut Replies,
+    ) {
+        self.writes.executed(now, op);
+        if let (Execution::Again { changed }, Some(write)) =
+            (self.ledger.execute(node, op), op.write())
+        {
+            replies.notes.push(Note::Repeated {
+                peer,
+                write,
+                changed,
+            });
+        }
+    }
+
+    /// Returns the event for a request that a node has read and has not answered in the same turn.
+    /// Only a client pause does that to a command that does not block.
+    pub(super) fn postponed(
+        &mut self,
+        node: NodeId,
+        socket: FileId,
+        belief: Belief,
+    ) -> Option<Effect> {
+        let connection = self.clients.get_mut(&socket)?;
+        let request = (*connection.pending.front()?)?.request;
+        if connection.unread > 0 || connection.postponed || request.command.kind().is_blocking_pop()
+        {
+            return None;
+        }
+        connection.postponed = true;
+        let note = connection.gate(request, GateVerdict::Postponed(Gate::ClientPause), belief);
+        Some(Effect::Record(Event::Node(node, note)))
+    }
+}

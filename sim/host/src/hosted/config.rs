@@ -1,0 +1,223 @@
+//! The configuration files of hosted servers, and the scenarios that they cannot express.
+
+use rebound_engine::Duration;
+use rebound_sim::real::simulated_ip;
+use rebound_sim::scenario::request::{cluster_id, request};
+use rebound_sim::scenario::{MONITORED, Plan, SentinelPlan, ServerSetting};
+use rebound_sim::sentinel::{Party, SentinelId};
+use rebound_sim::valkey::{AddressBook, Config, NodeId, Persistence};
+
+use super::addresses::{self, bus_port};
+use super::binary::Binary;
+use crate::config_files::{cluster_settings, millis, node_settings, nodes_conf};
+
+pub(super) const CONFIG_FILE: &str = "server.conf";
+
+/// From this duration on, a scenario expects a loading server to answer `-LOADING`.
+pub(super) const SLOW_LOAD: Duration = Duration::millis(50);
+/// A loading server serves its clients after each this many bytes of the snapshot.
+const LOAD_STEP: u64 = 4_096;
+
+/// Returns the password of the nodes that have `requirepass`.
+pub(super) fn password(plan: &Plan) -> &str {
+    plan.password.as_deref().unwrap_or("rebound")
+}
+
+/// Quotes text for a configuration file.
+fn quoted(text: &str) -> String {
+    let escape = |byte: u8| {
+        if byte.is_ascii_alphanumeric() {
+            char::from(byte).to_string()
+        } else {
+            format!("\\x{byte:02x}")
+        }
+    };
+    format!("\"{}\"", text.bytes().map(escape).collect::<String>())
+}
+
+/// Returns the size of the padding that each snapshot needs, if loading is meant to be slow.
+///
+/// The clients' keys fill less than one [`LOAD_STEP`], so without padding a server would not answer
+/// at all while it loads. With it, the server answers about every 20 ms.
+pub(super) fn padding_bytes(plan: &Plan) -> Option<u64> {
+    let loads =
+        (plan.nodes.iter()).flat_map(|node| [node.config.dataset_load, node.config.snapshot_load]);
+    let longest = loads.max().filter(|longest| *longest >= SLOW_LOAD)?;
+    Some((millis(longest) / 20).clamp(16, 4_096) * LOAD_STEP)
+}
+
+/// Returns the name and the contents of each file with which a process first starts.
+pub(super) fn files(plan: &Plan, process: Party, binary: &Binary) -> Vec<(&'static str, String)> {
+    let address = addresses::of_process(plan, process);
+    let mut lines = vec![
+        format!("bind {}", address.ip()),
+        format!("port {}", address.port()),
+        "protected-mode no".to_owned(),
+        // jemalloc's thread would run at times that depend on the allocator's state.
+        "jemalloc-bg-thread no".to_owned(),
+        // The test cancels threads, and Rebound does not simulate that.
+        "crash-memcheck-enabled no".to_owned(),
+    ];
+    if !binary.is_at_least(7, 0) && matches!(process, Party::Node(_)) {
+        // Later versions disable the command by default.
+        lines.push("rename-command MODULE \"\"".to_owned());
+    }
+    let mut files = Vec::new();
+    let own: &[ServerSetting] = match (process, &plan.sentinel) {
+        (Party::Node(node), _) => {
+            lines.extend(node_lines(plan, node, binary));
+            files.extend(plan.cluster.as_ref().map(|cluster| {
+                let text = nodes_conf(plan, cluster, node, binary.is_at_least(7, 2), |other| {
+                    let address = addresses::of_process(plan, Party::Node(other));
+                    format!("{address}@{}", bus_port(address.port()))
+                });
+                ("nodes.conf", text)
+            }));
+            plan.real
+                .node_settings
+                .get(usize::from(node.0))
+                .map_or(&[], Vec::as_slice)
+        }
+        (Party::Sentinel(id), Some(sentinels)) => {
+            lines.extend(sentinel_lines(plan, sentinels, id));
+            &plan.real.sentinel_settings
+        }
+        (Party::Sentinel(_), None) => &[],
+    };
+    lines.extend(own.iter().map(|(name, value)| format!("{name} {value}")));
+    files.push((CONFIG_FILE, lines.join("\n") + "\n"));
+    files
+}
+
+fn node_lines(plan: &Plan, node: NodeId, binary: &Binary) -> Vec<String> {
+    let own = &plan.nodes[usize::from(node.0)];
+    let config = Config {
+        // The observer and the operator each hold a connection.
+        maxclients: own.config.maxclients + 2,
+        ..own.config.clone()
+    };
+    let mut lines = node_settings(&config, binary.is_at_least(7, 0));
+    // A save point that never comes due still makes `SHUTDOWN` save, as the model does.
+    let never_due = "save 86400 1000000000";
+    let persistence: &[&str] = match config.persistence {
+        Persistence::None => &["save \"\""],
+        Persistence::LastSync => &[never_due],
+        Persistence::Everything => &[never_due, "appendonly yes", "appendfsync always"],
+    };
+    lines.extend(persistence.iter().map(|line| (*line).to_owned()));
+    for (name, on) in [
+        ("requirepass", config.requirepass),
+        ("masterauth", config.primaryauth),
+    ] {
+        lines.extend(on.then(|| format!("{name} {}", quoted(password(plan)))));
+    }
+    if config.dual_channel_replication_enabled {
+        lines.push("dual-channel-replication-enabled yes".to_owned());
+    }
+    if padding_bytes(plan).is_some() {
+        lines.push("rdbcompression no".to_owned());
+        lines.push(format!("loading-process-events-interval-bytes {LOAD_STEP}"));
+    }
+    if plan.cluster.is_some() {
+        lines.push("cluster-enabled yes".to_owned());
+        let since_8_1 = binary.build.product == "valkey" && binary.is_at_least(8, 1);
+        lines.extend(cluster_settings(&config, since_8_1));
+        let endpoint = |node| plan.addresses.endpoint(node);
+        if (plan.addresses.nodes()).any(|(other, _)| endpoint(other) != AddressBook::of(other)) {
+            // The simulated machines have no resolver, and an IP address is a valid host name.
+            lines.push(format!(
+                "cluster-announce-hostname {}",
+                simulated_ip(endpoint(node))
+            ));
+            lines.push("cluster-preferred-endpoint-type hostname".to_owned());
+        }
+    } else if let Some(primary) = own.replica_of {
+        let (host, port) = addresses::endpoint(plan, AddressBook::of(primary));
+        lines.push(format!("replicaof {host} {port}"));
+    }
+    lines
+}
+
+fn sentinel_id(sentinel: SentinelId) -> String {
+    cluster_id(NodeId(sentinel.0.into()))
+}
+
+fn sentinel_lines(plan: &Plan, sentinels: &SentinelPlan, id: SentinelId) -> Vec<String> {
+    let config = &sentinels.config;
+    let at = |process| {
+        let address = addresses::of_process(plan, process);
+        format!("{} {}", address.ip(), address.port())
+    };
+    let mut lines = vec![format!("sentinel myid {}", sentinel_id(id))];
+    let mut set =
+        |name: &str, value: String| lines.push(format!("sentinel {name} {MONITORED} {value}"));
+    set(
+        "monitor",
+        format!("{} {}", at(Party::Node(sentinels.primary)), config.quorum),
+    );
+    set(
+        "down-after-milliseconds",
+        millis(config.down_after).to_string(),
+    );
+    set(
+        "failover-timeout",
+        millis(config.failover_timeout).to_string(),
+    );
+    set("parallel-syncs", config.parallel_syncs.to_string());
+    if let Some(period) = config.reboot_down_after {
+        set(
+            "master-reboot-down-after-period",
+            millis(period).to_string(),
+        );
+    }
+    if plan.nodes.iter().any(|node| node.config.requirepass) {
+        set("auth-pass", quoted(password(plan)));
+    }
+    if !sentinels.new {
+        for (node, own) in (0..).map(NodeId).zip(&plan.nodes) {
+            if own.replica_of == Some(sentinels.primary) {
+                set("known-replica", at(Party::Node(node)));
+            }
+        }
+        for other in plan.sentinels().filter(|other| *other != id) {
+            set(
+                "known-sentinel",
+                format!("{} {}", at(Party::Sentinel(other)), sentinel_id(other)),
+            );
+        }
+    }
+    lines
+}
+
+/// Returns why a scenario cannot run on real servers, if it cannot.
+pub(super) fn obstacle(plan: &Plan) -> Option<String> {
+    for node in &plan.nodes {
+        let config = &node.config;
+        for (name, span) in [
+            ("repl-timeout", config.repl_timeout),
+            ("repl-diskless-sync-delay", config.repl_diskless_sync_delay),
+            ("min-replicas-max-lag", config.min_replicas_max_lag),
+            ("timeout", config.timeout),
+            ("shutdown-timeout", config.shutdown_timeout),
+        ] {
+            if !span.as_nanos().is_multiple_of(Duration::secs(1).as_nanos()) {
+                return Some(format!(
+                    "{name} of {} is {span}, and a server takes whole seconds",
+                    node.name
+                ));
+            }
+        }
+    }
+    plan.operators_commands().find_map(|command| {
+        let words = request(*command, plan.cluster.as_ref(), |addr| {
+            addresses::endpoint(plan, addr)
+        });
+        words.err().map(|why| {
+            format!(
+                "its operator runs {}, and {}",
+                command.kind().name(),
+                why.reason()
+            )
+        })
+    })
+}

@@ -1,0 +1,168 @@
+//! The inspection of the nodes at the end of a run.
+//!
+//! The ledger trusts replication offsets. A server with a bug can report the right offset and hold
+//! the wrong data, so the primaries' keys are also read and compared with what the clients wrote.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::Time;
+use rebound_sim::real::{Context, FinalState, ServerError};
+use rebound_sim::scenario::request::key;
+use rebound_sim::valkey::{CommandKind, NodeId, ReplOp, WriteId};
+
+use super::fleet::Fleet;
+use super::server::Query;
+use crate::reply::{Resp, write_of};
+
+#[derive(Copy, Clone, Debug, Default)]
+struct Set {
+    /// How often a request with it has reached a server.
+    deliveries: u32,
+    /// When it was first seen to be executed.
+    executed: Option<Time>,
+}
+
+/// The clients' `SET`s. Each stores its own number, so a key's value identifies the last.
+#[derive(Debug, Default)]
+pub(super) struct Writes {
+    sets: BTreeMap<WriteId, Set>,
+    /// For each key, whether nothing but `SET` has been sent for it.
+    keys: BTreeMap<u32, bool>,
+}
+
+impl Writes {
+    pub(super) fn delivered(&mut self, op: ReplOp) {
+        if let ReplOp::Set(key, write) = op {
+            self.sets.entry(write).or_default().deliveries += 1;
+            self.keys.entry(key).or_insert(true);
+        } else if let Some(key) = op.key() {
+            self.keys.insert(key, false);
+        }
+    }
+
+    pub(super) fn executed(&mut self, now: Time, op: ReplOp) {
+        if let ReplOp::Set(_, write) = op {
+            self.sets
+                .entry(write)
+                .or_default()
+                .executed
+                .get_or_insert(now);
+        }
+    }
+
+    /// Returns whether a key's `value` proves that `write` to it is gone: the key is missing, or it
+    /// has a value that the write would have replaced.
+    fn refutes(&self, value: &Resp, write: WriteId) -> bool {
+        let Resp::Bulk(bytes) = value else {
+            return *value == Resp::Nil;
+        };
+        // A write that was sent again may have been executed later without a visible reply.
+        let found = self
+            .sets
+            .get(&write_of(bytes))
+            .filter(|set| set.deliveries == 1);
+        let times = found.zip(self.sets.get(&write));
+        times.is_some_and(|(found, wanted)| {
+            found.executed.is_some() && found.executed < wanted.executed
+        })
+    }
+}
+
+impl Fleet {
+    /// Returns each node's final state.
+    pub(super) fn inspect(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Result<Vec<FinalState>, ServerError> {
+        let removes = [
+            CommandKind::Del,
+            CommandKind::FlushAll,
+            CommandKind::PExpire,
+            CommandKind::Set,
+        ];
+        let readable = self.plan.checks.lost_write.enabled
+            && !(self.plan.operators_commands()).any(|command| removes.contains(&command.kind()));
+        let keys: BTreeSet<u32> = (self.writes.keys.iter())
+            .filter_map(|(key, only_set)| (readable && *only_set).then_some(*key))
+            .collect();
+        // For each key, the answers of the primaries that serve it.
+        let mut values: BTreeMap<u32, Vec<Resp>> = BTreeMap::new();
+        let mut are_primaries = Vec::new();
+        for index in 0..self.plan.nodes.len() {
+            let Some(process) = &mut self.servers[index].process else {
+                are_primaries.push(false);
+                continue;
+            };
+            are_primaries.push(process.monitor.is_primary());
+            process.status_is_stale = true;
+            process.replies.clear();
+            for number in keys.iter().filter(|_| process.monitor.is_primary()) {
+                let name = key(*number, self.plan.cluster.as_ref());
+                process.observer.send(&["GET", &name], Query::Other);
+            }
+            // A paused server does not answer, and then nothing is known to be lost.
+            for _ in 0..keys.len() / 100 + 10 {
+                self.run_turn(index, context)?;
+                if (self.servers[index].process.as_ref())
+                    .is_none_or(|process| process.observer.is_idle())
+                {
+                    break;
+                }
+            }
+            let replies = (self.servers[index].process.iter_mut())
+                .flat_map(|process| process.replies.drain(..));
+            for (key, reply) in keys
+                .iter()
+                .zip(replies)
+                .filter(|(_, reply)| !matches!(reply, Resp::Error(_)))
+            {
+                values.entry(*key).or_default().push(reply);
+            }
+        }
+        let writes = &self.writes;
+        let survives = |op| {
+            let ReplOp::Set(key, write) = op else {
+                return true;
+            };
+            (values.get(&key))
+                .is_none_or(|found| !found.iter().all(|value| writes.refutes(value, write)))
+        };
+        let finals = (0..)
+            .map(NodeId)
+            .zip(are_primaries)
+            .map(|(node, is_primary)| {
+                let mut state = FinalState::default();
+                (state.data, state.dropped) =
+                    self.ledger.close(node, |op| !is_primary || survives(op));
+                state.is_primary = is_primary;
+                state
+            });
+        Ok(finals.collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_older_value_proves_that_a_write_is_gone() {
+        let mut writes = Writes::default();
+        for (write, at) in [(1, 10), (2, 20), (3, 20)] {
+            writes.delivered(ReplOp::Set(7, WriteId(write)));
+            writes.executed(Time(at), ReplOp::Set(7, WriteId(write)));
+        }
+        let gone = |writes: &Writes, value: Resp| -> Vec<u32> {
+            (1..=3)
+                .filter(|write| writes.refutes(&value, WriteId(*write)))
+                .collect()
+        };
+        let text = |text: &str| Resp::Bulk(text.into());
+        assert_eq!(gone(&writes, Resp::Nil), [1, 2, 3]);
+        assert_eq!(gone(&writes, text("1")), [2, 3]);
+        // The order within one turn is not known.
+        assert!(gone(&writes, text("2")).is_empty());
+        writes.delivered(ReplOp::Set(7, WriteId(1)));
+        assert!(gone(&writes, text("1")).is_empty());
+    }
+}

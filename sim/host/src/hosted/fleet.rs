@@ -1,0 +1,459 @@
+//! All real processes of a run, behind the world's [`Servers`] interface.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::sync::Arc;
+
+use rebound_engine::{Chooser, Duration, Odds, StreamId, Time};
+use rebound_net::{Closing, ConnectFailure, HostId};
+use rebound_sim::client::ConnSlot;
+use rebound_sim::real::{Context, Effect, FinalState, Input, ServerError, Servers, SocketId};
+use rebound_sim::scenario::request::request;
+use rebound_sim::scenario::{MONITORED, Plan, no_such};
+use rebound_sim::sentinel::{Party, SentinelCommand, Way};
+use rebound_sim::trace::Event;
+use rebound_sim::valkey::{CommandKind, LinkState, Message};
+use rustix::io::Errno;
+
+use super::affinity::Pinned;
+use super::binary::{Binaries, EPOCH};
+use super::clients::ClientConnection;
+use super::directory::RunDirectory;
+use super::final_state::Writes;
+use super::ledger::Ledger;
+use super::links::Link;
+use super::monitor::{Monitor, SharedIds};
+use super::server::{Server, owner};
+use super::{addresses, config, warm_up};
+use crate::Breakpoint;
+use crate::kernel::{FileId, Files};
+use crate::resp::encode;
+
+/// How often a delivery takes a server two reads.
+const SPLIT_READ: Odds = Odds::per_million(10_000);
+
+/// What a run holds on the real machine.
+struct Resources {
+    seed: u64,
+    directory: RunDirectory,
+    _processor: Option<Pinned>,
+}
+
+/// The servers of one scenario, for one run after another.
+pub(super) struct Fleet {
+    pub(super) plan: Arc<Plan>,
+    binaries: Binaries,
+    /// The nodes, then the Sentinels.
+    pub(super) servers: Vec<Server>,
+    pub(super) links: BTreeMap<FileId, Link>,
+    pub(super) clients: BTreeMap<FileId, ClientConnection>,
+    pub(super) ids: SharedIds,
+    pub(super) ledger: Ledger,
+    pub(super) writes: Writes,
+    /// The number of the last message that a client has published.
+    pub(super) messages: u32,
+    pub(super) stream: StreamId,
+    /// The wall clock at the start of the warm-up.
+    epoch: Duration,
+    /// The length of the warm-up: the machines' time at the scenario's time zero.
+    pub(super) origin: Duration,
+    /// Whether the warm-up is over.
+    pub(super) in_run: bool,
+    breakpoint: Option<Breakpoint>,
+    debugged: bool,
+    resources: Option<Resources>,
+}
+
+impl Fleet {
+    pub(super) fn new(binaries: Binaries, plan: &Arc<Plan>, chooser: &mut Chooser) -> Fleet {
+        let nodes = plan.addresses.nodes().map(|(node, _)| Party::Node(node));
+        let parties = nodes.chain(plan.sentinels().map(Party::Sentinel));
+        let servers = parties.enumerate().map(|(index, party)| {
+            let binary = binaries.for_process(&plan.names().party(party));
+            Server::new(plan, index, party, binary, chooser)
+        });
+        Fleet {
+            servers: servers.collect(),
+            plan: Arc::clone(plan),
+            binaries,
+            links: BTreeMap::new(),
+            clients: BTreeMap::new(),
+            ids: SharedIds::default(),
+            ledger: Ledger::default(),
+            writes: Writes::default(),
+            messages: 0,
+            stream: chooser.stream("servers"),
+            epoch: EPOCH,
+            origin: Duration::ZERO,
+            in_run: false,
+            breakpoint: None,
+            debugged: false,
+            resources: None,
+        }
+    }
+
+    fn index(&self, process: Party) -> usize {
+        match process {
+            Party::Node(node) => usize::from(node.0),
+            Party::Sentinel(sentinel) => self.plan.nodes.len() + usize::from(sentinel.0),
+        }
+    }
+
+    /// Returns the hosts of a server in the simulated network, each with its port.
+    pub(super) fn hosts(&self, index: usize) -> impl Iterator<Item = (HostId, u16)> + use<> {
+        let (party, port) = (
+            self.servers[index].party,
+            self.servers[index].address.port(),
+        );
+        let bus = match party {
+            Party::Node(node) if self.plan.cluster.is_some() => {
+                Some((self.plan.bus_host(node), addresses::bus_port(port)))
+            }
+            Party::Node(_) | Party::Sentinel(_) => None,
+        };
+        [(self.plan.names().party_host(party), port)]
+            .into_iter()
+            .chain(bus)
+    }
+
+    /// Calls `change` on the file table that `file` belongs to, unless its process is gone.
+    pub(super) fn with_files<T: Default>(
+        &mut self,
+        file: FileId,
+        change: impl FnOnce(&mut Files) -> T,
+    ) -> T {
+        let process = self.servers[owner(file)].process.as_mut();
+        process
+            .map(|process| change(&mut process.machine.files))
+            .unwrap_or_default()
+    }
+
+    fn check_plan(&self) -> Result<(), ServerError> {
+        let mut names: Vec<&str> = self
+            .servers
+            .iter()
+            .map(|server| server.name.as_str())
+            .collect();
+        names.extend(self.plan.sentinel.as_ref().map(|_| "sentinel"));
+        let mut overrides = self.binaries.overrides.iter();
+        if let Some((name, _)) = overrides.find(|(name, _)| !names.contains(&name.as_str())) {
+            let problem = no_such("node", "nodes", name, &names);
+            return Err(ServerError::new(format!(
+                "--server {name}=…: {} has {problem}",
+                self.plan.path
+            )));
+        }
+        config::obstacle(&self.plan).map_or(Ok(()), |why| {
+            Err(ServerError::new(format!(
+                "{} cannot run on real servers: {why}",
+                self.plan.path
+            )))
+        })
+    }
+
+    pub(super) fn boot(
+        &mut self,
+        index: usize,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let resources = self.resources.as_ref().expect("the run has begun");
+        let server = &mut self.servers[index];
+        server.boot(&self.plan, resources.directory.path(), context.chooser)?;
+        server.set_clock(self.epoch);
+        if let Some(process) = &mut server.process {
+            process.machine.debugged = self.debugged;
+        }
+        Ok(())
+    }
+
+    /// Tells the world the state of a process that has been running since the warm-up.
+    fn announce(&mut self, index: usize, context: &mut Context<'_>) {
+        context.effects.extend(
+            self.hosts(index)
+                .map(|(host, _)| Effect::Listen(host, true)),
+        );
+        let server = &mut self.servers[index];
+        if let (Party::Node(node), Some(process)) = (server.party, &mut server.process)
+            && let Some(status) = std::mem::take(&mut process.monitor).status
+        {
+            let notes = process
+                .monitor
+                .update(&self.plan, node, status, &mut self.ids);
+            let events = notes.into_iter().map(|note| Event::Node(node, note));
+            context.effects.extend(events.map(Effect::Record));
+        }
+        self.redial(index, context.effects);
+    }
+
+    fn operate(&mut self, index: usize, words: &[impl AsRef<str>], kind: CommandKind) {
+        if let Some(process) = &mut self.servers[index].process {
+            process.operator.send(words, kind);
+            process.operator.flush(&mut process.machine.files);
+        }
+    }
+
+    fn receive(&mut self, socket: FileId, message: Message, context: &mut Context<'_>) {
+        let bytes = match message {
+            Message::Request(request) if self.clients.contains_key(&socket) => {
+                self.client_request(socket, request, context)
+            }
+            Message::Request(_)
+            | Message::Reply { .. }
+            | Message::Stream(_)
+            | Message::Snapshot(_)
+            | Message::Bus(_)
+            | Message::Bytes { .. } => self.arrive_on_link(socket, message, context.effects),
+        };
+        let Some(bytes) = bytes else { return };
+        let stream = self.servers[owner(socket)].streams.reads;
+        let split = self.in_run && context.chooser.happens(stream, "split", SPLIT_READ);
+        // A second draw would shift the stream, so the bytes choose the place.
+        let place = split.then(|| xxhash_rust::xxh3::xxh3_64(&bytes) as usize % bytes.len().max(1));
+        self.with_files(socket, |files| files.receive(socket, &bytes, place));
+    }
+
+    /// Hands control to the user at the breakpoint.
+    fn stop_if_due(&mut self, now: Time) {
+        let Some(breakpoint) = self.breakpoint.take_if(|breakpoint| breakpoint.at <= now) else {
+            return;
+        };
+        self.debugged = true;
+        let mut running = Vec::new();
+        for server in &mut self.servers {
+            if let Some(process) = &mut server.process {
+                process.machine.debugged = true;
+                running.extend(
+                    process
+                        .machine
+                        .real_pid()
+                        .map(|pid| (server.name.clone(), pid)),
+                );
+            }
+        }
+        (breakpoint.on_stop)(&running);
+    }
+
+    fn save_logs(&self, seed: u64) -> io::Result<()> {
+        let Some(parent) = &self.binaries.logs else {
+            return Ok(());
+        };
+        let directory = parent.join(format!("{}-seed-{seed}", self.plan.name));
+        fs::create_dir_all(&directory)?;
+        (self.servers.iter()).try_for_each(|server| {
+            fs::write(directory.join(server.file_name() + ".log"), &server.log)
+        })
+    }
+
+    /// Kills the processes, saves their logs and removes their directory.
+    fn end(&mut self) -> Result<(), ServerError> {
+        for server in &mut self.servers {
+            server.kill();
+        }
+        let saved = self
+            .resources
+            .take()
+            .map_or(Ok(()), |resources| self.save_logs(resources.seed));
+        saved.map_err(|error| {
+            let directory = self.binaries.logs.clone().unwrap_or_default();
+            ServerError::new(format!(
+                "--logs {}: cannot write the logs: {error}",
+                directory.display()
+            ))
+        })
+    }
+}
+
+impl Drop for Fleet {
+    fn drop(&mut self) {
+        // A run is unfinished here only if it has failed, and that error has been reported.
+        let _ = self.end();
+    }
+}
+
+impl Servers for Fleet {
+    fn begin(&mut self, seed: u64, context: &mut Context<'_>) -> Result<(), ServerError> {
+        self.end()?;
+        self.check_plan()?;
+        self.servers.iter_mut().for_each(Server::reset);
+        self.links.clear();
+        self.clients.clear();
+        self.ids = SharedIds::new(&self.plan);
+        self.ledger = Ledger::new(
+            self.plan.nodes.len(),
+            config::padding_bytes(&self.plan).map_or(0, |_| 1),
+        );
+        (self.writes, self.messages) = (Writes::default(), 0);
+        (self.origin, self.in_run) = (Duration::ZERO, false);
+        self.breakpoint = self.binaries.take_breakpoint();
+        // Real clients may compute deadlines from their own clock.
+        let date = context
+            .guests
+            .as_ref()
+            .and_then(|guests| guests.wall_clock());
+        self.epoch = date.map_or(EPOCH, |date| date.max(EPOCH))
+            + context
+                .chooser
+                .between(self.stream, "clock", Duration::ZERO, Duration::secs(1));
+        self.resources = Some(Resources {
+            seed,
+            directory: RunDirectory::create()?,
+            _processor: Pinned::to_idlest_processor(),
+        });
+
+        warm_up::run(self, context)?;
+
+        (self.origin, self.in_run) = (context.now.since(Time::ZERO), true);
+        self.detach_links();
+        // The trace numbers replication IDs by their primaries, and forgets those of the warm-up.
+        self.ids = SharedIds::new(&self.plan);
+        for server in &mut self.servers {
+            server.log += "--- The scenario starts here. ---\n";
+            if let (Party::Node(node), Some(process)) = (server.party, &server.process)
+                && let Some(status) = &process.monitor.status
+            {
+                self.ids.replid(&status.replid, self.plan.root_of(node));
+            }
+        }
+        Ok(())
+    }
+
+    fn handle(
+        &mut self,
+        process: Party,
+        input: Input,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let index = self.index(process);
+        match input {
+            Input::Start if self.servers[index].process.is_some() => self.announce(index, context),
+            Input::Start => self.boot(index, context)?,
+            Input::Continue => self.servers[index]
+                .process
+                .iter_mut()
+                .for_each(|process| process.machine.interrupt()),
+            Input::JumpClock(nanos) => {
+                self.servers[index].clock_error += nanos;
+                self.servers[index].set_clock(self.epoch);
+            }
+            Input::Command(command) => {
+                // `check_plan` has made sure that the command has words.
+                let words = request(command, self.plan.cluster.as_ref(), |addr| {
+                    addresses::endpoint(&self.plan, addr)
+                });
+                self.operate(index, &words.unwrap_or_default(), command.kind());
+            }
+            Input::SentinelCommand(command) => {
+                let words: &[&str] = match command {
+                    SentinelCommand::Failover(Way::Classic) => &["SENTINEL", "FAILOVER", MONITORED],
+                    SentinelCommand::Failover(Way::Coordinated) => {
+                        &["SENTINEL", "FAILOVER", MONITORED, "COORDINATED"]
+                    }
+                    SentinelCommand::Reset => &["SENTINEL", "RESET", MONITORED],
+                };
+                self.operate(index, words, CommandKind::Sentinel);
+            }
+            Input::Connected(socket) => {
+                let socket = FileId(socket.0);
+                self.with_files(socket, |files| files.connected(socket));
+                self.attach_link(socket, context.effects);
+            }
+            Input::ConnectFailed(socket, why) => {
+                let socket = FileId(socket.0);
+                let errno = if why == ConnectFailure::Refused {
+                    Errno::CONNREFUSED
+                } else {
+                    Errno::TIMEDOUT
+                };
+                self.with_files(socket, |files| files.fail(socket, errno));
+                self.drop_link(socket);
+            }
+            Input::Received(socket, message) => self.receive(FileId(socket.0), message, context),
+            Input::Closed(socket, how) => {
+                let socket = FileId(socket.0);
+                self.with_files(socket, |files| match how {
+                    Closing::Fin => files.finish(socket),
+                    Closing::Reset => files.fail(socket, Errno::CONNRESET),
+                    Closing::TimedOut => files.fail(socket, Errno::TIMEDOUT),
+                });
+            }
+            _ => {
+                return Err(ServerError::new(format!(
+                    "real servers cannot handle {input:?}"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    fn accept(&mut self, host: HostId, peer: HostId, cookie: u32) -> Option<SocketId> {
+        let index = self.index(addresses::process_at(&self.plan, host)?);
+        let (_, port) = self.hosts(index).find(|(own, _)| *own == host)?;
+        let from = addresses::of_host(&self.plan, peer);
+        let open = |fleet: &mut Fleet| {
+            fleet.servers[index]
+                .process
+                .as_mut()?
+                .machine
+                .files
+                .incoming(port, from)
+        };
+        if self.plan.client_at(peer).is_none() {
+            return self
+                .accept_link(FileId(cookie), host, open)
+                .map(|socket| socket.0.into());
+        }
+        let socket = open(self)?;
+        // Real clients authenticate themselves.
+        let authenticates = self.servers[index].config.requirepass && self.plan.visit.is_none();
+        let mut connection = ClientConnection::new(peer, ConnSlot(cookie), authenticates);
+        if authenticates {
+            let bytes = encode(&["AUTH", config::password(&self.plan)]);
+            connection.unread = bytes.len();
+            self.with_files(socket, |files| files.receive(socket, &bytes, None));
+        }
+        self.clients.insert(socket, connection);
+        Some(socket.0.into())
+    }
+
+    fn turn(&mut self, process: Party, context: &mut Context<'_>) -> Result<Duration, ServerError> {
+        self.stop_if_due(context.now);
+        self.run_turn(self.index(process), context)
+    }
+
+    fn next_turn(&self, process: Party) -> Time {
+        let running = self.servers[self.index(process)].process.as_ref();
+        match running.map(|process| process.machine.next_turn()) {
+            None | Some(Time::NEVER) => Time::NEVER,
+            Some(at) => Time(at.nanos().saturating_sub(self.origin.as_nanos())),
+        }
+    }
+
+    fn kill(&mut self, process: Party) {
+        let index = self.index(process);
+        let observed: Option<(Monitor, u64)> = self.servers[index].kill();
+        if let (Party::Node(node), Some((monitor, streamed))) = (process, observed) {
+            if monitor.belief().link == LinkState::Up {
+                self.ledger.stream(node, streamed);
+            }
+            self.ledger.kill(node);
+        }
+        self.clients.retain(|socket, _| owner(*socket) != index);
+        let sockets: Vec<FileId> = self
+            .links
+            .keys()
+            .copied()
+            .filter(|socket| owner(*socket) == index)
+            .collect();
+        sockets
+            .into_iter()
+            .for_each(|socket| self.drop_link(socket));
+    }
+
+    fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalState>, ServerError> {
+        self.stop_if_due(context.now);
+        let finals = self.inspect(context)?;
+        self.end()?;
+        Ok(finals)
+    }
+}

@@ -1,0 +1,318 @@
+//! Tracks which of the clients' writes each real node has.
+//!
+//! A key shows only its last value, so reading keys would miss most lost writes. The ledger instead
+//! records each write in the history of the primary that executed it, with a lower bound of its
+//! replication offset. A node's replication ID and offset then say which prefix of which history it
+//! has. Where that is uncertain, the node is presumed to have the write, so the ledger can miss a
+//! loss but does not invent one.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::Time;
+use rebound_sim::valkey::{AddressBook, Data, Dropped, Execution, NodeId, ReplOp, Replaced, Role};
+
+use super::status::Status;
+
+#[derive(Copy, Clone, Debug)]
+struct Entry {
+    /// A node in this history has the write if its offset is at least this.
+    offset: u64,
+    op: ReplOp,
+}
+
+/// A prefix of a history.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+struct Position {
+    history: usize,
+    len: usize,
+}
+
+#[derive(Debug, Default)]
+struct Account {
+    position: Position,
+    /// The data at `position`, if the node is the one that appends to that history.
+    own_data: Option<Data>,
+    replid: String,
+    /// A lower bound of the node's offset.
+    offset: u64,
+    /// Whether the process has died and has not reported a status since.
+    restarting: bool,
+    dropped: Vec<Dropped>,
+}
+
+/// The replication histories of a run, and each node's position in them.
+#[derive(Debug, Default)]
+pub(super) struct Ledger {
+    /// The first history is empty and stays so.
+    histories: Vec<Vec<Entry>>,
+    by_replid: BTreeMap<String, usize>,
+    accounts: Vec<Account>,
+    /// The keys that a node has before any client writes.
+    initial_keys: u64,
+}
+
+impl Ledger {
+    pub(super) fn new(nodes: usize, initial_keys: u64) -> Ledger {
+        Ledger {
+            histories: vec![Vec::new()],
+            by_replid: BTreeMap::new(),
+            accounts: std::iter::repeat_with(Account::default)
+                .take(nodes)
+                .collect(),
+            initial_keys,
+        }
+    }
+
+    fn account(&mut self, node: NodeId) -> &mut Account {
+        &mut self.accounts[usize::from(node.0)]
+    }
+
+    fn locate(&self, replid: &str, offset: u64) -> Option<Position> {
+        let history = *self.by_replid.get(replid)?;
+        let len = self.histories[history].partition_point(|entry| entry.offset <= offset);
+        Some(Position { history, len })
+    }
+
+    /// Replays a prefix, leaving out the operations that `keep` rejects.
+    fn replay(&self, position: Position, keep: impl Fn(ReplOp) -> bool) -> Data {
+        let mut data = Data::default();
+        for entry in self.histories[position.history][..position.len]
+            .iter()
+            .filter(|entry| keep(entry.op))
+        {
+            // The clients use each key with one type only.
+            let _ = data.apply(entry.op);
+        }
+        data
+    }
+
+    /// Starts a new history from a node's position. Unless its offsets `continue` those of the old
+    /// one, any replica of the new history has received all earlier writes in a snapshot.
+    fn branch(&mut self, node: NodeId, continues: bool) {
+        let position = self.account(node).position;
+        let mut entries = self.histories[position.history][..position.len].to_vec();
+        if !continues {
+            entries.iter_mut().for_each(|entry| entry.offset = 0);
+        }
+        let (history, data) = (self.histories.len(), self.replay(position, |_| true));
+        self.histories.push(entries);
+        let account = self.account(node);
+        account.position.history = history;
+        account.own_data = Some(data);
+    }
+
+    /// Records a primary's offset, measured before the writes that are recorded next.
+    pub(super) fn advance(&mut self, node: NodeId, offset: u64) {
+        self.account(node).offset = offset;
+    }
+
+    /// Records a write that a node has executed, and returns whether its data already had it.
+    pub(super) fn execute(&mut self, node: NodeId, op: ReplOp) -> Execution {
+        if self.account(node).own_data.is_none() {
+            // A writable replica.
+            self.branch(node, true);
+        }
+        let account = &mut self.accounts[usize::from(node.0)];
+        let history = &mut self.histories[account.position.history];
+        let offset = history
+            .last()
+            .map_or(0, |last| last.offset)
+            .max(account.offset + 1);
+        history.push(Entry { offset, op });
+        account.position.len += 1;
+        let applied = account
+            .own_data
+            .as_mut()
+            .and_then(|data| data.apply(op).ok());
+        applied.unwrap_or(Execution::First)
+    }
+
+    /// Moves a replica forward by bytes that it has read from its primary since its last status.
+    pub(super) fn stream(&mut self, node: NodeId, bytes: u64) {
+        let account = &self.accounts[usize::from(node.0)];
+        let offset = account.offset + bytes;
+        if let Some(position) = self.locate(&account.replid, offset)
+            && position.history == account.position.history
+        {
+            let account = self.account(node);
+            (account.offset, account.position.len) =
+                (offset, position.len.max(account.position.len));
+        }
+    }
+
+    /// Records that a node's process has died. Its next status shows what the disk has kept.
+    pub(super) fn kill(&mut self, node: NodeId) {
+        self.account(node).restarting = true;
+    }
+
+    /// Places a node by a status, which must not be of a loading server.
+    pub(super) fn observe(&mut self, at: Time, node: NodeId, status: &Status) {
+        let account = &self.accounts[usize::from(node.0)];
+        let (before, old_offset, restarting) =
+            (account.position, account.offset, account.restarting);
+        let is_primary = status.belief.role == Role::Primary;
+        let same_id = account.replid == status.replid && !restarting;
+        let appends = account.own_data.is_some() && !restarting;
+        if same_id && appends {
+            return;
+        }
+        let current = self.locate(&status.replid, status.offset);
+        let previous =
+            (status.previous.as_ref()).and_then(|(replid, offset)| self.locate(replid, *offset));
+        // An append-only file, or a snapshot without replication fields, gives no position.
+        let emptied = restarting && !status.has_aof && status.keys <= self.initial_keys;
+        let position = match current.or(previous) {
+            // A node that has been appending still has all of its own writes.
+            Some(found) if appends && found.history == before.history => before,
+            Some(found) => found,
+            None if emptied => Position::default(),
+            None => before,
+        };
+        let dropped =
+            (position.history != before.history || position.len < before.len).then(|| {
+                let of = status.primary.unwrap_or(AddressBook::of(node));
+                let how = if restarting {
+                    Replaced::ByRestart
+                } else {
+                    Replaced::BySnapshot { of }
+                };
+                let [old, new] = [before, position].map(|prefix| self.replay(prefix, |_| true));
+                Dropped::between(at, how, (old_offset, &old), (status.offset, &new))
+            });
+        let account = self.account(node);
+        account.dropped.extend(dropped.flatten());
+        account.replid.clone_from(&status.replid);
+        (account.position, account.offset) = (position, status.offset);
+        (account.own_data, account.restarting) = (None, false);
+        if is_primary {
+            // The status may come after the first writes of the new history.
+            let start = status.previous.as_ref().filter(|_| previous.is_some());
+            account.offset = start.map_or(0, |(_, offset)| *offset);
+            self.branch(node, previous.is_some());
+            self.by_replid
+                .insert(status.replid.clone(), self.histories.len() - 1);
+        }
+    }
+
+    /// Returns a node's data without the operations that `keep` rejects, and what it has dropped.
+    pub(super) fn close(
+        &mut self,
+        node: NodeId,
+        keep: impl Fn(ReplOp) -> bool,
+    ) -> (Data, Vec<Dropped>) {
+        let account = self.account(node);
+        let (position, dropped) = (account.position, std::mem::take(&mut account.dropped));
+        (self.replay(position, keep), dropped)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rebound_sim::valkey::WriteId;
+
+    const OLD: NodeId = NodeId(0);
+    const NEW: NodeId = NodeId(1);
+
+    fn status(role: Role, replid: &str, offset: u64, previous: Option<(&str, u64)>) -> Status {
+        let mut status = Status {
+            replid: replid.to_owned(),
+            offset,
+            keys: 1,
+            ..Status::default()
+        };
+        status.belief.role = role;
+        status.previous = previous.map(|(replid, offset)| (replid.to_owned(), offset));
+        status
+    }
+
+    /// A primary with three writes, at offsets 100, 200 and 300, and its replica.
+    fn replicating() -> Ledger {
+        let mut ledger = Ledger::new(2, 0);
+        ledger.observe(Time::ZERO, OLD, &status(Role::Primary, "a", 100, None));
+        ledger.observe(Time::ZERO, NEW, &status(Role::Replica, "a", 100, None));
+        for write in 1..=3 {
+            ledger.advance(OLD, 100 * u64::from(write));
+            assert_eq!(
+                ledger.execute(OLD, ReplOp::Incr(0, WriteId(write))),
+                Execution::First
+            );
+        }
+        ledger
+    }
+
+    fn writes(ledger: &mut Ledger, node: NodeId) -> (Vec<u32>, Vec<Dropped>) {
+        let (data, dropped) = ledger.close(node, |_| true);
+        (
+            (1..=3).filter(|write| data.has(WriteId(*write))).collect(),
+            dropped,
+        )
+    }
+
+    #[test]
+    fn a_promotion_keeps_only_what_was_replicated() {
+        let mut ledger = replicating();
+        ledger.observe(
+            Time(1),
+            NEW,
+            &status(Role::Primary, "b", 300, Some(("a", 300))),
+        );
+        assert_eq!(writes(&mut ledger, NEW).0, [1, 2]);
+        ledger.observe(Time(2), OLD, &status(Role::Replica, "b", 300, None));
+        let (kept, dropped) = writes(&mut ledger, OLD);
+        assert_eq!(kept, [1, 2]);
+        assert!(
+            dropped[0].has(WriteId(3)) && matches!(dropped[0].how, Replaced::BySnapshot { .. })
+        );
+    }
+
+    #[test]
+    fn a_retry_is_a_duplicate_only_if_the_first_attempt_was_replicated() {
+        let mut ledger = replicating();
+        ledger.observe(
+            Time(1),
+            NEW,
+            &status(Role::Primary, "b", 300, Some(("a", 300))),
+        );
+        let mut retry = |write| ledger.execute(NEW, ReplOp::Incr(0, WriteId(write)));
+        assert_eq!(retry(2), Execution::Again { changed: true });
+        assert_eq!(retry(3), Execution::First);
+    }
+
+    #[test]
+    fn a_restart_keeps_what_the_disk_has() {
+        let empty = Status {
+            keys: 0,
+            ..status(Role::Primary, "c", 0, None)
+        };
+        for (restarted, kept) in [
+            (status(Role::Primary, "c", 200, Some(("a", 200))), vec![1]),
+            (
+                Status {
+                    has_aof: true,
+                    ..empty.clone()
+                },
+                vec![1, 2, 3],
+            ),
+            (empty, vec![]),
+        ] {
+            let mut ledger = replicating();
+            ledger.kill(OLD);
+            ledger.observe(Time(1), OLD, &restarted);
+            ledger.observe(
+                Time(2),
+                NEW,
+                &status(Role::Replica, "c", restarted.offset, None),
+            );
+            assert_eq!(writes(&mut ledger, OLD).0, kept);
+            assert_eq!(writes(&mut ledger, NEW).0, kept);
+        }
+    }
+
+    #[test]
+    fn a_dead_replica_had_what_it_had_read() {
+        let mut ledger = replicating();
+        ledger.stream(NEW, 200);
+        assert_eq!(writes(&mut ledger, NEW).0, [1, 2]);
+    }
+}

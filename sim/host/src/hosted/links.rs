@@ -1,0 +1,329 @@
+//! Connections between two real servers.
+//!
+//! The simulated network carries a small [`Message`] for each segment. The bytes wait at the
+//! receiving end and are released as the messages arrive, which TCP keeps in order.
+
+use std::collections::VecDeque;
+use std::net::SocketAddrV4;
+
+use rebound_engine::Duration;
+use rebound_net::HostId;
+use rebound_sim::real::{Destination, Effect};
+use rebound_sim::scenario::{Trigger, TriggerMessage};
+use rebound_sim::sentinel::Party;
+use rebound_sim::valkey::{Command, FailoverState, Message, NodeId, Reply, Request, Tag};
+use rustix::io::Errno;
+use xxhash_rust::xxh3::xxh3_64;
+
+use super::addresses;
+use super::fleet::Fleet;
+use super::monitor::SharedIds;
+use super::server::owner;
+use crate::kernel::FileId;
+use crate::reply::{Resp, answer};
+
+/// A long write arrives in pieces of this size, one byte per nanosecond.
+const SEGMENT_BYTES: usize = 16 << 10;
+
+/// One end of a connection between servers.
+#[derive(Debug, Default)]
+pub(super) struct Link {
+    /// The other end, once the connection has been accepted.
+    pub(super) peer: Option<FileId>,
+    /// On the initiator's end: the host that dials, and whether it uses Nagle's algorithm.
+    origin: Option<(HostId, bool)>,
+    /// On the initiator's end: the host that has accepted.
+    target: Option<HostId>,
+    /// The payloads of the messages on their way to this end.
+    arriving: VecDeque<Vec<u8>>,
+    /// While the world has no connection for this end: the effects that wait for it.
+    held: Option<Vec<Effect>>,
+    /// Whether both ends are the client ports of nodes, and `PSYNC` has not been answered yet.
+    in_handshake: bool,
+    /// Whether `PSYNC` has been answered.
+    replicates: bool,
+    /// Whether the `PSYNC` carried `FAILOVER`.
+    fails_over: bool,
+}
+
+/// Describes bytes of a replication handshake as the model's message, for stories and triggers.
+fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut SharedIds) -> Option<Message> {
+    // A replica's pipelined `REPLCONF`s, and a backlog behind `+CONTINUE`, count as the first part.
+    let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
+    let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
+    let tag = Tag::own(0);
+    if lines[0].starts_with('*') {
+        let count = lines[0][1..].parse().ok()?;
+        let words: Vec<&str> = lines.into_iter().skip(2).step_by(2).take(count).collect();
+        let command = match words[..] {
+            ["PING"] => Command::Ping,
+            ["AUTH", ..] => Command::Auth,
+            ["REPLCONF", option, ..] if option != "ACK" => Command::ReplConfCapa,
+            ["PSYNC", replid, offset, ref rest @ ..] => Command::Psync {
+                replid: (replid != "?").then(|| ids.replid(replid, sender)),
+                offset: offset.parse::<u64>().unwrap_or(0).into(),
+                failover: rest == ["FAILOVER"],
+                epoch: None,
+            },
+            _ => return None,
+        };
+        return Some(Message::Request(Request { tag, command }));
+    }
+    let reply = match lines[0].split(' ').collect::<Vec<_>>()[..] {
+        ["+PONG"] => Reply::Pong,
+        ["+OK"] => Reply::Ok,
+        ["+DUALCHANNELSYNC"] => Reply::DualChannelSync,
+        ["+CONTINUE", replid] => Reply::Continue {
+            replid: ids.replid(replid, sender),
+            epoch: None,
+        },
+        ["+FULLRESYNC", replid, offset] => Reply::FullResync {
+            replid: ids.replid(replid, sender),
+            offset: offset.parse::<u64>().ok()?.into(),
+            epoch: None,
+        },
+        _ => {
+            let error = Resp::Error(lines[0].strip_prefix('-')?.to_owned());
+            answer(Command::Ping.kind(), &error, Default::default(), |_, _| {
+                None
+            })
+            .ok()?
+        }
+    };
+    Some(Message::Reply { tag, reply })
+}
+
+impl Link {
+    /// Advances the handshake by a message in either direction. Returns the message's name if a
+    /// step can wait for it.
+    fn pass(&mut self, message: Message) -> Option<TriggerMessage> {
+        if let Message::Request(Request {
+            command: Command::Psync { failover, .. },
+            ..
+        }) = message
+        {
+            self.fails_over = failover;
+            return failover.then_some(TriggerMessage::PsyncFailover);
+        }
+        let Message::Reply { reply, .. } = message else {
+            return None;
+        };
+        if let Reply::Continue { .. } | Reply::FullResync { .. } = reply {
+            (self.in_handshake, self.replicates) = (false, true);
+        }
+        std::mem::take(&mut self.fails_over).then_some(TriggerMessage::PsyncFailoverReply)
+    }
+}
+
+impl Fleet {
+    /// Handles a server's `connect`.
+    pub(super) fn dial(
+        &mut self,
+        socket: FileId,
+        to: SocketAddrV4,
+        nodelay: bool,
+        effects: &mut Vec<Effect>,
+    ) {
+        let party = self.servers[owner(socket)].party;
+        let Some((to, on_bus)) = addresses::destination(&self.plan, to) else {
+            return self.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
+        };
+        let from = match party {
+            Party::Node(node) if on_bus => self.plan.bus_host(node),
+            Party::Node(_) | Party::Sentinel(_) => self.plan.names().party_host(party),
+        };
+        // Other connections set `TCP_NODELAY` later, or send one message at a time.
+        let nagle = on_bus && !nodelay;
+        let link = Link {
+            origin: Some((from, nagle)),
+            in_handshake: !on_bus && matches!(party, Party::Node(_)),
+            ..Link::default()
+        };
+        self.links.insert(socket, link);
+        effects.push(Effect::Dial {
+            socket: socket.0.into(),
+            from,
+            to,
+            nagle,
+        });
+    }
+
+    /// Pairs an initiator with an accepting socket at `host`, which `open` creates if the two are
+    /// not connected from the warm-up.
+    pub(super) fn accept_link(
+        &mut self,
+        initiator: FileId,
+        host: HostId,
+        open: impl FnOnce(&mut Fleet) -> Option<FileId>,
+    ) -> Option<FileId> {
+        let Link {
+            peer, in_handshake, ..
+        } = *self.links.get(&initiator)?;
+        if let Some(socket) = peer {
+            return self.links.contains_key(&socket).then_some(socket);
+        }
+        let socket = open(self)?;
+        let link = self.links.get_mut(&initiator)?;
+        (link.peer, link.target) = (Some(socket), Some(host));
+        let accepted = Link {
+            peer: Some(initiator),
+            in_handshake,
+            ..Link::default()
+        };
+        self.links.insert(socket, accepted);
+        Some(socket)
+    }
+
+    /// Holds back the output of all connections until the world has made them again.
+    pub(super) fn detach_links(&mut self) {
+        for link in self.links.values_mut() {
+            link.held = Some(Vec::new());
+        }
+    }
+
+    /// Asks the world for the connections that a server opened during the warm-up.
+    pub(super) fn redial(&self, server: usize, effects: &mut Vec<Effect>) {
+        for (socket, link) in self
+            .links
+            .iter()
+            .filter(|(socket, _)| owner(**socket) == server)
+        {
+            if let (Some((from, nagle)), Some(target)) = (link.origin, link.target) {
+                let (socket, to) = (socket.0.into(), Destination::Host(target));
+                effects.push(Effect::Dial {
+                    socket,
+                    from,
+                    to,
+                    nagle,
+                });
+            }
+        }
+    }
+
+    /// Releases what an end has held back, now that the world has its connection.
+    pub(super) fn attach_link(&mut self, socket: FileId, effects: &mut Vec<Effect>) {
+        let held = self
+            .links
+            .get_mut(&socket)
+            .and_then(|link| link.held.take());
+        effects.extend(held.into_iter().flatten());
+    }
+
+    /// Sends what a server has written.
+    pub(super) fn send_on_link(&mut self, socket: FileId, bytes: &[u8], effects: &mut Vec<Effect>) {
+        let server = &self.servers[owner(socket)];
+        let failing_over = (server.process.as_ref())
+            .is_some_and(|process| process.monitor.belief().failover != FailoverState::NoFailover);
+        for (index, segment) in bytes.chunks(SEGMENT_BYTES).enumerate() {
+            let Some(link) = self.links.get_mut(&socket) else {
+                return;
+            };
+            let mut message = Message::Bytes {
+                len: segment.len() as u32,
+                sum: xxh3_64(segment) as u32,
+            };
+            if let Party::Node(node) = server.party
+                && link.in_handshake
+                && let Some(described) = handshake_message(segment, node, &mut self.ids)
+            {
+                message = described;
+                let ping = matches!(
+                    message,
+                    Message::Request(Request {
+                        command: Command::Ping,
+                        ..
+                    })
+                );
+                let awaited = link
+                    .pass(message)
+                    .or((ping && failing_over).then_some(TriggerMessage::HandshakePing));
+                effects.extend(awaited.map(|name| Effect::Trigger(Trigger::Sends(node, name))));
+            }
+            let after = Duration((index * SEGMENT_BYTES) as u64);
+            (link.held.as_mut().unwrap_or(effects)).push(Effect::Send(
+                socket.0.into(),
+                message,
+                after,
+            ));
+            if let Some(peer) = link.peer.and_then(|peer| self.links.get_mut(&peer)) {
+                peer.arriving.push_back(segment.to_vec());
+            }
+        }
+    }
+
+    /// Returns the bytes of a message that has arrived at an end.
+    pub(super) fn arrive_on_link(
+        &mut self,
+        socket: FileId,
+        message: Message,
+        effects: &mut Vec<Effect>,
+    ) -> Option<Vec<u8>> {
+        let link = self.links.get_mut(&socket)?;
+        if let (Party::Node(node), Some(name)) =
+            (self.servers[owner(socket)].party, link.pass(message))
+        {
+            effects.push(Effect::Trigger(Trigger::Receives(node, name)));
+        }
+        link.arriving.pop_front()
+    }
+
+    /// Opens the peer's window by what a server has read. The acknowledgement takes no time.
+    pub(super) fn read_on_link(&mut self, socket: FileId, count: usize, effects: &mut Vec<Effect>) {
+        let Some(link) = self.links.get(&socket) else {
+            return;
+        };
+        if let Some(process) = &mut self.servers[owner(socket)].process
+            && link.replicates
+            && link.origin.is_some()
+        {
+            process.streamed += count as u64;
+        }
+        if let Some(peer) = link.peer
+            && self.with_files(peer, |files| files.acknowledge(peer, count))
+        {
+            effects.push(Effect::Wake(self.servers[owner(peer)].party));
+        }
+    }
+
+    /// Forgets an end that its server has closed or lost.
+    pub(super) fn drop_link(&mut self, socket: FileId) {
+        let peer = self.links.remove(&socket).and_then(|link| link.peer);
+        // The network cannot tell a peer that it has no connection for.
+        if let Some(peer) =
+            peer.filter(|peer| self.links.get(peer).is_some_and(|link| link.held.is_some()))
+        {
+            self.with_files(peer, |files| files.fail(peer, Errno::CONNRESET));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::resp::encode;
+
+    #[test]
+    fn the_failover_handshake_fires_its_triggers() {
+        let (mut ids, mut link) = (
+            SharedIds::default(),
+            Link {
+                in_handshake: true,
+                ..Link::default()
+            },
+        );
+        let mut pass =
+            |bytes: &[u8]| link.pass(handshake_message(bytes, NodeId(0), &mut ids).unwrap());
+        assert_eq!(pass(&encode(&["PING"])), None);
+        assert_eq!(pass(b"+PONG\r\n"), None);
+        assert_eq!(
+            pass(&encode(&["PSYNC", "abc", "15", "FAILOVER"])),
+            Some(TriggerMessage::PsyncFailover)
+        );
+        assert_eq!(
+            pass(b"+CONTINUE def\r\n*1\r\n$4\r\nping\r\n"),
+            Some(TriggerMessage::PsyncFailoverReply)
+        );
+        assert!(link.replicates && !link.in_handshake);
+        assert_eq!(handshake_message(b"\n", NodeId(0), &mut ids), None);
+    }
+}

@@ -1,0 +1,399 @@
+//! Parsing of the servers' log lines. The texts are those of Redis 6.2 to Valkey 9.1.
+
+use rebound_engine::Duration;
+use rebound_sim::scenario::Plan;
+use rebound_sim::sentinel::{Note as SentinelNote, Party, SentinelId};
+use rebound_sim::valkey::{
+    Addr, CannotFailOver, ClusterEvent, ElectionReset, FailoverEnd, HashSlot, ManualEnd,
+    MigrationFailure, MigrationStep, NodeId, Resync, SlotRange, VoteRefusal,
+};
+
+use super::addresses;
+
+/// A log line without its prefix.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) struct Line<'a> {
+    pub(super) text: &'a str,
+    /// Whether its level is notice or warning. Every change of role or link logs such a line.
+    pub(super) is_notice: bool,
+    /// Whether a forked child wrote it.
+    pub(super) from_child: bool,
+}
+
+impl Line<'_> {
+    /// Parses `pid:role day month year time level text`. Other lines are taken as they are.
+    pub(super) fn parse(raw: &str) -> Line<'_> {
+        let fields: Vec<&str> = raw.splitn(7, ' ').collect();
+        match fields[..] {
+            [
+                process,
+                _,
+                _,
+                _,
+                _,
+                level @ ("." | "-" | "*" | "#"),
+                ref text @ ..,
+            ] if process.contains(':') => Line {
+                text: text.first().unwrap_or(&""),
+                is_notice: matches!(level, "*" | "#"),
+                from_child: process.ends_with(":C"),
+            },
+            _ => Line {
+                text: raw,
+                is_notice: false,
+                from_child: false,
+            },
+        }
+    }
+}
+
+/// What a line of a node's log reveals that `INFO` does not.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum NodeFact {
+    Cluster(ClusterEvent),
+    /// `FAILOVER` has been accepted, with this target if it named one.
+    FailoverRequested(Option<Addr>),
+    /// The next change of the failover state has this reason.
+    FailoverReason(FailoverEnd),
+    /// This replica has sent `PSYNC`.
+    SyncRequested(NodeId),
+    /// The decision about that request.
+    Resync(Resync),
+    /// A replica is behind while the server shuts down.
+    LaggingReplica,
+}
+
+fn number_after(text: &str, marker: &str) -> Option<u64> {
+    let rest = text.split_once(marker)?.1;
+    rest.split(|c: char| !c.is_ascii_digit())
+        .next()?
+        .parse()
+        .ok()
+}
+
+fn first_match<T: Copy>(text: &str, table: &[(&str, T)]) -> Option<T> {
+    (table.iter().find(|(marker, _)| text.contains(marker))).map(|(_, value)| *value)
+}
+
+/// Interprets a line of node `me`.
+pub(super) fn node_fact(plan: &Plan, me: NodeId, text: &str) -> Option<NodeFact> {
+    use NodeFact::{FailoverReason, LaggingReplica};
+    const PLAIN: [(&str, NodeFact); 10] = [
+        (
+            "aborted: Failover manually aborted",
+            FailoverReason(FailoverEnd::Aborted),
+        ),
+        (
+            "aborted: Replica never caught up",
+            FailoverReason(FailoverEnd::TimedOut),
+        ),
+        (" aborted: ", FailoverReason(FailoverEnd::Rejected)),
+        (
+            "time out exceeded, failing over",
+            FailoverReason(FailoverEnd::Forced),
+        ),
+        (
+            "Partial resynchronization request from",
+            NodeFact::Resync(Resync::Partial),
+        ),
+        (
+            "Full resync requested by replica",
+            NodeFact::Resync(Resync::NoHistory),
+        ),
+        (
+            "not accepted: Replication ID mismatch",
+            NodeFact::Resync(Resync::OtherHistory),
+        ),
+        (
+            "not accepted: Requested offset for second ID",
+            NodeFact::Resync(Resync::AheadOfHistory),
+        ),
+        (
+            "for lack of backlog",
+            NodeFact::Resync(Resync::NotInBacklog),
+        ),
+        ("Lagging replica ", LaggingReplica),
+    ];
+    // Valkey 8.0 replaced the word in most messages.
+    let text = &text.replace("master", "primary");
+    let address = || {
+        text.split([' ', ':'])
+            .find_map(|word| addresses::lookup(plan, word))
+    };
+    if text.starts_with("FAILOVER requested to ") {
+        return Some(NodeFact::FailoverRequested(address()));
+    }
+    if text.ends_with(" asks for synchronization") {
+        return plan.addresses.node(address()?).map(NodeFact::SyncRequested);
+    }
+    first_match(text, &PLAIN).or_else(|| cluster_event(plan, me, text).map(NodeFact::Cluster))
+}
+
+fn cluster_event(plan: &Plan, me: NodeId, text: &str) -> Option<ClusterEvent> {
+    const REFUSALS: [(&str, VoteRefusal); 8] = [
+        ("its primary is up", VoteRefusal::PrimaryIsUp),
+        ("already voted", VoteRefusal::AlreadyVoted),
+        ("can't vote about this primary", VoteRefusal::VotedLately),
+        ("not safe to vote", VoteRefusal::JustStarted),
+        ("it is a primary", VoteRefusal::NotAReplica),
+        ("I don't know its primary", VoteRefusal::NotAReplica),
+        (": slot ", VoteRefusal::OldSlots),
+        (": reqEpoch (", VoteRefusal::OldEpoch),
+    ];
+    const RESETS: [(&str, ElectionReset); 3] = [
+        ("manual failover", ElectionReset::ManualFailover),
+        ("a claim from node", ElectionReset::EpochTaken),
+        ("", ElectionReset::Refused),
+    ];
+    const OBSTACLES: [(&str, CannotFailOver); 2] = [
+        (
+            "Disconnected from primary for longer",
+            CannotFailOver::DataTooOld,
+        ),
+        ("attempt expired", CannotFailOver::Expired),
+    ];
+    plan.cluster.as_ref()?;
+    let starts = |prefix: &str| text.starts_with(prefix);
+    let peer = || {
+        (text.split(|c: char| !c.is_ascii_hexdigit()))
+            .find_map(|word| addresses::node_with_id(plan, word))
+    };
+    let epoch = || number_after(text, "for epoch ").or_else(|| number_after(text, "set to "));
+    Some(if starts("Start of election delayed for ") {
+        ClusterEvent::ElectionPlanned {
+            delay: Duration::millis(number_after(text, "delayed for ")?),
+            rank: number_after(text, "(rank #")?,
+            primaries: number_after(text, "primary rank #").unwrap_or(0),
+        }
+    } else if starts("Starting a failover election for epoch ") {
+        ClusterEvent::ElectionStarted { epoch: epoch()? }
+    } else if starts("Failover auth granted to ") {
+        ClusterEvent::Voted {
+            to: peer()?,
+            epoch: epoch()?,
+        }
+    } else if starts("Failover auth denied to ") {
+        // Before 8.1 most of these lines lack the epoch, and the event would have to invent it.
+        let epoch = epoch().or_else(|| number_after(text, "reqEpoch ("))?;
+        ClusterEvent::VoteRefused {
+            to: peer()?,
+            epoch,
+            why: first_match(text, &REFUSALS)?,
+        }
+    } else if starts("configEpoch set to ") && text.ends_with("after successful failover") {
+        ClusterEvent::ElectionWon { epoch: epoch()? }
+    } else if starts("New configEpoch set to ") || starts("configEpoch collision with node ") {
+        ClusterEvent::EpochTaken {
+            epoch: epoch()?,
+            claim: None,
+        }
+    } else if starts("Failover election in progress for epoch ") {
+        ClusterEvent::ElectionReset {
+            epoch: epoch()?,
+            why: first_match(text, &RESETS)?,
+        }
+    } else if starts("Currently unable to failover: ") {
+        ClusterEvent::CannotFailOver {
+            why: first_match(text, &OBSTACLES)?,
+        }
+    } else if starts("Manual failover requested by replica ") {
+        ClusterEvent::ManualFailoverStarted { replica: peer()? }
+    } else if (starts("Manual failover ") || starts("Forced failover "))
+        && text.contains(" request accepted")
+    {
+        ClusterEvent::ManualFailoverStarted { replica: me }
+    } else if starts("Manual failover timed out") {
+        ClusterEvent::ManualFailoverEnded {
+            how: ManualEnd::TimedOut,
+        }
+    } else if starts("Slot migration {") {
+        let first = HashSlot(number_after(text, "slots: ")?.try_into().ok()?);
+        let last = HashSlot(
+            number_after(text.split_once("slots: ")?.1, "-")?
+                .try_into()
+                .ok()?,
+        );
+        ClusterEvent::SlotMigration {
+            slots: SlotRange { first, last },
+            peer: peer()?,
+            step: migration_end(text.split_once("} finished. State: ")?.1)?,
+        }
+    } else {
+        return None;
+    })
+}
+
+/// Interprets the state and message that `finishSlotMigrationJob` logs.
+fn migration_end(result: &str) -> Option<MigrationStep> {
+    const FAILURES: [(&str, MigrationFailure); 10] = [
+        ("cancelled", MigrationFailure::Cancelled),
+        ("Received error during handshake", MigrationFailure::Refused),
+        ("Connection lost", MigrationFailure::Disconnected),
+        ("Unable to connect", MigrationFailure::Disconnected),
+        ("Timed out after too long", MigrationFailure::Silent),
+        ("Timed out before streaming", MigrationFailure::PauseOver),
+        ("Unpaused before migration", MigrationFailure::Unconfirmed),
+        ("Unpaused before failover", MigrationFailure::PauseOver),
+        ("flushed", MigrationFailure::Flushed),
+        ("Slots ", MigrationFailure::OwnerChanged),
+    ];
+    if result.starts_with("success") {
+        return Some(MigrationStep::Succeeds);
+    }
+    first_match(result, &FAILURES).map(MigrationStep::Fails)
+}
+
+/// Interprets a line of Sentinel `me` (`sentinelEvent`): the event and whom it is about.
+pub(super) fn sentinel_event(
+    plan: &Plan,
+    me: SentinelId,
+    text: &str,
+) -> Option<(SentinelNote, Party)> {
+    let words: Vec<&str> = text.split(' ').collect();
+    let what = SentinelNote::events().find(|note| note.name() == words[0])?;
+    let about = if what == SentinelNote::VoteForLeader {
+        let index = words.get(1).and_then(|id| addresses::index_of_id(id));
+        (plan.sentinels().find(|id| Some(id.0.into()) == index)).map(Party::Sentinel)
+    } else {
+        // `+switch-master name old-ip old-port new-ip new-port`, or `event type name ip port …`.
+        let index = if what == SentinelNote::SwitchPrimary {
+            4
+        } else {
+            3
+        };
+        words
+            .get(index)
+            .and_then(|host| addresses::process_named(plan, host))
+    };
+    Some((what, about.unwrap_or(Party::Sentinel(me))))
+}
+
+/// Returns the reproducible essence of a crash report: its reason and the innermost functions.
+///
+/// The rest of a report contains registers and raw memory, which can differ between two runs.
+pub(super) fn crash_summary(report: &[String]) -> String {
+    const MARKERS: [&str; 4] = [
+        "==> ",
+        "crashed by signal",
+        "Guru Meditation",
+        "Out Of Memory",
+    ];
+    let reasons = report
+        .iter()
+        .map(|line| line.trim())
+        .filter(|line| MARKERS.iter().any(|marker| line.contains(marker)));
+    let mut summary = reasons.take(4).collect::<Vec<_>>().join(" ");
+    if !summary.is_empty() && !summary.ends_with('.') {
+        summary.push('.');
+    }
+    // A frame looks like `server(processCommand+0x9a)[0x55d0]`.
+    let frames = report
+        .iter()
+        .filter_map(|line| Some(line.split_once("+0x")?.0.rsplit_once('(')?.1));
+    let mut functions: Vec<&str> = frames.filter(|name| !name.is_empty()).take(10).collect();
+    functions.dedup();
+    if !functions.is_empty() {
+        summary += &format!(" Stack: {}.", functions.join(" < "));
+    }
+    summary.trim().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rebound_sim::scenario::request::cluster_id;
+
+    fn plan(fields: &str) -> Plan {
+        let text = format!(
+            r#"{{"name": "p", {fields}, "nodes": [{{"name": "a"}}, {{"name": "b", "replica_of": "a"}}]}}"#
+        );
+        rebound_sim::scenario::parse(&text, "p.json").unwrap()
+    }
+
+    #[test]
+    fn the_prefix_gives_the_level_and_the_process() {
+        let line = Line::parse("1207:C 01 Jan 2026 00:00:07.120 * DB saved on disk");
+        assert_eq!(
+            (line.text, line.is_notice, line.from_child),
+            ("DB saved on disk", true, true)
+        );
+        assert!(!Line::parse("7:M 01 Jan 2026 00:00:07.120 - Accepted 127.0.0.1:1").is_notice);
+        assert_eq!(
+            Line::parse("------ STACK TRACE ------").text,
+            "------ STACK TRACE ------"
+        );
+    }
+
+    #[test]
+    fn votes_are_read_in_the_wording_of_both_products() {
+        let (plan, id) = (plan(r#""cluster": {}"#), cluster_id(NodeId(1)));
+        let fact = |text: String| node_fact(&plan, NodeId(0), &text);
+        let vote = Some(NodeFact::Cluster(ClusterEvent::Voted {
+            to: NodeId(1),
+            epoch: 7,
+        }));
+        assert_eq!(
+            fact(format!("Failover auth granted to {id} for epoch 7")),
+            vote
+        );
+        assert_eq!(
+            fact(format!("Failover auth granted to {id} () for epoch 7")),
+            vote
+        );
+        let refusal = ClusterEvent::VoteRefused {
+            to: NodeId(1),
+            epoch: 7,
+            why: VoteRefusal::AlreadyVoted,
+        };
+        let denied = format!("Failover auth denied to {id}: already voted for epoch 7");
+        assert_eq!(fact(denied), Some(NodeFact::Cluster(refusal)));
+    }
+
+    #[test]
+    fn a_slot_migration_ends_with_its_slots_and_peer() {
+        let (plan, id) = (plan(r#""cluster": {}"#), cluster_id(NodeId(1)));
+        let job = format!(
+            "Slot migration {{name: 74, operation: export, target_node_id: {id}, slots: 5-20}}"
+        );
+        let fact = |rest: &str| node_fact(&plan, NodeId(0), &format!("{job} {rest}"));
+        let event = ClusterEvent::SlotMigration {
+            slots: SlotRange {
+                first: HashSlot(5),
+                last: HashSlot(20),
+            },
+            peer: NodeId(1),
+            step: MigrationStep::Succeeds,
+        };
+        assert_eq!(
+            fact("finished. State: success, Message:"),
+            Some(NodeFact::Cluster(event))
+        );
+        assert_eq!(fact("connection established."), None);
+    }
+
+    #[test]
+    fn a_switch_is_about_the_new_primary() {
+        let text = "+switch-master mymaster 192.0.2.1 6379 192.0.2.2 6379";
+        let event = sentinel_event(&plan(r#""sentinel": {}"#), SentinelId(0), text);
+        assert_eq!(
+            event,
+            Some((SentinelNote::SwitchPrimary, Party::Node(NodeId(1))))
+        );
+    }
+
+    #[test]
+    fn a_crash_summary_has_no_addresses() {
+        let report = [
+            "=== ASSERTION FAILED ===",
+            "==> db.c:9 'x' is not true",
+            "server(dbAdd+0x9a)[0x55d0]",
+            "server(+0x11)[0x1]",
+            "server(call+0x2)[0x3]",
+            "RAX:0000 RBX:55d0",
+        ];
+        assert_eq!(
+            crash_summary(&report.map(str::to_owned)),
+            "==> db.c:9 'x' is not true. Stack: dbAdd < call."
+        );
+    }
+}

@@ -1,0 +1,25 @@
+//! Real servers as the nodes and Sentinels of a scenario.
+//!
+//! [`fleet`] implements the world's interface. It moves bytes between the simulated network and
+//! each server's kernel ([`links`], [`clients`]). It watches the servers from outside ([`admin`],
+//! [`log`], [`monitor`]) and derives the events that the checks need ([`ledger`]).
+
+mod addresses;
+mod admin;
+mod affinity;
+mod binary;
+mod clients;
+mod config;
+mod directory;
+mod final_state;
+mod fleet;
+mod ledger;
+mod links;
+mod log;
+mod monitor;
+mod server;
+mod status;
+mod turn;
+mod warm_up;
+
+pub(crate) use binary::Binaries;

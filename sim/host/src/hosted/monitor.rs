@@ -1,0 +1,243 @@
+//! Derives a node's trace events from its successive [`Status`]es and from its log.
+
+use std::collections::BTreeMap;
+
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{
+    Addr, Belief, ClusterEvent, ClusterHealth, FailoverEnd, FailoverState, LoadedFrom, ManualEnd,
+    NodeId, Note, ProcessEvent, ReplId, Role,
+};
+
+use super::log::NodeFact;
+use super::status::{ClusterView, Member, Status};
+
+/// The trace's names for things that several nodes share.
+#[derive(Debug, Default)]
+pub(super) struct SharedIds {
+    replids: BTreeMap<String, ReplId>,
+    /// For each node, the primary with which its shard was formed.
+    shards: Vec<NodeId>,
+}
+
+impl SharedIds {
+    pub(super) fn new(plan: &Plan) -> SharedIds {
+        SharedIds {
+            replids: BTreeMap::new(),
+            shards: plan
+                .addresses
+                .nodes()
+                .map(|(node, _)| plan.root_of(node))
+                .collect(),
+        }
+    }
+
+    /// Returns the number of a replication ID. A new one counts as made by `node`.
+    pub(super) fn replid(&mut self, text: &str, node: NodeId) -> ReplId {
+        if let Some(known) = self.replids.get(text) {
+            return *known;
+        }
+        let made = self.replids.values().filter(|id| id.node() == node).count();
+        let id = ReplId::made(node, made as u32);
+        self.replids.insert(text.to_owned(), id);
+        id
+    }
+}
+
+/// What has been observed of one process of a node.
+#[derive(Debug, Default)]
+pub(super) struct Monitor {
+    /// The last status outside of loading.
+    pub(super) status: Option<Status>,
+    loading: bool,
+    health: Option<ClusterHealth>,
+    failover_target: Option<Addr>,
+    failover_reason: Option<FailoverEnd>,
+    in_manual_failover: bool,
+    syncing_replica: Option<NodeId>,
+    pub(super) lagging_replicas: u32,
+}
+
+impl Monitor {
+    pub(super) fn belief(&self) -> Belief {
+        self.status
+            .as_ref()
+            .map(|status| status.belief)
+            .unwrap_or_default()
+    }
+
+    pub(super) fn is_primary(&self) -> bool {
+        self.status.is_some() && self.belief().role == Role::Primary
+    }
+
+    /// Takes in a fact from the log, and returns its event if it is one by itself.
+    pub(super) fn read(&mut self, plan: &Plan, fact: NodeFact) -> Option<Note> {
+        match fact {
+            NodeFact::Cluster(event) => {
+                if let ClusterEvent::ManualFailoverStarted { .. }
+                | ClusterEvent::ManualFailoverEnded { .. } = event
+                {
+                    self.in_manual_failover =
+                        matches!(event, ClusterEvent::ManualFailoverStarted { .. });
+                }
+                return Some(Note::Cluster(event));
+            }
+            NodeFact::Resync(how) => {
+                let peer = plan.node_host(self.syncing_replica.take()?);
+                return Some(Note::Resync { peer, how });
+            }
+            NodeFact::FailoverRequested(target) => {
+                (self.failover_target, self.failover_reason) = (target, None);
+            }
+            NodeFact::FailoverReason(reason) => self.failover_reason = Some(reason),
+            NodeFact::SyncRequested(replica) => self.syncing_replica = Some(replica),
+            NodeFact::LaggingReplica => self.lagging_replicas += 1,
+        }
+        None
+    }
+
+    /// Takes in a new status of node `me`, and returns the events that lead to it from the last.
+    pub(super) fn update(
+        &mut self,
+        plan: &Plan,
+        me: NodeId,
+        now: Status,
+        ids: &mut SharedIds,
+    ) -> Vec<Note> {
+        let mut notes = Vec::new();
+        let was_loading = std::mem::replace(&mut self.loading, now.loading);
+        if now.loading {
+            let config = &plan.nodes[usize::from(me.0)].config;
+            let (from, takes) = match self.status {
+                None => (LoadedFrom::Disk, config.dataset_load),
+                Some(_) => (LoadedFrom::Primary, config.snapshot_load),
+            };
+            notes.extend(
+                (!was_loading).then_some(Note::Process(ProcessEvent::Loads { from, takes })),
+            );
+            return notes;
+        }
+        let before = self.status.take();
+        if let Some(view) = &now.cluster {
+            let earlier = before.as_ref().and_then(|status| status.cluster.as_ref());
+            let changes = earlier.map(|earlier| member_events(me, earlier, view, &now));
+            notes.extend(changes.into_iter().flatten().map(Note::Cluster));
+            notes.extend(self.health_event(view).map(Note::Cluster));
+            let primary = view.members.get(&me).and_then(|myself| myself.primary);
+            if let Some(formed_by) = primary.map(|primary| ids.shards[usize::from(primary.0)])
+                && std::mem::replace(&mut ids.shards[usize::from(me.0)], formed_by) != formed_by
+            {
+                notes.push(Note::Cluster(ClusterEvent::ShardJoined { formed_by }));
+            }
+        }
+        let old_state = before.as_ref().map(|status| status.belief.failover);
+        self.failover_notes(old_state.unwrap_or_default(), &now, &mut notes);
+        let shown = |status: &Status| {
+            (
+                status.belief.role,
+                status.belief.link,
+                status.primary,
+                status.replid.clone(),
+            )
+        };
+        if was_loading || before.as_ref().map(shown) != Some(shown(&now)) {
+            notes.push(Note::Role {
+                role: now.belief.role,
+                primary: now.primary,
+                link: now.belief.link,
+                replid: ids.replid(&now.replid, me),
+                offset: now.offset,
+                claim: now.claim(me),
+            });
+        }
+        // `resetManualFailover` logs nothing when the failover succeeds.
+        if before.is_some_and(|status| status.primary != now.primary)
+            && std::mem::take(&mut self.in_manual_failover)
+        {
+            let how = ManualEnd::Over;
+            notes.push(Note::Cluster(ClusterEvent::ManualFailoverEnded { how }));
+        }
+        self.status = Some(now);
+        notes
+    }
+
+    fn health_event(&mut self, view: &ClusterView) -> Option<ClusterEvent> {
+        let state = match self.health {
+            _ if view.ok => ClusterHealth::Ok,
+            None | Some(ClusterHealth::Starting) => ClusterHealth::Starting,
+            Some(_) if view.covered => ClusterHealth::InMinority,
+            Some(_) => ClusterHealth::NotCovered,
+        };
+        let before = self.health.replace(state).unwrap_or_default();
+        (before != state).then_some(ClusterEvent::State { state })
+    }
+
+    fn failover_notes(&mut self, before: FailoverState, now: &Status, notes: &mut Vec<Note>) {
+        let state = now.belief.failover;
+        if state == before {
+            return;
+        }
+        // If the target has already caught up, both steps happen within one turn.
+        if (before, state) == (FailoverState::NoFailover, FailoverState::InProgress) {
+            notes.push(Note::Failover {
+                state: FailoverState::WaitForSync,
+                target: self.failover_target,
+                how: FailoverEnd::Underway,
+            });
+        }
+        let usual = match state {
+            FailoverState::NoFailover => FailoverEnd::Success,
+            FailoverState::WaitForSync => FailoverEnd::Underway,
+            FailoverState::InProgress => {
+                self.failover_target = now.primary;
+                FailoverEnd::Underway
+            }
+        };
+        notes.push(Note::Failover {
+            state,
+            target: self.failover_target,
+            how: self.failover_reason.take().unwrap_or(usual),
+        });
+    }
+}
+
+/// Returns the differences between two of `me`'s node tables.
+fn member_events(
+    me: NodeId,
+    before: &ClusterView,
+    now: &ClusterView,
+    status: &Status,
+) -> Vec<ClusterEvent> {
+    let unknown = Member::default();
+    let gone = before
+        .members
+        .keys()
+        .filter(|peer| !now.members.contains_key(peer));
+    let mut events: Vec<ClusterEvent> = gone
+        .map(|&peer| ClusterEvent::NodeForgotten { peer })
+        .collect();
+    for (&peer, member) in &now.members {
+        let earlier = before.members.get(&peer).unwrap_or_else(|| {
+            events.push(ClusterEvent::NodeMet { peer });
+            &unknown
+        });
+        if (member.failed, member.possibly_failing) != (earlier.failed, earlier.possibly_failing) {
+            events.push(if member.failed {
+                ClusterEvent::Failed { peer }
+            } else if member.possibly_failing {
+                ClusterEvent::PossiblyFailing { peer }
+            } else {
+                ClusterEvent::Reachable { peer }
+            });
+        }
+        let count = member.slots_gained_since(earlier);
+        if count > 0 {
+            events.push(ClusterEvent::SlotsMoved {
+                to: peer,
+                epoch: member.epoch,
+                count,
+                claim: status.claim(me),
+            });
+        }
+    }
+    events
+}

@@ -1,0 +1,272 @@
+//! One node or Sentinel: its directory, its current process, and what has been observed of it.
+
+use std::fs;
+use std::io;
+use std::net::SocketAddrV4;
+use std::path::Path;
+use std::sync::Arc;
+
+use rebound_engine::{Chooser, Duration, StreamId, StreamName};
+use rebound_sim::real::ServerError;
+use rebound_sim::scenario::{Plan, cut};
+use rebound_sim::sentinel::Party;
+use rebound_sim::valkey::{CommandKind, Config, Persistence};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::addresses;
+use super::admin::AdminConnection;
+use super::binary::Binary;
+use super::config::{self, CONFIG_FILE};
+use super::directory::unwritable;
+use super::log::Line;
+use super::monitor::Monitor;
+use crate::kernel::{Boot, FileId, Files, KernelError, Machine};
+use crate::reply::Resp;
+
+/// A file's ID has the index of its server above this many bits.
+const FILE_BITS: u32 = 24;
+
+/// Returns the index of the server that a file belongs to.
+pub(super) fn owner(file: FileId) -> usize {
+    (file.0 >> FILE_BITS) as usize
+}
+
+/// Why the observer has sent a command.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum Query {
+    /// `ROLE`, for a primary's offset at the start of a turn.
+    Offset,
+    /// A part of the status. The last part completes it.
+    Status { last: bool },
+    /// Any other command, whose reply goes to [`Process::replies`].
+    Other,
+}
+
+/// The random streams of a server.
+#[derive(Copy, Clone)]
+pub(super) struct Streams {
+    pub(super) boot: StreamId,
+    pub(super) reads: StreamId,
+    pub(super) disk: StreamId,
+}
+
+/// A running server, and the state that ends with it.
+pub(super) struct Process {
+    pub(super) machine: Machine,
+    pub(super) observer: AdminConnection<Query>,
+    pub(super) operator: AdminConnection<CommandKind>,
+    pub(super) monitor: Monitor,
+    /// Whether the status may have changed since the observer last asked for it.
+    pub(super) status_is_stale: bool,
+    /// The parts of the status that have arrived.
+    pub(super) status_text: String,
+    pub(super) replies: Vec<Resp>,
+    /// The writes that clients have sent and that it has not answered.
+    pub(super) open_writes: usize,
+    /// The bytes that it has read from its primary since the last status query.
+    pub(super) streamed: u64,
+    /// The lines of the crash report, once one has begun.
+    pub(super) crash_report: Option<Vec<String>>,
+    /// A Sentinel's `current_epoch`.
+    pub(super) epoch: u32,
+}
+
+/// A node or Sentinel.
+pub(super) struct Server {
+    pub(super) party: Party,
+    pub(super) name: String,
+    pub(super) address: SocketAddrV4,
+    pub(super) binary: Arc<Binary>,
+    /// The scenario's configuration of a node; the defaults for a Sentinel.
+    pub(super) config: Config,
+    pub(super) streams: Streams,
+    pub(super) process: Option<Process>,
+    /// How far its wall clock is from the other machines', in nanoseconds.
+    pub(super) clock_error: i64,
+    /// The raw log of all its processes in this run.
+    pub(super) log: String,
+    /// Whether any of its processes has listened in this run.
+    pub(super) has_listened: bool,
+    first_file: FileId,
+    next_file: FileId,
+    boots: u32,
+}
+
+impl Server {
+    pub(super) fn new(
+        plan: &Plan,
+        index: usize,
+        party: Party,
+        binary: Arc<Binary>,
+        chooser: &mut Chooser,
+    ) -> Server {
+        let name = plan.names().party(party);
+        let mut stream = |purpose| chooser.stream(StreamName::new("server", &name, purpose));
+        let streams = Streams {
+            boot: stream("boot"),
+            reads: stream("reads"),
+            disk: stream("disk"),
+        };
+        let first_file = FileId((index as u32) << FILE_BITS);
+        Server {
+            party,
+            name,
+            address: addresses::of_process(plan, party),
+            binary,
+            config: match party {
+                Party::Node(node) => plan.nodes[usize::from(node.0)].config.clone(),
+                Party::Sentinel(_) => Config::default(),
+            },
+            streams,
+            process: None,
+            clock_error: 0,
+            log: String::new(),
+            has_listened: false,
+            first_file,
+            next_file: first_file,
+            boots: 0,
+        }
+    }
+
+    /// Prepares for a new run.
+    pub(super) fn reset(&mut self) {
+        self.process = None;
+        self.log.clear();
+        (self.clock_error, self.has_listened) = (0, false);
+        (self.next_file, self.boots) = (self.first_file, 0);
+    }
+
+    /// Returns the name as a file name.
+    pub(super) fn file_name(&self) -> String {
+        self.name.replace('/', ".")
+    }
+
+    /// Writes the configuration before the first start. Before a later one, deletes the data if the
+    /// scenario says that none persist.
+    fn prepare_directory(&self, plan: &Plan, directory: &Path) -> io::Result<()> {
+        if self.boots == 0 {
+            fs::create_dir(directory)?;
+            for (name, text) in config::files(plan, self.party, &self.binary) {
+                fs::write(directory.join(name), text)?;
+            }
+        } else if self.config.persistence == Persistence::None {
+            for entry in fs::read_dir(directory)? {
+                let path = entry?.path();
+                if path.is_dir() {
+                    fs::remove_dir_all(path)?;
+                } else if path.extension().is_none_or(|extension| extension != "conf") {
+                    fs::remove_file(path)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts a process below the run's directory.
+    pub(super) fn boot(
+        &mut self,
+        plan: &Plan,
+        run: &Path,
+        chooser: &mut Chooser,
+    ) -> Result<(), ServerError> {
+        if !self.binary.is_unchanged() {
+            return Err(self
+                .failure("has changed on disk since this command started; run the command again"));
+        }
+        let directory = run.join(self.file_name());
+        self.prepare_directory(plan, &directory)
+            .map_err(|error| unwritable(&error))?;
+        self.boots += 1;
+        // The name keeps the servers' IDs distinct when a schedule leaves every draw at zero.
+        let entropy = chooser.below(self.streams.boot, "entropy", 1 << 32);
+        let seed = xxh3_64_with_seed(self.name.as_bytes(), entropy << 32 | u64::from(self.boots));
+        let arguments: &[&str] = match self.party {
+            Party::Node(_) => &[CONFIG_FILE],
+            Party::Sentinel(_) => &[CONFIG_FILE, "--sentinel"],
+        };
+        let machine = Machine::boot(Boot {
+            program: &self.binary.program,
+            arguments,
+            directory: &directory,
+            seed,
+            files: Files::new(*self.address.ip(), self.next_file),
+            watch_files: config::padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
+        })
+        .map_err(|error| self.kernel_failure(&error))?;
+        let password = (self.config.requirepass).then(|| config::password(plan).to_owned());
+        self.process = Some(Process {
+            machine,
+            observer: AdminConnection::new(self.address.port(), password.clone()),
+            operator: AdminConnection::new(self.address.port(), password),
+            monitor: Monitor::default(),
+            status_is_stale: false,
+            status_text: String::new(),
+            replies: Vec::new(),
+            open_writes: 0,
+            streamed: 0,
+            crash_report: None,
+            epoch: 0,
+        });
+        Ok(())
+    }
+
+    /// Kills the process and returns what was observed of it.
+    pub(super) fn kill(&mut self) -> Option<(Monitor, u64)> {
+        let process = self.process.take()?;
+        self.next_file = process.machine.files.next_id();
+        Some((process.monitor, process.streamed))
+    }
+
+    /// Sets the process's wall clock, given the other machines' time at the start of the warm-up.
+    pub(super) fn set_clock(&self, epoch: Duration) {
+        if let Some(process) = &self.process {
+            // A thousand jumps of a week each stay far from both bounds.
+            let own = epoch.as_nanos().saturating_add_signed(self.clock_error);
+            process.machine.set_wall_clock(Duration(own));
+        }
+    }
+
+    /// Returns the last lines of the log, as one line of text.
+    pub(super) fn log_tail(&self) -> String {
+        let texts = self
+            .log
+            .lines()
+            .rev()
+            .map(|raw| Line::parse(raw).text.trim());
+        let mut last: Vec<String> = (texts.filter(|text| !text.is_empty()).take(4))
+            .map(|text| cut(text, 200).to_string())
+            .collect();
+        last.reverse();
+        last.join(" | ")
+    }
+
+    /// Returns an error that names the server and its binary.
+    pub(super) fn failure(&self, what: &str) -> ServerError {
+        ServerError::new(format!(
+            "the server {} ({}) {what}",
+            self.name,
+            self.binary.given.display()
+        ))
+    }
+
+    /// Like [`failure`](Self::failure), with the end of the log.
+    pub(super) fn failure_with_log(&self, what: &str) -> ServerError {
+        match self.log_tail() {
+            tail if tail.is_empty() => self.failure(what),
+            tail => self.failure(&format!("{what}. Its log ends: {tail}")),
+        }
+    }
+
+    pub(super) fn kernel_failure(&self, error: &KernelError) -> ServerError {
+        use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
+        if let KernelError::Exhausted(cause) | KernelError::Spawn(cause) = error
+            && matches!(cause.kind(), StorageFull | QuotaExceeded | FileTooLarge)
+        {
+            unwritable(cause)
+        } else if let KernelError::NotHosted { output, .. } = error {
+            self.failure(&format!("{error}; it printed {:?}", cut(output, 400)))
+        } else {
+            self.failure_with_log(&error.to_string())
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! A node's state as `INFO`, `CLUSTER INFO` and `CLUSTER NODES` report it.
+
+use std::collections::BTreeMap;
+
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{
+    Addr, AddressBook, Belief, Claim, FailoverState, HASH_SLOTS, LinkState, NodeId, Role,
+};
+
+use super::addresses;
+
+/// Returns the commands whose replies make up a [`Status`]. Redis 6.2 takes one section at a time.
+pub(super) fn queries(plan: &Plan) -> &'static [[&'static str; 2]] {
+    const ALL: [[&str; 2]; 5] = [
+        ["INFO", "replication"],
+        ["INFO", "persistence"],
+        ["INFO", "keyspace"],
+        ["CLUSTER", "INFO"],
+        ["CLUSTER", "NODES"],
+    ];
+    if plan.cluster.is_some() {
+        &ALL
+    } else {
+        &ALL[..3]
+    }
+}
+
+/// The replication state of a node, and its view of the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Status {
+    pub(super) belief: Belief,
+    pub(super) primary: Option<Addr>,
+    pub(super) replid: String,
+    pub(super) offset: u64,
+    /// `master_replid2` and the last offset that belongs to it.
+    pub(super) previous: Option<(String, u64)>,
+    pub(super) online_replicas: usize,
+    pub(super) loading: bool,
+    pub(super) has_aof: bool,
+    pub(super) keys: u64,
+    pub(super) cluster: Option<ClusterView>,
+}
+
+/// What a node knows of its cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct ClusterView {
+    pub(super) ok: bool,
+    /// Whether every slot has an owner that has not failed.
+    pub(super) covered: bool,
+    pub(super) members: BTreeMap<NodeId, Member>,
+}
+
+/// A line of `CLUSTER NODES`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Member {
+    pub(super) possibly_failing: bool,
+    pub(super) failed: bool,
+    pub(super) primary: Option<NodeId>,
+    pub(super) epoch: u64,
+    /// Inclusive ranges.
+    pub(super) slots: Vec<(u32, u32)>,
+}
+
+impl Member {
+    fn parse(plan: &Plan, line: &str) -> Option<(NodeId, Member)> {
+        let fields: Vec<&str> = line.split(' ').collect();
+        let [id, _, flags, primary, _, _, epoch, _, slots @ ..] = &fields[..] else {
+            return None;
+        };
+        let range = |text: &&str| {
+            let (first, last) = text.split_once('-').unwrap_or((text, text));
+            first.parse().ok().zip(last.parse().ok())
+        };
+        let flagged = |name: &str| flags.split(',').any(|flag| flag == name);
+        let member = Member {
+            possibly_failing: flagged("fail?"),
+            failed: flagged("fail"),
+            primary: addresses::node_with_id(plan, primary),
+            epoch: epoch.parse().ok()?,
+            slots: slots.iter().filter_map(range).collect(),
+        };
+        Some((addresses::node_with_id(plan, id)?, member))
+    }
+
+    pub(super) fn slot_count(&self) -> u32 {
+        self.slots
+            .iter()
+            .map(|(first, last)| last + 1 - first)
+            .sum()
+    }
+
+    /// Returns how many of its slots `earlier` did not have.
+    pub(super) fn slots_gained_since(&self, earlier: &Member) -> u32 {
+        let pairs =
+            (self.slots.iter()).flat_map(|own| earlier.slots.iter().map(move |other| (own, other)));
+        let overlaps =
+            pairs.map(|(own, other)| (own.1.min(other.1) + 1).saturating_sub(own.0.max(other.0)));
+        self.slot_count().saturating_sub(overlaps.sum())
+    }
+}
+
+impl Status {
+    /// Parses the concatenated replies of node `me` to the [`queries`].
+    pub(super) fn parse(plan: &Plan, me: NodeId, text: &str) -> Option<Status> {
+        let fields: BTreeMap<&str, &str> = text
+            .lines()
+            .filter_map(|line| line.split_once(':'))
+            .collect();
+        let field = |name: &str| fields.get(name).copied();
+        let number = |name: &str| field(name)?.parse::<u64>().ok();
+        let members: BTreeMap<NodeId, Member> = text
+            .lines()
+            .filter_map(|line| Member::parse(plan, line))
+            .collect();
+        // A restarted cluster replica calls itself a primary in `INFO` until its first cron.
+        let in_cluster = members.get(&me).and_then(|myself| myself.primary);
+        let is_replica = field("role")? != "master" || in_cluster.is_some();
+        let primary = field("master_host").and_then(|host| addresses::lookup(plan, host));
+        let link = match (
+            field("master_link_status"),
+            number("master_sync_in_progress"),
+        ) {
+            _ if !is_replica => LinkState::None,
+            (Some("up"), _) => LinkState::Up,
+            (_, Some(1)) => LinkState::Sync,
+            _ => LinkState::Down,
+        };
+        let states = [FailoverState::WaitForSync, FailoverState::InProgress];
+        let failover =
+            (states.into_iter()).find(|state| field("master_failover_state") == Some(state.name()));
+        let keys = field("db0").and_then(|counts| {
+            counts
+                .strip_prefix("keys=")?
+                .split(',')
+                .next()?
+                .parse()
+                .ok()
+        });
+        let previous = field("master_replid2").zip(number("second_repl_offset"));
+        Some(Status {
+            belief: Belief {
+                role: if is_replica {
+                    Role::Replica
+                } else {
+                    Role::Primary
+                },
+                failover: failover.unwrap_or_default(),
+                link,
+            },
+            primary: primary.or(in_cluster.map(AddressBook::of)),
+            replid: field("master_replid")?.to_owned(),
+            offset: number("master_repl_offset")?,
+            previous: previous.map(|(replid, next)| (replid.to_owned(), next.saturating_sub(1))),
+            online_replicas: text.matches(",state=online,").count(),
+            loading: number("loading") == Some(1),
+            has_aof: number("aof_enabled") == Some(1),
+            keys: keys.unwrap_or(0),
+            cluster: field("cluster_state").map(|state| ClusterView {
+                ok: state == "ok",
+                covered: number("cluster_slots_fail") == Some(0)
+                    && number("cluster_slots_assigned") == Some(HASH_SLOTS.into()),
+                members,
+            }),
+        })
+    }
+
+    /// Returns the slots and the epoch that node `me` claims, if it is in a cluster.
+    pub(super) fn claim(&self, me: NodeId) -> Option<Claim> {
+        let myself = self.cluster.as_ref()?.members.get(&me)?;
+        Some(Claim {
+            slots: myself.slot_count() as u16,
+            epoch: myself.epoch as u32,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rebound_sim::scenario::request::cluster_id;
+
+    #[test]
+    fn a_restarted_cluster_replica_is_no_primary() {
+        let text = r#"{"name": "c", "cluster": {}, "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
+        let plan = rebound_sim::scenario::parse(text, "c.json").unwrap();
+        let [a, b] = [0, 1].map(|node| cluster_id(NodeId(node)));
+        let replies = format!(
+            "role:master\r\nmaster_replid:abc\r\nmaster_repl_offset:7\r\nsecond_repl_offset:-1\r\n\
+             db0:keys=3,expires=0\r\ncluster_state:fail\r\n\
+             {a} 192.0.2.1:6379@16379 master,fail? - 0 0 1 connected 0-9 20 [5->-{b}]\n\
+             {b} 192.0.2.2:6379@16379 myself,slave {a} 0 0 1 connected\n"
+        );
+        let status = Status::parse(&plan, NodeId(1), &replies).unwrap();
+        assert_eq!(
+            (status.belief.role, status.belief.link),
+            (Role::Replica, LinkState::Down)
+        );
+        assert_eq!(
+            (status.primary, status.keys, status.previous),
+            (Some(Addr(0)), 3, None)
+        );
+        let primary = &status.cluster.unwrap().members[&NodeId(0)];
+        assert!(primary.possibly_failing && !primary.failed);
+        let earlier = Member {
+            slots: vec![(5, 15)],
+            ..Member::default()
+        };
+        assert_eq!(
+            (primary.slot_count(), primary.slots_gained_since(&earlier)),
+            (11, 6)
+        );
+    }
+}

@@ -1,0 +1,567 @@
+//! One turn of a real server: running it, observing it, and turning its output into effects.
+//!
+//! Observation uses only the server's own commands, on a loopback connection. Any change of role,
+//! link or failover state writes a log line, so after a turn that has logged, the server runs one
+//! more iteration at the same virtual instant to answer `INFO`. Triggers therefore fire before the
+//! turn's output reaches the network.
+
+use rebound_engine::Duration;
+use rebound_sim::real::{Context, Effect, ServerError};
+use rebound_sim::scenario::{Condition, Plan, Trigger};
+use rebound_sim::sentinel::{Note as SentinelNote, Party};
+use rebound_sim::trace::Event;
+use rebound_sim::valkey::{CommandKind, ErrorKind, Note, ProcessEvent, Reply};
+
+use super::addresses;
+use super::clients::{Replies, translate};
+use super::config::SLOW_LOAD;
+use super::fleet::Fleet;
+use super::log::{self, Line};
+use super::server::{Process, Query};
+use super::status::{self, Status};
+use crate::kernel::{Activity, Exit, FileId, Output};
+use crate::reply::Resp;
+
+/// The most extra iterations in one turn. Opening the observer's connection takes one.
+const OBSERVATIONS: usize = 4;
+
+/// The output of a turn that is handled only once the server's new state is known.
+#[derive(Default)]
+struct Turn {
+    sockets: Vec<Output>,
+    statuses: Vec<Status>,
+    operator_replies: Vec<(CommandKind, Resp)>,
+    /// The conditions that were met. Each has suspended the thread that met it.
+    conditions: Vec<u16>,
+    exit: Option<Exit>,
+}
+
+fn meets(plan: &Plan, condition: &Condition, activity: Activity<'_>) -> bool {
+    // A temporary file counts when it is renamed, because a restart ignores it until then.
+    let names = |file: &str, wanted: &str| {
+        let is_temporary = ["temp", "tmp", ".conf."]
+            .iter()
+            .any(|mark| file.contains(mark));
+        file.contains(wanted) && !is_temporary
+    };
+    match (condition, activity) {
+        (Condition::Logs(wanted), Activity::Logged(raw)) => {
+            let text = Line::parse(raw).text;
+            text.contains(wanted) || addresses::with_names(plan, text).contains(wanted)
+        }
+        (Condition::Writes(wanted), Activity::Writing(file))
+        | (Condition::Wrote(wanted), Activity::Wrote(file)) => names(file, wanted),
+        _ => false,
+    }
+}
+
+impl Fleet {
+    fn running(&mut self, index: usize) -> &mut Process {
+        self.servers[index]
+            .process
+            .as_mut()
+            .expect("a turn needs a process")
+    }
+
+    /// Runs a turn of the server at `index` and returns its virtual duration.
+    pub(super) fn run_turn(
+        &mut self,
+        index: usize,
+        context: &mut Context<'_>,
+    ) -> Result<Duration, ServerError> {
+        let start = context.now + self.origin;
+        let server = &mut self.servers[index];
+        let Some(process) = &mut server.process else {
+            return Ok(Duration::ZERO);
+        };
+        let (before, was_primary) = (process.monitor.belief(), process.monitor.is_primary());
+        let started = process.machine.now().max(start);
+        // The kernel reports the observer first, so the offset is that before this turn's writes.
+        let asks_offset = was_primary
+            && process.open_writes > 0
+            && process.observer.is_idle()
+            && process.machine.is_polling();
+        if asks_offset {
+            process.observer.send(&["ROLE"], Query::Offset);
+        }
+        let mut turn = Turn::default();
+        self.iterate(index, asks_offset, &mut turn, context)?;
+        for _ in 0..OBSERVATIONS {
+            if turn.exit.is_some() || !turn.conditions.is_empty() || !self.observe(index) {
+                break;
+            }
+            self.iterate(index, false, &mut turn, context)?;
+        }
+        let after = self.running(index).monitor.belief();
+        let mut replies = Replies {
+            beliefs: [before, after],
+            ..Replies::default()
+        };
+        self.settle(index, was_primary, &mut turn, &mut replies, context)?;
+        let Some(process) = &self.servers[index].process else {
+            return Ok(Duration::ZERO);
+        };
+        let (config, computed) = (
+            &self.servers[index].config,
+            process.machine.now().since(started),
+        );
+        let takes = config.turn_time + config.service_time.times(replies.count) + computed;
+        let triggers = turn.conditions.into_iter().map(Trigger::Real);
+        context.effects.extend(triggers.map(Effect::Trigger));
+        if let Some(exit) = turn.exit {
+            self.exited(index, exit, context)?;
+        }
+        Ok(takes)
+    }
+
+    /// Asks for the status if it may have changed. Returns whether the server has a query to answer
+    /// and can do so now.
+    fn observe(&mut self, index: usize) -> bool {
+        let queries = status::queries(&self.plan);
+        let process = self.running(index);
+        if process.status_is_stale && process.observer.is_idle() && process.machine.is_polling() {
+            (process.status_is_stale, process.streamed) = (false, 0);
+            for (number, query) in (1..).zip(queries) {
+                process.observer.send(
+                    query,
+                    Query::Status {
+                        last: number == queries.len(),
+                    },
+                );
+            }
+            process.observer.flush(&mut process.machine.files);
+        }
+        let unread = process
+            .observer
+            .socket()
+            .is_some_and(|socket| process.machine.files.has_input(socket));
+        unread && process.machine.is_polling()
+    }
+
+    /// Runs one iteration of the event loop. Handles the log and the observer's replies at once.
+    fn iterate(
+        &mut self,
+        index: usize,
+        asked_offset: bool,
+        turn: &mut Turn,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let (plan, in_run) = (&*self.plan, self.in_run);
+        let server = &mut self.servers[index];
+        let (party, disk) = (server.party, server.streams.disk);
+        let process = server.process.as_mut().expect("a turn needs a process");
+        process.operator.flush(&mut process.machine.files);
+        process.observer.flush(&mut process.machine.files);
+        process.machine.files.first = process.observer.socket();
+        process.machine.fork_delay = if in_run {
+            server.config.snapshot_save
+        } else {
+            Duration::ZERO
+        };
+        let load = match process.monitor.status {
+            None => server.config.dataset_load,
+            // A primary reads a snapshot only to send it.
+            Some(_) if process.monitor.is_primary() => Duration::ZERO,
+            Some(_) => server.config.snapshot_load,
+        };
+        let chooser = &mut *context.chooser;
+        let mut delays = |activity: Activity<'_>| {
+            if !in_run {
+                return Duration::ZERO;
+            }
+            let mut delay = Duration::ZERO;
+            for (number, (whose, condition)) in (0..).zip(&plan.real.conditions) {
+                if *whose == party && meets(plan, condition, activity) {
+                    turn.conditions.push(number);
+                    delay = Duration(1);
+                }
+            }
+            match (activity, party, &plan.sentinel) {
+                (Activity::Read { name, bytes, size }, ..)
+                    if name.ends_with(".rdb") && load >= SLOW_LOAD =>
+                {
+                    Duration(load.as_nanos() / size.max(1) * bytes)
+                }
+                (
+                    Activity::Writing(super::config::CONFIG_FILE),
+                    Party::Sentinel(_),
+                    Some(sentinels),
+                ) => delay + chooser.sample(disk, "disk", &sentinels.config.config_write),
+                _ => delay,
+            }
+        };
+        let result = process.machine.run(context.now + self.origin, &mut delays);
+        for output in std::mem::take(&mut process.machine.files.output) {
+            let handled = self.sort_output(index, output, asked_offset, turn, context);
+            handled.map_err(|why| {
+                self.servers[index].failure(&format!("broke the protocol: {why}"))
+            })?;
+        }
+        match result {
+            // A crash handler may do anything, and the crash is what the user wants to hear about.
+            Err(_) if self.running(index).crash_report.is_some() => turn.exit = Some(Exit::Unknown),
+            Err(error) => return Err(self.servers[index].kernel_failure(&error)),
+            Ok(()) => {}
+        }
+        let process = self.running(index);
+        // Commands that waited for the server to listen make it ready for another turn.
+        process.operator.flush(&mut process.machine.files);
+        Ok(())
+    }
+
+    fn sort_output(
+        &mut self,
+        index: usize,
+        output: Output,
+        asked_offset: bool,
+        turn: &mut Turn,
+        context: &mut Context<'_>,
+    ) -> Result<(), String> {
+        let is_node = matches!(self.servers[index].party, Party::Node(_));
+        let process = self.running(index);
+        let (observer, operator) = (process.observer.socket(), process.operator.socket());
+        match output {
+            Output::Log(line) => self.logged(index, &line, context),
+            Output::Renamed => process.status_is_stale |= is_node,
+            Output::Wrote { socket, bytes } if Some(socket) == observer => {
+                process.machine.files.acknowledge(socket, bytes.len());
+                for (query, reply) in process.observer.receive(&bytes)? {
+                    self.observed(index, query, reply, asked_offset, turn, context);
+                }
+            }
+            Output::Wrote { socket, bytes } if Some(socket) == operator => {
+                process.machine.files.acknowledge(socket, bytes.len());
+                turn.operator_replies
+                    .extend(process.operator.receive(&bytes)?);
+                process.status_is_stale |= is_node;
+            }
+            Output::Closed(socket) if Some(socket) == observer => {
+                process.status_is_stale |= !process.observer.is_idle();
+                process.status_text.clear();
+                process.observer.reset();
+            }
+            Output::Closed(socket) if Some(socket) == operator => process.operator.reset(),
+            Output::Exited { child: false, exit } => turn.exit = Some(exit),
+            Output::Exited { child: true, exit } => {
+                // `SIGKILL` and `SIGUSR1` are how a server cancels a child.
+                if let (Exit::Signal(..9 | 11..) | Exit::Unknown, report) =
+                    (exit, process.crash_report.take())
+                {
+                    let what = format!("A child process of {} {exit}.", self.servers[index].name);
+                    context
+                        .effects
+                        .push(Effect::Crashed(self.explain_crash(index, &what, report)));
+                }
+            }
+            Output::Listening { .. }
+            | Output::Connect { .. }
+            | Output::Wrote { .. }
+            | Output::Read { .. }
+            | Output::Closed(_) => {
+                turn.sockets.push(output);
+            }
+        }
+        Ok(())
+    }
+
+    fn logged(&mut self, index: usize, raw: &str, context: &mut Context<'_>) {
+        let (plan, server) = (&*self.plan, &mut self.servers[index]);
+        server.log.extend([raw, "\n"]);
+        let (line, Some(process)) = (Line::parse(raw), &mut server.process) else {
+            return;
+        };
+        if line.text.contains("BUG REPORT START") {
+            process.crash_report = Some(Vec::new());
+        }
+        if let Some(report) = &mut process.crash_report {
+            report.push(line.text.to_owned());
+        }
+        if line.text.is_empty() {
+            return;
+        }
+        let source = if line.from_child && server.has_listened {
+            "child: "
+        } else {
+            ""
+        };
+        context.effects.push(Effect::Log {
+            text: format!("{source}{}", addresses::with_names(plan, line.text)),
+            hashed: process.crash_report.is_none(),
+        });
+        let event = match server.party {
+            _ if !line.is_notice || process.crash_report.is_some() => None,
+            Party::Node(node) => {
+                process.status_is_stale = true;
+                let fact = log::node_fact(plan, node, line.text);
+                (fact.and_then(|fact| process.monitor.read(plan, fact)))
+                    .map(|note| Event::Node(node, note))
+            }
+            Party::Sentinel(by) => log::sentinel_event(plan, by, line.text).map(|(what, about)| {
+                let announced = line
+                    .text
+                    .strip_prefix("+new-epoch ")
+                    .and_then(|epoch| epoch.parse().ok());
+                process.epoch = announced.unwrap_or(process.epoch);
+                Event::Sentinel {
+                    by,
+                    what,
+                    about,
+                    epoch: process.epoch,
+                }
+            }),
+        };
+        context.effects.extend(event.map(Effect::Record));
+    }
+
+    /// Handles a reply to the observer.
+    fn observed(
+        &mut self,
+        index: usize,
+        query: Query,
+        reply: Resp,
+        asked_offset: bool,
+        turn: &mut Turn,
+        context: &mut Context<'_>,
+    ) {
+        let server = &mut self.servers[index];
+        let (Party::Node(node), Some(process)) = (server.party, &mut server.process) else {
+            return;
+        };
+        match query {
+            // A reply that a pause has delayed may come after other writes, and is no lower bound.
+            Query::Offset => {
+                if let Resp::Array(fields) = reply
+                    && let [_, Resp::Int(offset), ..] = fields[..]
+                    && asked_offset
+                {
+                    self.ledger.advance(node, offset.unsigned_abs());
+                }
+            }
+            Query::Status { last } => {
+                process.status_text += &reply.text().unwrap_or_default();
+                if last
+                    && let Some(status) =
+                        Status::parse(&self.plan, node, &std::mem::take(&mut process.status_text))
+                {
+                    turn.statuses
+                        .extend((!status.loading).then(|| status.clone()));
+                    let notes = process
+                        .monitor
+                        .update(&self.plan, node, status, &mut self.ids);
+                    let events = notes.into_iter().map(|note| Event::Node(node, note));
+                    context.effects.extend(events.map(Effect::Record));
+                }
+            }
+            Query::Other => process.replies.push(reply),
+        }
+    }
+
+    /// Handles the output that had to wait for the server's new state.
+    fn settle(
+        &mut self,
+        index: usize,
+        was_primary: bool,
+        turn: &mut Turn,
+        replies: &mut Replies,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        // A write belongs before a demotion in the same turn, and after a promotion.
+        if !was_primary {
+            self.place(index, turn, context);
+        }
+        for (command, reply) in std::mem::take(&mut turn.operator_replies) {
+            self.operator_reply(index, command, &reply, context);
+        }
+        let (first_network_effect, mut read) = (context.effects.len(), Vec::new());
+        for output in std::mem::take(&mut turn.sockets) {
+            let handled = self.socket_output(index, output, replies, &mut read, context);
+            handled.map_err(|why| {
+                self.servers[index].failure(&format!("broke the protocol: {why}"))
+            })?;
+        }
+        self.place(index, turn, context);
+        let Party::Node(node) = self.servers[index].party else {
+            return Ok(());
+        };
+        let released = (replies.released > 0).then_some(Note::Released {
+            commands: replies.released,
+        });
+        let notes = released.into_iter().chain(replies.notes.drain(..));
+        let events = notes.map(|note| Effect::Record(Event::Node(node, note)));
+        context
+            .effects
+            .splice(first_network_effect..first_network_effect, events);
+        if self.running(index).machine.is_polling() {
+            for socket in read {
+                context
+                    .effects
+                    .extend(self.postponed(node, socket, replies.beliefs[1]));
+            }
+        }
+        Ok(())
+    }
+
+    /// Tells the ledger of the turn's statuses.
+    fn place(&mut self, index: usize, turn: &mut Turn, context: &Context<'_>) {
+        if let Party::Node(node) = self.servers[index].party {
+            for status in turn.statuses.drain(..) {
+                self.ledger.observe(context.now, node, &status);
+            }
+        }
+    }
+
+    fn socket_output(
+        &mut self,
+        index: usize,
+        output: Output,
+        replies: &mut Replies,
+        read: &mut Vec<FileId>,
+        context: &mut Context<'_>,
+    ) -> Result<(), String> {
+        match output {
+            Output::Listening { port, up } => {
+                self.servers[index].has_listened = true;
+                let host = self.hosts(index).find(|(_, own)| *own == port);
+                context
+                    .effects
+                    .extend(host.map(|(host, _)| Effect::Listen(host, up)));
+            }
+            Output::Connect {
+                socket,
+                to,
+                nodelay,
+            } => self.dial(socket, to, nodelay, context.effects),
+            Output::Wrote { socket, bytes } if self.clients.contains_key(&socket) => {
+                self.client_output(socket, &bytes, replies, context)?;
+            }
+            Output::Wrote { socket, bytes } => self.send_on_link(socket, &bytes, context.effects),
+            Output::Read { socket, count } => match self.clients.get_mut(&socket) {
+                Some(connection) => {
+                    connection.unread = connection.unread.saturating_sub(count);
+                    read.push(socket);
+                }
+                None => self.read_on_link(socket, count, context.effects),
+            },
+            Output::Closed(socket) => {
+                if let Some(connection) = self.clients.remove(&socket) {
+                    self.running(index).open_writes -= connection.open_writes();
+                }
+                self.drop_link(socket);
+                context.effects.push(Effect::Close(socket.0.into()));
+            }
+            Output::Log(_) | Output::Renamed | Output::Exited { .. } => {}
+        }
+        Ok(())
+    }
+
+    fn operator_reply(
+        &mut self,
+        index: usize,
+        command: CommandKind,
+        frame: &Resp,
+        context: &mut Context<'_>,
+    ) {
+        let server = &self.servers[index];
+        let Some(process) = &server.process else {
+            return;
+        };
+        let reply = translate(
+            &self.plan,
+            command,
+            frame,
+            process.monitor.belief(),
+            context,
+        )
+        .unwrap_or(Reply::Ok);
+        if let (Reply::Error(ErrorKind::Other), Resp::Error(error)) = (reply, frame) {
+            let text = format!(
+                "(the reply to the operator's {} is -{error})",
+                command.name()
+            );
+            context.effects.push(Effect::Log { text, hashed: true });
+        }
+        let event = match (server.party, frame) {
+            (Party::Node(node), _) => {
+                let claim = process
+                    .monitor
+                    .status
+                    .as_ref()
+                    .and_then(|status| status.claim(node));
+                Some(Event::Node(
+                    node,
+                    Note::Operator {
+                        command,
+                        reply,
+                        claim,
+                    },
+                ))
+            }
+            (Party::Sentinel(by), Resp::Error(error)) => {
+                let refusals = [
+                    SentinelNote::RefusedInProgress,
+                    SentinelNote::RefusedNoGoodReplica,
+                ];
+                let same_code = |note: &SentinelNote| {
+                    note.name()[1..].split(' ').next() == error.split(' ').next()
+                };
+                let (about, epoch) = (Party::Sentinel(by), process.epoch);
+                (refusals.into_iter().find(same_code)).map(|what| Event::Sentinel {
+                    by,
+                    what,
+                    about,
+                    epoch,
+                })
+            }
+            (Party::Sentinel(_), _) => None,
+        };
+        context.effects.extend(event.map(Effect::Record));
+    }
+
+    fn explain_crash(&self, index: usize, what: &str, report: Option<Vec<String>>) -> String {
+        match report.map(|report| log::crash_summary(&report)) {
+            Some(summary) if !summary.is_empty() => {
+                format!(
+                    "{what} Its crash report says: {summary} `rebound replay --kind log` prints all of it."
+                )
+            }
+            Some(_) => format!("{what} The story has its crash report."),
+            None => format!("{what} Its log ends: {}", self.servers[index].log_tail()),
+        }
+    }
+
+    /// Handles the end of a server's own process.
+    fn exited(
+        &mut self,
+        index: usize,
+        exit: Exit,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError> {
+        let process = self.running(index);
+        let (report, lagging) = (
+            process.crash_report.take(),
+            process.monitor.lagging_replicas,
+        );
+        let server = &self.servers[index];
+        if !self.in_run || !server.has_listened {
+            let summary = report.map(|report| log::crash_summary(&report));
+            return Err(match summary {
+                Some(summary) => server.failure(&format!("crashed at start-up: {summary}")),
+                None => server.failure_with_log(&format!("{exit} at start-up")),
+            });
+        }
+        let orderly = exit == Exit::Code(0) && report.is_none();
+        if !orderly {
+            let what = format!("{} {exit}.", server.name);
+            context
+                .effects
+                .push(Effect::Crashed(self.explain_crash(index, &what, report)));
+        } else if let Party::Node(node) = server.party {
+            let note = Note::Process(ProcessEvent::ShutsDown { lagging });
+            context
+                .effects
+                .push(Effect::Record(Event::Node(node, note)));
+        }
+        context.effects.push(Effect::Exited(orderly));
+        Ok(())
+    }
+}

@@ -1,0 +1,290 @@
+//! Brings real servers into a scenario's initial state.
+//!
+//! A scenario begins with replicas in sync and Sentinels that know each other. Real servers need
+//! some virtual seconds to get there, so they run before the scenario's time zero, over a network
+//! without delay or faults. Their connections are then made again in the simulated network, which
+//! the servers do not notice.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rebound_engine::{Duration, Time};
+use rebound_net::{Closing, ConnectFailure};
+use rebound_sim::real::{Context, Destination, Effect, Input, ServerError, Servers, SocketId};
+use rebound_sim::sentinel::Party;
+use rebound_sim::valkey::{HASH_SLOTS, HashSlot, LinkState, NodeId, Persistence};
+
+use super::config;
+use super::fleet::Fleet;
+use super::server::{Query, owner};
+use crate::kernel::FileId;
+
+/// How long the nodes may take to synchronize, beyond the configured delays.
+const PATIENCE: Duration = Duration::secs(60);
+const POLL: Duration = Duration::millis(500);
+/// The period of `replicationCron`, and of a replica's acknowledgements.
+const SECOND: Duration = Duration::secs(1);
+/// The turns after which the servers count as never becoming idle.
+const MOST_TURNS: u64 = 1_000_000;
+
+/// The scheduler and the ideal network of the warm-up.
+struct WarmUp<'a, 'c> {
+    fleet: &'a mut Fleet,
+    context: &'a mut Context<'c>,
+    busy_until: Vec<Time>,
+    peers: BTreeMap<SocketId, SocketId>,
+    turns: u64,
+}
+
+/// Runs the warm-up. `context.now` is its length afterwards.
+pub(super) fn run(fleet: &mut Fleet, context: &mut Context<'_>) -> Result<(), ServerError> {
+    let mut warm_up = WarmUp {
+        busy_until: vec![Time::ZERO; fleet.servers.len()],
+        fleet,
+        context,
+        peers: BTreeMap::new(),
+        turns: 0,
+    };
+    let plan = warm_up.fleet.plan.clone();
+    let timeouts = plan
+        .nodes
+        .iter()
+        .map(|node| node.config.cluster_node_timeout);
+    let node_timeout = timeouts.min().filter(|_| plan.cluster.is_some());
+    // A cluster would take a node that starts too late for failed.
+    let spread = node_timeout.map_or(SECOND, |timeout| {
+        SECOND.min(Duration(timeout.as_nanos() / 4))
+    });
+    warm_up.start(0..plan.nodes.len(), spread)?;
+    warm_up.await_replication()?;
+    warm_up.write_initial_data()?;
+    // `CLUSTER SLOTS` lists a replica only once gossip has brought its offset, which takes up to
+    // half the node timeout.
+    let gossip = node_timeout.map(|timeout| Duration(timeout.as_nanos() / 2).min(PATIENCE));
+    warm_up.advance(SECOND + gossip.unwrap_or_default())?;
+    for (index, node) in plan.nodes.iter().enumerate() {
+        if node.config.persistence != Persistence::None {
+            warm_up.send(index, &["SAVE"]);
+        }
+    }
+    // The scenario starts at a random phase of the slowest timer: Sentinel's `INFO`, or the cron.
+    let mut period = SECOND;
+    if let Some(sentinels) = plan.sentinel.as_ref().filter(|sentinels| !sentinels.new) {
+        warm_up.start(plan.nodes.len()..warm_up.fleet.servers.len(), SECOND)?;
+        warm_up.advance(sentinels.config.timers.publish_period + SECOND)?;
+        period = sentinels.config.timers.info_period;
+    }
+    let stream = warm_up.fleet.stream;
+    let phase = warm_up
+        .context
+        .chooser
+        .between(stream, "phase", Duration::ZERO, period);
+    warm_up.advance(phase + Duration::millis(10))?;
+    warm_up.refresh_statuses()
+}
+
+impl WarmUp<'_, '_> {
+    /// Starts servers at random times within `spread`, which decide the phases of their crons.
+    fn start(
+        &mut self,
+        servers: std::ops::Range<usize>,
+        spread: Duration,
+    ) -> Result<(), ServerError> {
+        let mut starts: Vec<(Duration, usize)> = servers
+            .map(|index| {
+                let stream = self.fleet.servers[index].streams.boot;
+                (
+                    self.context
+                        .chooser
+                        .between(stream, "start", Duration::ZERO, spread),
+                    index,
+                )
+            })
+            .collect();
+        starts.sort_unstable();
+        let begin = self.context.now;
+        for (offset, index) in starts {
+            self.advance((begin + offset).since(self.context.now))?;
+            self.fleet.boot(index, self.context)?;
+        }
+        Ok(())
+    }
+
+    fn send(&mut self, index: usize, words: &[&str]) {
+        if let Some(process) = &mut self.fleet.servers[index].process {
+            process.observer.send(words, Query::Other);
+            process.observer.flush(&mut process.machine.files);
+        }
+    }
+
+    fn refresh_statuses(&mut self) -> Result<(), ServerError> {
+        for index in 0..self.fleet.plan.nodes.len() {
+            if let Some(process) = &mut self.fleet.servers[index].process {
+                process.status_is_stale = true;
+            }
+            self.turn(index)?;
+        }
+        self.advance(Duration::millis(1))
+    }
+
+    /// Returns what a node still lacks of its initial state, if anything.
+    fn lacking(&self, index: usize) -> Option<&'static str> {
+        let plan = &self.fleet.plan;
+        let process = self.fleet.servers[index].process.as_ref();
+        let Some(status) = process.and_then(|process| process.monitor.status.as_ref()) else {
+            return Some("answer INFO");
+        };
+        let me = NodeId(index as u16);
+        let replicas = plan.nodes.iter().filter(|node| node.replica_of == Some(me));
+        if plan.nodes[index].replica_of.is_some() && status.belief.link != LinkState::Up {
+            return Some("synchronize with its primary");
+        }
+        // A cluster attaches a replica's replica to the primary.
+        if status.online_replicas < replicas.count()
+            && (plan.cluster.is_none() || status.primary.is_none())
+        {
+            return Some("bring its replicas online");
+        }
+        let view = status.cluster.as_ref()?;
+        let ranges = plan
+            .cluster
+            .iter()
+            .filter(|cluster| !cluster.is_alone(me))
+            .flat_map(|cluster| cluster.slots.concat());
+        let covered = ranges
+            .map(|(first, last)| u32::from(last.0 - first.0) + 1)
+            .sum::<u32>()
+            == u32::from(HASH_SLOTS);
+        (covered && !view.ok).then_some("reach cluster_state:ok")
+    }
+
+    fn await_replication(&mut self) -> Result<(), ServerError> {
+        let plan = self.fleet.plan.clone();
+        let delays = plan
+            .nodes
+            .iter()
+            .map(|node| node.config.repl_diskless_sync_delay);
+        let limit = delays.fold(PATIENCE, |sum, delay| sum + delay);
+        loop {
+            self.advance(POLL)?;
+            self.refresh_statuses()?;
+            // A replica's log says more about a failed synchronization than its primary's.
+            let mut nodes = (0..plan.nodes.len()).rev();
+            let Some((index, lacking)) =
+                nodes.find_map(|index| Some((index, self.lacking(index)?)))
+            else {
+                return Ok(());
+            };
+            if self.context.now > Time::ZERO + limit {
+                let what = format!(
+                    "did not {lacking} within {limit} of virtual time before the scenario's start"
+                );
+                return Err(self.fleet.servers[index].failure_with_log(&what));
+            }
+        }
+    }
+
+    /// Writes the padding for slow loads. In a cluster it also moves each shard's offset from zero.
+    fn write_initial_data(&mut self) -> Result<(), ServerError> {
+        let plan = self.fleet.plan.clone();
+        let padding = config::padding_bytes(&plan);
+        for index in (0..plan.nodes.len()).filter(|index| plan.nodes[*index].replica_of.is_none()) {
+            let slots = plan.cluster.as_ref().map(|cluster| &cluster.slots[index]);
+            if slots.map_or(padding.is_none(), Vec::is_empty) {
+                continue;
+            }
+            let is_served = |key: &String| {
+                let slot = HashSlot::of(key.as_bytes());
+                slots.is_none_or(|ranges| {
+                    ranges
+                        .iter()
+                        .any(|(first, last)| (*first..=*last).contains(&slot))
+                })
+            };
+            let mut keys = (0..1_000_000).map(|number| format!("rebound:padding:{number}"));
+            let key = keys.find(is_served).unwrap_or_default();
+            self.send(
+                index,
+                &["SETRANGE", &key, &padding.unwrap_or(0).to_string(), "x"],
+            );
+            if padding.is_none() {
+                self.send(index, &["DEL", &key]);
+            }
+        }
+        self.advance(Duration::millis(1))
+    }
+
+    /// Runs all servers for `span`.
+    fn advance(&mut self, span: Duration) -> Result<(), ServerError> {
+        let end = self.context.now + span;
+        loop {
+            let due = self
+                .fleet
+                .servers
+                .iter()
+                .zip(&self.busy_until)
+                .zip(0..)
+                .filter_map(|((server, busy), index)| {
+                    Some((
+                        server.process.as_ref()?.machine.next_turn().max(*busy),
+                        index,
+                    ))
+                });
+            let Some((at, index)) = due.min().filter(|(at, _)| *at < end) else {
+                self.context.now = end;
+                return Ok(());
+            };
+            self.context.now = self.context.now.max(at);
+            self.turn(index)?;
+        }
+    }
+
+    /// Runs one turn and delivers its output at once.
+    fn turn(&mut self, index: usize) -> Result<(), ServerError> {
+        self.turns += 1;
+        if self.turns > MOST_TURNS {
+            return Err(self.fleet.servers[index].failure_with_log("never becomes idle"));
+        }
+        self.busy_until[index] = self.context.now + self.fleet.run_turn(index, self.context)?;
+        let mut effects = VecDeque::from(std::mem::take(self.context.effects));
+        while let Some(effect) = effects.pop_front() {
+            if let Effect::Dial {
+                socket, from, to, ..
+            } = effect
+            {
+                let host = if let Destination::Host(host) = to {
+                    Some(host)
+                } else {
+                    None
+                };
+                match host.and_then(|host| self.fleet.accept(host, from, socket.0)) {
+                    Some(accepted) => {
+                        self.peers.extend([(socket, accepted), (accepted, socket)]);
+                        self.deliver(socket, Input::Connected(socket))?;
+                    }
+                    None => self.deliver(
+                        socket,
+                        Input::ConnectFailed(socket, ConnectFailure::Refused),
+                    )?,
+                }
+            } else if let Effect::Send(socket, message, _) = effect
+                && let Some(&peer) = self.peers.get(&socket)
+            {
+                self.deliver(peer, Input::Received(peer, message))?;
+            } else if let Effect::Close(socket) = effect
+                && let Some(peer) = self.peers.remove(&socket)
+            {
+                self.deliver(peer, Input::Closed(peer, Closing::Fin))?;
+            } else if let Effect::Crashed(why) = effect {
+                return Err(self.fleet.servers[index]
+                    .failure(&format!("failed before the scenario's start: {why}")));
+            }
+            effects.extend(self.context.effects.drain(..));
+        }
+        Ok(())
+    }
+
+    fn deliver(&mut self, socket: SocketId, input: Input) -> Result<(), ServerError> {
+        let process: Party = self.fleet.servers[owner(FileId(socket.0))].party;
+        self.fleet.handle(process, input, self.context)
+    }
+}

@@ -1,0 +1,332 @@
+//! The dispatch of system calls, and the calls that manage threads, processes and the log.
+
+use std::io;
+use std::sync::atomic::Ordering::Relaxed;
+
+use rebound_engine::Duration;
+use rebound_preload::abi::request;
+use rustix::io::Errno;
+use syscalls::Sysno;
+
+use super::process::Process;
+use super::scheduler::{NEVER, Thread, Wait, failure};
+use super::{Activity, Delays, Exit, KernelError, Machine, Output, UPTIME};
+
+/// The size at which a log ends the run, in MiB.
+const LOG_LIMIT: usize = 8;
+
+/// A system call or a request of the preloaded library.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct Call {
+    pub(super) number: u64,
+    pub(super) arguments: [u64; 6],
+}
+
+impl Call {
+    /// Returns the result of the call if it waits for a file until its deadline.
+    pub(super) fn timeout_result(self) -> i64 {
+        if self.number == Sysno::poll.id() as u64 {
+            0
+        } else {
+            failure(Errno::AGAIN)
+        }
+    }
+}
+
+/// What a call does to its thread.
+#[derive(Debug)]
+pub(super) enum Outcome {
+    Return(i64),
+    /// The thread waits, at most until the deadline.
+    Block(Wait, u64),
+    /// The thread's process has ended.
+    Exited,
+}
+
+/// A call that did not succeed.
+#[derive(Debug)]
+pub(super) enum CallError {
+    /// The server sees this error.
+    Errno(Errno),
+    /// The run ends.
+    Fatal(KernelError),
+}
+
+impl From<Errno> for CallError {
+    fn from(errno: Errno) -> CallError {
+        CallError::Errno(errno)
+    }
+}
+
+impl From<KernelError> for CallError {
+    fn from(error: KernelError) -> CallError {
+        CallError::Fatal(error)
+    }
+}
+
+/// The only real I/O in a call is access to the server's memory.
+impl From<io::Error> for CallError {
+    fn from(_: io::Error) -> CallError {
+        CallError::Errno(Errno::FAULT)
+    }
+}
+
+pub(super) type CallResult = Result<Outcome, CallError>;
+
+pub(super) const SUCCESS: CallResult = Ok(Outcome::Return(0));
+
+pub(super) fn unsupported(call: impl Into<String>) -> CallResult {
+    Err(KernelError::Unsupported(call.into()).into())
+}
+
+/// Converts a `struct timespec` to nanoseconds.
+fn nanos([seconds, nanos]: [u64; 2]) -> u64 {
+    seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
+}
+
+impl Machine {
+    pub(super) fn process(&mut self, pid: u32) -> &mut Process {
+        self.processes.get_mut(&pid).expect("the process is alive")
+    }
+
+    /// Carries out a call of the thread in `slot`.
+    pub(super) fn serve(
+        &mut self,
+        slot: usize,
+        call: Call,
+        delays: Delays<'_>,
+    ) -> Result<Outcome, KernelError> {
+        let pid = self.thread(slot).pid;
+        let result = match Sysno::new(call.number as usize) {
+            Some(number) => self.system_call(slot, number, call.arguments, delays),
+            None => self.request(pid, call, delays),
+        };
+        result.or_else(|error| match error {
+            CallError::Errno(errno) => Ok(Outcome::Return(failure(errno))),
+            CallError::Fatal(error) => Err(error),
+        })
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "Linux has hundreds of calls"
+    )]
+    fn system_call(
+        &mut self,
+        slot: usize,
+        number: Sysno,
+        arguments: [u64; 6],
+        delays: Delays<'_>,
+    ) -> CallResult {
+        let pid = self.thread(slot).pid;
+        let [first, second, third, ..] = arguments;
+        match number {
+            Sysno::write | Sysno::writev if matches!(first as u32, 1 | 2) => {
+                let bytes = self.gather(pid, number, arguments)?;
+                self.log(&bytes, delays)
+            }
+            Sysno::futex => self.futex(pid, arguments),
+            Sysno::nanosleep => self.sleep(pid, first, None),
+            Sysno::clock_nanosleep => {
+                const TIMER_ABSTIME: u64 = 1;
+                let absolute = (second & TIMER_ABSTIME != 0).then_some(first as u32 == 0);
+                self.sleep(pid, third, absolute)
+            }
+            Sysno::sched_yield => Ok(Outcome::Block(Wait::Sleep, self.clock())),
+            Sysno::wait4 => self.wait_for_child(pid, arguments),
+            Sysno::kill => self.signal(pid, first as u32, second as i32),
+            // Only `raise` and `abort` use this, so the target is the calling thread.
+            Sysno::tgkill => self.signal(pid, pid, third as i32),
+            Sysno::gettid => Ok(Outcome::Return(i64::from(pid) + slot as i64)),
+            Sysno::getppid if pid == self.server_pid => Ok(Outcome::Return(1)),
+            Sysno::getppid => Ok(Outcome::Return(self.server_pid.into())),
+            Sysno::exit_group => Ok(self.exit(pid, Exit::Code(first as i32 & 0xff))),
+            _ => (self.descriptor_call(pid, number, arguments))
+                .or_else(|| self.information_call(pid, number, arguments))
+                .unwrap_or_else(|| unsupported(number.name())),
+        }
+    }
+
+    fn request(&mut self, pid: u32, call: Call, delays: Delays<'_>) -> CallResult {
+        let [first, second, ..] = call.arguments;
+        match call.number {
+            request::NEW_THREAD => {
+                let slot = self.free_slot()?;
+                self.threads[slot] = Some(Thread::new(pid, Wait::Done(0), 0));
+                Ok(Outcome::Return(slot as i64))
+            }
+            request::RESERVE_CHILD => Ok(Outcome::Return(self.free_slot()? as i64)),
+            request::FORKED => self.adopt_child(pid, second),
+            request::OPEN_RANDOM => self.open_random(pid),
+            request::FILE_READ => {
+                let (name, size) = self.process(pid).open_file(first).unwrap_or_default();
+                let (name, bytes) = (name.as_str(), second);
+                Ok(self.after(delays(Activity::Read { name, bytes, size }), 0))
+            }
+            request::FILE_WRITE | request::FILE_RENAME => {
+                let name = if call.number == request::FILE_RENAME {
+                    self.files
+                        .output
+                        .extend((second == 1).then_some(Output::Renamed));
+                    self.process(pid).read_file_name(first)?
+                } else {
+                    self.process(pid).open_file(first).unwrap_or_default().0
+                };
+                let activity = if second == 0 {
+                    Activity::Writing
+                } else {
+                    Activity::Wrote
+                };
+                Ok(self.after(delays(activity(&name)), 0))
+            }
+            request::KILLED => Ok(self.exit(pid, Exit::Signal(first as i32))),
+            request::EXHAUSTED => {
+                Err(KernelError::Exhausted(io::Error::from_raw_os_error(first as i32)).into())
+            }
+            request::THREAD_RETURNED => unsupported("exit (of a single thread)"),
+            number => unsupported(format!("number {number}")),
+        }
+    }
+
+    /// Returns `result` to the calling thread after `delay`.
+    fn after(&self, delay: Duration, result: i64) -> Outcome {
+        if delay == Duration::ZERO {
+            Outcome::Return(result)
+        } else {
+            Outcome::Block(Wait::Done(result), self.clock() + delay.as_nanos())
+        }
+    }
+
+    fn log(&mut self, bytes: &[u8], delays: Delays<'_>) -> CallResult {
+        self.logged_bytes += bytes.len();
+        if self.logged_bytes > LOG_LIMIT << 20 {
+            return Err(KernelError::LogFlood(LOG_LIMIT).into());
+        }
+        let mut delay = Duration::ZERO;
+        for part in bytes.split_inclusive(|byte| *byte == b'\n') {
+            self.partial_line.extend_from_slice(part);
+            if part.ends_with(b"\n") {
+                let line = String::from_utf8_lossy(self.partial_line.trim_ascii_end()).into_owned();
+                self.partial_line.clear();
+                delay += delays(Activity::Logged(&line));
+                self.files.output.push(Output::Log(line));
+            }
+        }
+        Ok(self.after(delay, bytes.len() as i64))
+    }
+
+    /// Reads a `struct timespec` as a deadline. `absolute` is `None` for a duration, and otherwise
+    /// says whether the time is on the wall clock.
+    fn deadline(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> io::Result<u64> {
+        if timespec == 0 {
+            return Ok(NEVER);
+        }
+        let time = nanos(self.process(pid).read_words(timespec)?);
+        Ok(match absolute {
+            None => self.clock().saturating_add(time),
+            Some(true) => time.saturating_sub(self.channel.wall_offset.load(Relaxed)),
+            Some(false) => time,
+        }
+        .max(UPTIME))
+    }
+
+    fn sleep(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> CallResult {
+        let deadline = self.deadline(pid, timespec, absolute)?;
+        Ok(Outcome::Block(Wait::Sleep, deadline))
+    }
+
+    fn futex(
+        &mut self,
+        pid: u32,
+        [address, operation, value, timeout, ..]: [u64; 6],
+    ) -> CallResult {
+        const WAIT: u64 = 0;
+        const WAKE: u64 = 1;
+        const WAIT_BITSET: u64 = 9;
+        const WAKE_BITSET: u64 = 10;
+        const CLOCK_REALTIME: u64 = 256;
+        match operation & 0x7f {
+            command @ (WAIT | WAIT_BITSET) => {
+                if self.process(pid).read_u32(address)? != value as u32 {
+                    return Err(Errno::AGAIN.into());
+                }
+                let absolute = (command == WAIT_BITSET).then_some(operation & CLOCK_REALTIME != 0);
+                let deadline = self.deadline(pid, timeout, absolute)?;
+                Ok(Outcome::Block(Wait::Futex(address), deadline))
+            }
+            WAKE | WAKE_BITSET => {
+                let waiters = (self.threads.iter_mut().flatten())
+                    .filter(|thread| thread.pid == pid && thread.wait == Wait::Futex(address));
+                let mut woken = 0;
+                for thread in waiters.take(value as u32 as usize) {
+                    (thread.wait, thread.deadline) = (Wait::Done(0), 0);
+                    woken += 1;
+                }
+                Ok(Outcome::Return(woken))
+            }
+            command => unsupported(format!("futex with operation {command}")),
+        }
+    }
+
+    /// Registers a forked child, which waits in the slot that its parent has just reserved.
+    fn adopt_child(&mut self, parent: u32, real_pid: u64) -> CallResult {
+        let descriptors = self.process(parent).descriptors.clone();
+        for id in descriptors.iter().flatten() {
+            self.files.get(*id).references += 1;
+        }
+        self.last_pid += 100;
+        let (pid, slot) = (self.last_pid, self.free_slot()?);
+        self.processes
+            .insert(pid, Process::attach(real_pid, descriptors)?);
+        let starts = self.clock() + self.fork_delay.as_nanos();
+        self.threads[slot] = Some(Thread::new(pid, Wait::Done(0), starts));
+        Ok(Outcome::Return(pid.into()))
+    }
+
+    fn wait_for_child(&mut self, pid: u32, [wanted, status, options, ..]: [u64; 6]) -> CallResult {
+        const WNOHANG: u64 = 1;
+        let children: Vec<(u32, Option<Exit>)> = (self.processes.iter())
+            .filter(|(child, _)| pid == self.server_pid && **child != pid)
+            .filter(|(child, _)| wanted as i32 <= 0 || **child == wanted as u32)
+            .map(|(child, process)| (*child, process.exit))
+            .collect();
+        let ended = children
+            .iter()
+            .find_map(|(child, exit)| Some((*child, (*exit)?)));
+        match ended {
+            Some((child, exit)) => {
+                const SIGSEGV: i32 = 11;
+                let encoded = match exit {
+                    Exit::Code(code) => code << 8,
+                    Exit::Signal(signal) => signal,
+                    Exit::Unknown => SIGSEGV,
+                };
+                self.processes.remove(&child);
+                self.process(pid).write(status, &encoded.to_le_bytes())?;
+                Ok(Outcome::Return(child.into()))
+            }
+            None if children.is_empty() => Err(Errno::CHILD.into()),
+            None if options & WNOHANG != 0 => SUCCESS,
+            None => Ok(Outcome::Block(Wait::Child, NEVER)),
+        }
+    }
+
+    fn signal(&mut self, sender: u32, target: u32, signal: i32) -> CallResult {
+        const SIGKILL: i32 = 9;
+        let process = self.processes.get_mut(&target).ok_or(Errno::SRCH)?;
+        if signal == 0 || process.exit.is_some() {
+            return SUCCESS;
+        }
+        if signal == SIGKILL {
+            let outcome = self.exit(target, Exit::Signal(signal));
+            if target == sender || target == self.server_pid {
+                return Ok(outcome);
+            }
+        } else if target == sender {
+            self.channel.signal.store(signal as u32, Relaxed);
+        } else {
+            process.pending_signal = Some(signal);
+        }
+        SUCCESS
+    }
+}

@@ -1,0 +1,628 @@
+//! Open file descriptions: sockets, pipes and epoll instances. This module does no real I/O.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use rebound_preload::abi::JOURNAL_BYTES;
+use rustix::io::Errno;
+
+use super::Exit;
+
+pub(super) const READABLE: u32 = 0x01;
+pub(super) const WRITABLE: u32 = 0x04;
+const ERROR: u32 = 0x08;
+const HANG_UP: u32 = 0x10;
+
+/// The bytes that a socket may have sent and its peer not yet read. This is the default maximum of
+/// Linux's send buffer (`tcp_wmem`).
+const SOCKET_WINDOW: usize = 4 << 20;
+/// The default capacity of a Linux pipe.
+const PIPE_WINDOW: usize = 1 << 16;
+
+/// An open file description. An ID is never reused within a run.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FileId(pub(crate) u32);
+
+/// Something that a machine has done, in the order in which it happened.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Output {
+    /// It accepts connections on a port, or has stopped doing so.
+    Listening {
+        port: u16,
+        up: bool,
+    },
+    /// It wants a connection.
+    Connect {
+        socket: FileId,
+        to: SocketAddrV4,
+        nodelay: bool,
+    },
+    Wrote {
+        socket: FileId,
+        bytes: Vec<u8>,
+    },
+    /// It has read this many bytes, which opens the sender's window.
+    Read {
+        socket: FileId,
+        count: usize,
+    },
+    Closed(FileId),
+    Log(String),
+    /// It has replaced a file by renaming another.
+    Renamed,
+    /// The server or, if `child` is set, one of its children has ended.
+    Exited {
+        child: bool,
+        exit: Exit,
+    },
+}
+
+/// One end of a TCP connection or of a pipe.
+#[derive(Debug, Default)]
+pub(super) struct Stream {
+    pub(super) peer: Option<SocketAddrV4>,
+    /// The other end, if this is a pipe.
+    pipe: Option<FileId>,
+    pub(super) connecting: bool,
+    inbox: VecDeque<u8>,
+    /// The length at which the next read stops, to split a message over two reads.
+    split: Option<usize>,
+    /// Bytes that this end has written and the other end has not read.
+    unread: usize,
+    /// The other end has closed.
+    finished: bool,
+    /// This end has been shut down.
+    shut_down: bool,
+    pub(super) error: Option<Errno>,
+}
+
+impl Stream {
+    fn room(&self) -> usize {
+        let window = self.pipe.map_or(SOCKET_WINDOW, |_| PIPE_WINDOW);
+        window.saturating_sub(self.unread)
+    }
+
+    fn is_over(&self) -> bool {
+        self.finished || self.shut_down || self.error.is_some()
+    }
+
+    /// Returns how many bytes a read can return now.
+    pub(super) fn available(&self) -> usize {
+        self.split.unwrap_or(self.inbox.len())
+    }
+
+    /// Returns the first `count` bytes of the inbox, in two parts.
+    pub(super) fn peek(&self, count: usize) -> [&[u8]; 2] {
+        let (front, back) = self.inbox.as_slices();
+        let in_front = count.min(front.len());
+        [&front[..in_front], &back[..count - in_front]]
+    }
+
+    fn readiness(&self) -> u32 {
+        let when = |condition: bool, events: u32| if condition { events } else { 0 };
+        when(!self.inbox.is_empty(), READABLE)
+            | when(!self.connecting && self.room() > 0, WRITABLE)
+            | when(self.is_over(), READABLE | WRITABLE)
+            | when(self.error.is_some(), ERROR | HANG_UP)
+    }
+}
+
+/// What an epoll instance watches a descriptor for.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Interest {
+    pub(super) file: FileId,
+    pub(super) events: u32,
+    pub(super) data: u64,
+    /// Whether the descriptor is on the ready list.
+    pub(super) listed: bool,
+}
+
+/// A level-triggered epoll instance.
+#[derive(Debug, Default)]
+pub(super) struct Epoll {
+    pub(super) interests: BTreeMap<u32, Interest>,
+    /// Descriptors that may be ready, in the order in which they changed, as in Linux.
+    ready: Vec<u32>,
+}
+
+#[derive(Debug)]
+pub(super) enum Kind {
+    /// A socket that is neither listening nor connected.
+    Socket,
+    /// A listening socket with the connections that have not been accepted.
+    Listener(VecDeque<FileId>),
+    Stream(Stream),
+    Epoll(Epoll),
+    Random,
+}
+
+#[derive(Debug)]
+pub(super) struct File {
+    pub(super) kind: Kind,
+    /// The descriptors, over all processes, that refer to it.
+    pub(super) references: u32,
+    pub(super) local: SocketAddrV4,
+    pub(super) nonblocking: bool,
+    pub(super) nodelay: bool,
+    /// `SO_RCVTIMEO` and `SO_SNDTIMEO` in nanoseconds; 0 means no timeout.
+    pub(super) timeouts: [u64; 2],
+    /// Its descriptor in the server's own process.
+    pub(super) server_fd: Option<usize>,
+    /// The epoll instances that watch it, each with the descriptor that it uses.
+    watchers: Vec<(FileId, u32)>,
+}
+
+/// The open files of a machine.
+#[derive(Debug)]
+pub(crate) struct Files {
+    address: Ipv4Addr,
+    open: BTreeMap<FileId, File>,
+    listeners: BTreeMap<u16, FileId>,
+    next_id: FileId,
+    /// Files whose cached state in the channel may be out of date.
+    pub(super) changed: Vec<FileId>,
+    /// The socket that epoll reports before all others.
+    pub(crate) first: Option<FileId>,
+    pub(crate) output: Vec<Output>,
+}
+
+impl Files {
+    /// Creates the table of a machine at `address`. IDs count up from `first_id`.
+    pub(crate) fn new(address: Ipv4Addr, first_id: FileId) -> Files {
+        Files {
+            address,
+            open: BTreeMap::new(),
+            listeners: BTreeMap::new(),
+            next_id: first_id,
+            changed: Vec::new(),
+            first: None,
+            output: Vec::new(),
+        }
+    }
+
+    /// Returns the first ID that has not been used.
+    pub(crate) fn next_id(&self) -> FileId {
+        self.next_id
+    }
+
+    pub(super) fn create(&mut self, kind: Kind) -> FileId {
+        let id = self.next_id;
+        self.next_id.0 += 1;
+        let file = File {
+            kind,
+            references: 1,
+            local: SocketAddrV4::new(self.address, ephemeral_port(id)),
+            nonblocking: false,
+            nodelay: false,
+            timeouts: [0; 2],
+            server_fd: None,
+            watchers: Vec::new(),
+        };
+        self.open.insert(id, file);
+        id
+    }
+
+    /// Returns a file that a descriptor refers to.
+    pub(super) fn get(&mut self, id: FileId) -> &mut File {
+        self.open.get_mut(&id).expect("a descriptor keeps it open")
+    }
+
+    pub(super) fn stream(&self, id: FileId) -> Option<&Stream> {
+        match &self.open.get(&id)?.kind {
+            Kind::Stream(stream) => Some(stream),
+            Kind::Socket | Kind::Listener(_) | Kind::Epoll(_) | Kind::Random => None,
+        }
+    }
+
+    fn epoll(&self, id: FileId) -> Option<&Epoll> {
+        match &self.open.get(&id)?.kind {
+            Kind::Epoll(epoll) => Some(epoll),
+            Kind::Socket | Kind::Listener(_) | Kind::Stream(_) | Kind::Random => None,
+        }
+    }
+
+    fn epoll_mut(&mut self, id: FileId) -> Option<&mut Epoll> {
+        match &mut self.open.get_mut(&id)?.kind {
+            Kind::Epoll(epoll) => Some(epoll),
+            Kind::Socket | Kind::Listener(_) | Kind::Stream(_) | Kind::Random => None,
+        }
+    }
+
+    /// Changes a stream, if it is still open, and tells the epoll instances that watch it.
+    fn update<T>(&mut self, id: FileId, change: impl FnOnce(&mut Stream) -> T) -> Option<T> {
+        let Kind::Stream(stream) = &mut self.open.get_mut(&id)?.kind else {
+            return None;
+        };
+        let result = change(stream);
+        self.notify(id);
+        Some(result)
+    }
+
+    pub(super) fn notify(&mut self, id: FileId) {
+        self.changed.push(id);
+        for index in 0..self.get(id).watchers.len() {
+            let (epoll, fd) = self.get(id).watchers[index];
+            if let Some(Epoll { interests, ready }) = self.epoll_mut(epoll)
+                && let Some(interest) = interests.get_mut(&fd)
+                && !std::mem::replace(&mut interest.listed, true)
+            {
+                ready.push(fd);
+            }
+        }
+    }
+
+    /// Returns which of `events` a file is ready for. Errors and hang-ups always count.
+    pub(super) fn poll(&self, id: FileId, events: u32) -> u32 {
+        let ready = match self.open.get(&id).map(|file| &file.kind) {
+            Some(Kind::Stream(stream)) => stream.readiness(),
+            Some(Kind::Listener(backlog)) if !backlog.is_empty() => READABLE,
+            Some(Kind::Random) => READABLE,
+            Some(Kind::Socket | Kind::Listener(_) | Kind::Epoll(_)) => 0,
+            // Another thread has closed it.
+            None => HANG_UP,
+        };
+        ready & (events | ERROR | HANG_UP)
+    }
+
+    /// Returns the server's descriptor for a file, and whether writes to it may be journaled.
+    pub(super) fn write_permit(&self, id: FileId) -> Option<(usize, bool)> {
+        let fd = self.open.get(&id)?.server_fd?;
+        let permitted = self.stream(id).is_some_and(|stream| {
+            !stream.connecting && !stream.is_over() && stream.room() >= JOURNAL_BYTES
+        });
+        Some((fd, permitted))
+    }
+
+    /// Returns whether a read would fail with `EAGAIN` once the available bytes are gone.
+    pub(super) fn would_drain(&self, id: FileId) -> bool {
+        let ends = |stream: &Stream| stream.split.is_none() && !stream.is_over();
+        self.stream(id).is_some_and(ends) && self.open[&id].nonblocking
+    }
+
+    /// Sets or removes what `epoll` watches `fd` for.
+    pub(super) fn watch(&mut self, epoll: FileId, fd: u32, file: FileId, on: Option<(u32, u64)>) {
+        let Some(Epoll { interests, ready }) = self.epoll_mut(epoll) else {
+            return;
+        };
+        let listed = interests.remove(&fd).is_some_and(|old| old.listed);
+        if let Some((events, data)) = on {
+            let interest = Interest {
+                file,
+                events,
+                data,
+                listed,
+            };
+            interests.insert(fd, interest);
+        } else if listed {
+            ready.retain(|other| *other != fd);
+        }
+        let watchers = &mut self.get(file).watchers;
+        watchers.retain(|watcher| *watcher != (epoll, fd));
+        watchers.extend(on.map(|_| (epoll, fd)));
+        self.notify(file);
+    }
+
+    /// Returns whether `epoll` has an event to report.
+    pub(super) fn has_events(&self, epoll: FileId) -> bool {
+        self.epoll(epoll).is_some_and(|epoll| {
+            let mut interests = epoll.ready.iter().map(|fd| &epoll.interests[fd]);
+            interests.any(|interest| self.poll(interest.file, interest.events) != 0)
+        })
+    }
+
+    /// Returns each ready descriptor of `epoll` with its interest, narrowed to the ready events.
+    pub(super) fn events(&mut self, epoll: FileId) -> Vec<(u32, Interest)> {
+        let Some(instance) = self.epoll(epoll) else {
+            return Vec::new();
+        };
+        let polled = instance.ready.iter().map(|fd| {
+            let interest = instance.interests[fd];
+            let events = self.poll(interest.file, interest.events);
+            (*fd, Interest { events, ..interest })
+        });
+        let mut events: Vec<(u32, Interest)> = polled.collect();
+        if let Some(Epoll { interests, ready }) = self.epoll_mut(epoll) {
+            ready.clear();
+            events.retain(|(fd, interest)| {
+                if interest.events != 0 {
+                    ready.push(*fd);
+                } else if let Some(idle) = interests.get_mut(fd) {
+                    idle.listed = false;
+                }
+                interest.events != 0
+            });
+        }
+        events.sort_by_key(|(_, interest)| Some(interest.file) != self.first);
+        events
+    }
+
+    /// Creates a pipe and returns its two ends.
+    pub(super) fn pipe(&mut self) -> [FileId; 2] {
+        let ends = [(); 2].map(|()| self.create(Kind::Stream(Stream::default())));
+        self.update(ends[0], |stream| stream.pipe = Some(ends[1]));
+        self.update(ends[1], |stream| stream.pipe = Some(ends[0]));
+        ends
+    }
+
+    pub(super) fn listen(&mut self, id: FileId) -> Result<(), Errno> {
+        let port = self.get(id).local.port();
+        if self.listeners.contains_key(&port) {
+            return Err(Errno::ADDRINUSE);
+        }
+        self.listeners.insert(port, id);
+        self.get(id).kind = Kind::Listener(VecDeque::new());
+        self.output.push(Output::Listening { port, up: true });
+        Ok(())
+    }
+
+    pub(super) fn connect(&mut self, id: FileId, to: SocketAddrV4) {
+        let file = self.get(id);
+        file.kind = Kind::Stream(Stream {
+            peer: Some(to),
+            connecting: true,
+            ..Stream::default()
+        });
+        let (socket, nodelay) = (id, file.nodelay);
+        self.output.push(Output::Connect {
+            socket,
+            to,
+            nodelay,
+        });
+    }
+
+    /// Removes `count` bytes that the server has read from a stream.
+    pub(super) fn consume(&mut self, id: FileId, count: usize) {
+        let pipe = self.update(id, |stream| {
+            let count = count.min(stream.available());
+            stream.inbox.drain(..count);
+            stream.split = stream.split.map(|at| at - count).filter(|at| *at > 0);
+            stream.pipe
+        });
+        match pipe.flatten() {
+            Some(writer) => drop(self.acknowledge(writer, count)),
+            None => self.output.push(Output::Read { socket: id, count }),
+        }
+    }
+
+    /// Reads up to `capacity` bytes from a stream. No bytes mean the end of the stream.
+    pub(super) fn read(&mut self, id: FileId, capacity: usize) -> Result<Vec<u8>, Errno> {
+        let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
+        if stream.available() > 0 {
+            let bytes = stream.peek(capacity.min(stream.available())).concat();
+            self.consume(id, bytes.len());
+            return Ok(bytes);
+        }
+        match stream.error {
+            Some(error) => Err(error),
+            None if stream.is_over() => Ok(Vec::new()),
+            None => Err(Errno::AGAIN),
+        }
+    }
+
+    /// Writes as many bytes as the window allows, and returns how many.
+    pub(super) fn write(&mut self, id: FileId, bytes: &[u8]) -> Result<usize, Errno> {
+        let stream = self.stream(id).ok_or(Errno::NOTCONN)?;
+        let (pipe, error, over) = (stream.pipe, stream.error, stream.is_over());
+        if stream.shut_down || (over && pipe.is_some()) {
+            return Err(Errno::PIPE);
+        }
+        if !over && (stream.connecting || stream.room() == 0) {
+            return Err(Errno::AGAIN);
+        }
+        let room = if over { bytes.len() } else { stream.room() };
+        let bytes = &bytes[..bytes.len().min(room)];
+        self.update(id, |stream| {
+            stream.unread += bytes.len();
+            if over {
+                // The closed peer answers the first write with a reset, which fails the next.
+                stream.error.get_or_insert(Errno::PIPE);
+            }
+        });
+        // A failed write is still output: a reply that is never sent shows what the server executed.
+        if let Some(reader) = pipe {
+            self.receive(reader, bytes, None);
+        } else if let Some(Output::Wrote { socket, bytes: all }) = self.output.last_mut()
+            && *socket == id
+        {
+            all.extend_from_slice(bytes);
+        } else {
+            let (socket, bytes) = (id, bytes.to_vec());
+            self.output.push(Output::Wrote { socket, bytes });
+        }
+        error.map_or(Ok(bytes.len()), Err)
+    }
+
+    /// Ends a connection, even if a forked child still has it open.
+    pub(super) fn shut_down(&mut self, id: FileId) {
+        let was = self.update(id, |stream| std::mem::replace(&mut stream.shut_down, true));
+        if was == Some(false) {
+            self.output.push(Output::Closed(id));
+        }
+    }
+
+    /// Drops one reference to a file, and closes the file with the last.
+    pub(super) fn release(&mut self, id: FileId) {
+        let file = self.get(id);
+        file.references -= 1;
+        if file.references > 0 {
+            return;
+        }
+        for (epoll, fd) in file.watchers.clone() {
+            self.watch(epoll, fd, id, None);
+        }
+        let file = self.open.remove(&id).expect("it was open");
+        match file.kind {
+            Kind::Stream(stream) => match stream.pipe {
+                Some(other) => self.finish(other),
+                None if stream.shut_down => {}
+                None => self.output.push(Output::Closed(id)),
+            },
+            Kind::Listener(backlog) => {
+                let port = file.local.port();
+                self.listeners.remove(&port);
+                self.output.push(Output::Listening { port, up: false });
+                backlog.into_iter().for_each(|socket| self.release(socket));
+            }
+            Kind::Socket | Kind::Epoll(_) | Kind::Random => {}
+        }
+    }
+
+    /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
+    pub(crate) fn incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
+        let listener = *self.listeners.get(&port)?;
+        let id = self.create(Kind::Stream(Stream {
+            peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id))),
+            ..Stream::default()
+        }));
+        let local = &mut self.get(id).local;
+        local.set_port(port);
+        if peer.is_loopback() {
+            local.set_ip(peer);
+        }
+        if let Kind::Listener(backlog) = &mut self.get(listener).kind {
+            backlog.push_back(id);
+        }
+        self.notify(listener);
+        Some(id)
+    }
+
+    /// Returns whether a socket has bytes that the server has not read.
+    pub(crate) fn has_input(&self, id: FileId) -> bool {
+        self.stream(id).is_some_and(|stream| stream.available() > 0)
+    }
+
+    /// Completes a connection attempt.
+    pub(crate) fn connected(&mut self, id: FileId) {
+        self.update(id, |stream| stream.connecting = false);
+    }
+
+    /// Delivers bytes. With `split`, a read stops after that many of them.
+    pub(crate) fn receive(&mut self, id: FileId, bytes: &[u8], split: Option<usize>) {
+        self.update(id, |stream| {
+            let split = split.filter(|at| (1..bytes.len()).contains(at));
+            stream.split = stream.split.or(split.map(|at| stream.inbox.len() + at));
+            stream.inbox.extend(bytes);
+        });
+    }
+
+    /// Records that the peer has read `count` bytes. Returns whether the window was full.
+    pub(crate) fn acknowledge(&mut self, id: FileId, count: usize) -> bool {
+        let was_full = self.update(id, |stream| {
+            let was_full = stream.room() == 0;
+            stream.unread = stream.unread.saturating_sub(count);
+            was_full
+        });
+        was_full == Some(true)
+    }
+
+    /// Records that the peer has closed the connection.
+    pub(crate) fn finish(&mut self, id: FileId) {
+        self.update(id, |stream| stream.finished = true);
+    }
+
+    /// Fails a connection or a connection attempt.
+    pub(crate) fn fail(&mut self, id: FileId, error: Errno) {
+        self.update(id, |stream| {
+            stream.connecting = false;
+            stream.error = Some(error);
+        });
+    }
+}
+
+/// Returns a port in Linux's default `ip_local_port_range`.
+fn ephemeral_port(id: FileId) -> u16 {
+    32_768 + (id.0 % 28_232) as u16
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn connection() -> (Files, FileId) {
+        let mut files = Files::new(Ipv4Addr::new(192, 0, 2, 1), FileId(0));
+        let listener = files.create(Kind::Socket);
+        files.get(listener).local.set_port(6379);
+        files.listen(listener).unwrap();
+        let socket = files.incoming(6379, Ipv4Addr::new(192, 0, 2, 2)).unwrap();
+        files.output.clear();
+        (files, socket)
+    }
+
+    #[test]
+    fn a_full_window_blocks_the_writer_until_the_peer_reads() {
+        let (mut files, socket) = connection();
+        assert_eq!(
+            files.write(socket, &vec![0; SOCKET_WINDOW + 9]),
+            Ok(SOCKET_WINDOW)
+        );
+        assert_eq!(files.write(socket, b"more"), Err(Errno::AGAIN));
+        assert_eq!(files.poll(socket, WRITABLE), 0);
+        files.acknowledge(socket, 3);
+        assert_eq!(files.poll(socket, WRITABLE), WRITABLE);
+        assert_eq!(files.write(socket, b"more"), Ok(3));
+    }
+
+    #[test]
+    fn a_split_message_takes_two_reads() {
+        let (mut files, socket) = connection();
+        files.receive(socket, b"+PONG\r\n", Some(2));
+        assert_eq!(files.read(socket, 99).unwrap(), b"+P");
+        assert_eq!(files.read(socket, 99).unwrap(), b"ONG\r\n");
+        assert_eq!(files.read(socket, 99), Err(Errno::AGAIN));
+    }
+
+    #[test]
+    fn queued_data_comes_before_a_reset() {
+        let (mut files, socket) = connection();
+        files.receive(socket, b"last", None);
+        files.fail(socket, Errno::CONNRESET);
+        assert_eq!(files.read(socket, 99).unwrap(), b"last");
+        assert_eq!(files.read(socket, 99), Err(Errno::CONNRESET));
+    }
+
+    #[test]
+    fn only_the_first_write_to_a_closed_peer_succeeds() {
+        let (mut files, socket) = connection();
+        files.finish(socket);
+        assert_eq!(files.read(socket, 99).unwrap(), b"");
+        assert_eq!(files.write(socket, b"a"), Ok(1));
+        assert_eq!(files.write(socket, b"b"), Err(Errno::PIPE));
+    }
+
+    #[test]
+    fn a_pipe_ends_when_its_last_writer_closes() {
+        let (mut files, _) = connection();
+        let [reader, writer] = files.pipe();
+        files.get(writer).references += 1;
+        assert_eq!(
+            files.write(writer, &vec![1; PIPE_WINDOW * 2]),
+            Ok(PIPE_WINDOW)
+        );
+        assert_eq!(files.read(reader, usize::MAX).unwrap().len(), PIPE_WINDOW);
+        files.release(writer);
+        assert_eq!(files.read(reader, 1), Err(Errno::AGAIN));
+        files.release(writer);
+        assert_eq!(files.read(reader, 1).unwrap(), b"");
+        assert_eq!(files.output, []);
+    }
+
+    #[test]
+    fn epoll_is_level_triggered_and_keeps_the_order_of_arrival() {
+        let (mut files, one) = connection();
+        let two = files.incoming(6379, Ipv4Addr::LOCALHOST).unwrap();
+        let epoll = files.create(Kind::Epoll(Epoll::default()));
+        files.watch(epoll, 40, one, Some((READABLE, 0)));
+        files.watch(epoll, 41, two, Some((READABLE, 0)));
+        let ready = |files: &mut Files| -> Vec<u32> {
+            files.events(epoll).iter().map(|(fd, _)| *fd).collect()
+        };
+        assert!(ready(&mut files).is_empty());
+        files.receive(two, b"x", None);
+        files.receive(one, b"x", None);
+        assert_eq!(ready(&mut files), [41, 40]);
+        files.read(two, 1).unwrap();
+        assert_eq!(ready(&mut files), [40]);
+        files.release(one);
+        assert!(!files.has_events(epoll));
+    }
+}

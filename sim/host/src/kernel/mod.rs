@@ -1,0 +1,209 @@
+//! The simulated kernel under one server process and its children.
+//!
+//! A [`Machine`] serves the system calls that the preloaded library forwards. It runs one thread at
+//! a time, each until it blocks. It knows nothing of Valkey or of the simulated network: bytes come
+//! in through [`Machine::files`] and leave as [`Output`].
+
+mod calls;
+mod files;
+mod process;
+mod scheduler;
+mod sockets;
+mod system;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Child;
+use std::sync::atomic::Ordering::Relaxed;
+
+use rebound_engine::{Duration, Time};
+use rebound_preload::Channel;
+use rebound_preload::abi::request;
+
+pub(crate) use files::{FileId, Files, Output};
+use process::Process;
+use scheduler::{Thread, Wait};
+
+/// The monotonic clock of a machine at `Time::ZERO`, in nanoseconds: a day of uptime.
+const UPTIME: u64 = 86_400_000_000_000;
+
+/// How a process ended.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Exit {
+    Code(i32),
+    Signal(i32),
+    /// It died without telling the simulator, and another process is its parent.
+    Unknown,
+}
+
+impl fmt::Display for Exit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Exit::Code(code) => write!(f, "exited with code {code}"),
+            Exit::Signal(signal) => write!(f, "was killed by signal {signal}"),
+            Exit::Unknown => f.write_str("died"),
+        }
+    }
+}
+
+/// A reason why a machine cannot continue.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum KernelError {
+    #[error("could not be started: {0}")]
+    Spawn(io::Error),
+    /// The program ended without loading the preloaded library.
+    #[error("{status} before Rebound could take control of it")]
+    NotHosted { status: Exit, output: String },
+    #[error("made the system call {0}, which Rebound does not simulate")]
+    Unsupported(String),
+    #[error(
+        "ran for {0} seconds without a system call that blocks; it seems to be in an endless loop"
+    )]
+    Spinning(u64),
+    #[error("made {0} system calls without blocking; it seems to be in an endless loop")]
+    Busy(u64),
+    #[error("has not responded for {0} seconds of real time")]
+    Stalled(u64),
+    #[error("wrote more than {0} MiB to its log; lower its loglevel, or look for a loop that logs")]
+    LogFlood(usize),
+    #[error(
+        "was killed from outside the simulation, perhaps because the machine ran out of memory"
+    )]
+    Killed,
+    #[error("ran out of a resource of this machine: {0}")]
+    Exhausted(io::Error),
+    #[error("cannot be inspected through /proc: {0}")]
+    Inspection(io::Error),
+}
+
+/// Something that a server does outside the network.
+#[derive(Copy, Clone, Debug)]
+pub(crate) enum Activity<'a> {
+    /// It has written this line to its log.
+    Logged(&'a str),
+    /// It has read `bytes` of the `size` bytes of a file.
+    Read {
+        name: &'a str,
+        bytes: u64,
+        size: u64,
+    },
+    /// It is about to write to a file, or to rename another file to this name.
+    Writing(&'a str),
+    /// It has done so.
+    Wrote(&'a str),
+}
+
+/// Returns how long an activity suspends its thread. Any delay ends the thread's turn.
+pub(crate) type Delays<'a> = &'a mut dyn FnMut(Activity<'_>) -> Duration;
+
+/// The parameters of a new [`Machine`].
+pub(crate) struct Boot<'a> {
+    pub(crate) program: &'a Path,
+    pub(crate) arguments: &'a [&'a str],
+    /// The working directory, and the only one that the server can change.
+    pub(crate) directory: &'a Path,
+    /// Decides the process IDs and the output of the random devices.
+    pub(crate) seed: u64,
+    pub(crate) files: Files,
+    /// Whether reads and writes of files count as [`Activity`]. Renames always do.
+    pub(crate) watch_files: bool,
+}
+
+/// A server process with its threads, children and open files. Dropping it kills them.
+pub(crate) struct Machine {
+    pub(crate) files: Files,
+    channel: Channel,
+    /// The spawned program: the server, or a wrapper around it.
+    child: Child,
+    /// The server first, then the children that it has not yet waited for, by virtual process ID.
+    processes: BTreeMap<u32, Process>,
+    server_pid: u32,
+    last_pid: u32,
+    /// By slot. The server's main thread has slot 0.
+    threads: Vec<Option<Thread>>,
+    /// The descriptors that have data in the channel's read-ahead buffer.
+    read_ahead: Vec<usize>,
+    entropy: system::Entropy,
+    /// The end of the log, if it is not a whole line.
+    partial_line: Vec<u8>,
+    logged_bytes: usize,
+    /// An address in the server's code.
+    code_address: u64,
+    /// How long a forked child waits before it runs.
+    pub(crate) fork_delay: Duration,
+    /// Turns off the real-time limits, because a debugger may stop the server.
+    pub(crate) debugged: bool,
+}
+
+impl Machine {
+    /// Starts a server and lets it run up to its first instruction.
+    pub(crate) fn boot(boot: Boot<'_>) -> Result<Machine, KernelError> {
+        let (child, channel) = process::spawn(&boot).map_err(KernelError::Spawn)?;
+        channel.watch_files.store(boot.watch_files, Relaxed);
+        let mut entropy = system::Entropy::new(boot.seed);
+        // Valkey seeds `rand` from the time and its process ID, so the ID must vary by seed.
+        let server_pid = 1_000 + (entropy.next_u64() % 30_000) as u32;
+        let mut machine = Machine {
+            files: boot.files,
+            channel,
+            child,
+            processes: BTreeMap::new(),
+            server_pid,
+            last_pid: server_pid,
+            threads: vec![Some(Thread::new(server_pid, Wait::Done(0), 0))],
+            read_ahead: Vec::new(),
+            entropy,
+            partial_line: Vec::new(),
+            logged_bytes: 0,
+            code_address: 0,
+            fork_delay: Duration::ZERO,
+            debugged: false,
+        };
+        let hello = machine.await_call(None)?;
+        let Some(call) = hello.filter(|call| call.number == request::HELLO) else {
+            let status = process::exit_of(&machine.child).unwrap_or(Exit::Unknown);
+            return Err(process::not_hosted(status, boot.directory));
+        };
+        let server = Process::attach(call.arguments[0], Vec::new())?;
+        machine.processes.insert(server_pid, server);
+        machine.code_address = call.arguments[1];
+        Ok(machine)
+    }
+
+    /// Returns the machine's clock. It runs ahead of the simulator's during a turn.
+    pub(crate) fn now(&self) -> Time {
+        Time(self.channel.now.load(Relaxed).saturating_sub(UPTIME))
+    }
+
+    /// Sets the wall clock to show `since_epoch` at `Time::ZERO`.
+    pub(crate) fn set_wall_clock(&self, since_epoch: Duration) {
+        let offset = since_epoch.as_nanos() - UPTIME;
+        self.channel.wall_offset.store(offset, Relaxed);
+    }
+
+    /// Returns the real process ID of the server, unless it has ended.
+    pub(crate) fn real_pid(&self) -> Option<i32> {
+        self.processes.get(&self.server_pid).map(Process::real_pid)
+    }
+
+    /// Returns the path of the server's executable, which a wrapper script may have chosen.
+    pub(crate) fn executable(&self) -> Option<PathBuf> {
+        let server = self.processes.get(&self.server_pid)?;
+        server.file_mapped_at(self.code_address)
+    }
+
+    /// Returns whether the server runs without address randomization.
+    pub(crate) fn has_fixed_addresses(&self) -> bool {
+        let server = self.processes.get(&self.server_pid);
+        server.is_some_and(Process::has_fixed_addresses)
+    }
+}
+
+impl Drop for Machine {
+    fn drop(&mut self) {
+        self.processes.clear();
+        process::kill_group(&mut self.child);
+    }
+}

@@ -1,0 +1,210 @@
+//! The real processes behind a machine: starting, inspecting and killing them.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
+use std::os::fd::OwnedFd;
+use std::os::unix::fs::FileExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use rebound_preload::{Channel, LIBRARY, preload};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::fs::{MemfdFlags, memfd_create};
+use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
+
+use super::{Boot, Exit, FileId, KernelError};
+
+/// Receives what a program prints before the preloaded library is in control.
+const EARLY_OUTPUT: &str = "startup-output";
+
+/// Starts the program in a process group of its own, which keeps the terminal's Ctrl-C from it.
+pub(super) fn spawn(boot: &Boot<'_>) -> io::Result<(Child, Channel)> {
+    let memfd = |name: &str| memfd_create(name, MemfdFlags::CLOEXEC).map(File::from);
+    let mut library = memfd("rebound-preload")?;
+    library.write_all(LIBRARY)?;
+    let memory = memfd("rebound-channel")?;
+    let channel = Channel::map(&memory)?;
+    let output = File::create(boot.directory.join(EARLY_OUTPUT))?;
+    // Wrappers and the dynamic loader need these two. The server itself sees neither.
+    let inherited = ["PATH", "LD_LIBRARY_PATH"]
+        .into_iter()
+        .filter_map(|name| Some((name, std::env::var_os(name)?)));
+    let mut command = Command::new(boot.program);
+    command
+        // `INFO` contains the first argument, and Sentinels receive `INFO` over the network.
+        .arg0("server")
+        .args(boot.arguments)
+        .current_dir(boot.directory)
+        .env_clear()
+        .envs(inherited)
+        .stdin(Stdio::null())
+        .stdout(output.try_clone()?)
+        .stderr(output)
+        .process_group(0);
+    preload(&mut command, library.into(), memory.into());
+    Ok((command.spawn()?, channel))
+}
+
+/// Kills a spawned program with everything that it has started, and reaps it.
+pub(super) fn kill_group(child: &mut Child) {
+    // The child has not been reaped, so its ID cannot belong to another group. Both calls fail only
+    // if there is nothing left to do.
+    let _ = kill_process_group(Pid::from_child(child), Signal::KILL);
+    let _ = child.wait();
+}
+
+/// Describes a program that ended without loading the preloaded library.
+pub(super) fn not_hosted(status: Exit, directory: &Path) -> KernelError {
+    let mut bytes = Vec::new();
+    if let Ok(file) = File::open(directory.join(EARLY_OUTPUT)) {
+        // The output only adds detail to the error.
+        let _ = file.take(2_000).read_to_end(&mut bytes);
+    }
+    let output = String::from_utf8_lossy(&bytes).trim().to_owned();
+    KernelError::NotHosted { status, output }
+}
+
+/// Returns how the spawned program ended, if it has, without reaping it.
+pub(super) fn exit_of(child: &Child) -> Option<Exit> {
+    use rustix::process::{WaitId, WaitIdOptions, waitid};
+    let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    let status = waitid(WaitId::Pid(Pid::from_child(child)), options).ok()??;
+    let signal = status.terminating_signal().map(Exit::Signal);
+    signal.or(status.exit_status().map(Exit::Code))
+}
+
+/// Returns the processor time that a process has used, in whole seconds.
+pub(super) fn processor_seconds(pid: i32) -> Option<u64> {
+    const TICKS_PER_SECOND: u64 = 100;
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    // `utime` and `stime` are fields 14 and 15. The command name before them may contain spaces.
+    let times = stat.rsplit_once(") ")?.1.split(' ').skip(11).take(2);
+    let ticks: Option<u64> = times.map(|field| field.parse::<u64>().ok()).sum();
+    Some(ticks? / TICKS_PER_SECOND)
+}
+
+/// A server or one of its children. Dropping it kills the real process.
+pub(super) struct Process {
+    pid: Pid,
+    handle: OwnedFd,
+    memory: File,
+    /// The open files, starting at the first virtual descriptor.
+    pub(super) descriptors: Vec<Option<FileId>>,
+    pub(super) pending_signal: Option<i32>,
+    /// Set when a child has ended and its parent has not waited for it yet.
+    pub(super) exit: Option<Exit>,
+}
+
+impl Process {
+    pub(super) fn attach(pid: u64, descriptors: Vec<Option<FileId>>) -> Result<Self, KernelError> {
+        let attach = || {
+            let pid = Pid::from_raw(pid as i32).ok_or(io::ErrorKind::InvalidInput)?;
+            let path = format!("/proc/{}/mem", pid.as_raw_pid());
+            Ok(Process {
+                pid,
+                handle: pidfd_open(pid, PidfdFlags::empty())?,
+                memory: File::options().read(true).write(true).open(path)?,
+                descriptors,
+                pending_signal: None,
+                exit: None,
+            })
+        };
+        attach().map_err(KernelError::Inspection)
+    }
+
+    pub(super) fn real_pid(&self) -> i32 {
+        self.pid.as_raw_pid()
+    }
+
+    fn proc(&self, entry: &str) -> PathBuf {
+        format!("/proc/{}/{entry}", self.real_pid()).into()
+    }
+
+    /// Returns whether the real process has ended.
+    pub(super) fn is_dead(&self) -> bool {
+        let mut handles = [PollFd::new(&self.handle, PollFlags::IN)];
+        poll(&mut handles, Some(&Timespec::default())).is_ok_and(|ready| ready > 0)
+    }
+
+    /// Kills the real process and waits until it has released its file locks.
+    pub(super) fn kill(&self) {
+        const PATIENCE: Timespec = Timespec {
+            tv_sec: 10,
+            tv_nsec: 0,
+        };
+        // The signal fails only if the process is already gone.
+        if pidfd_send_signal(&self.handle, Signal::KILL).is_ok() {
+            let mut handles = [PollFd::new(&self.handle, PollFlags::IN)];
+            let _ = rustix::io::retry_on_intr(|| poll(&mut handles, Some(&PATIENCE)));
+        }
+    }
+
+    /// Reads `length` bytes of the process's memory.
+    pub(super) fn read(&self, address: u64, length: usize) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; length];
+        self.memory.read_exact_at(&mut bytes, address)?;
+        Ok(bytes)
+    }
+
+    /// Reads `N` consecutive 64-bit words.
+    pub(super) fn read_words<const N: usize>(&self, address: u64) -> io::Result<[u64; N]> {
+        let mut words = [[0; 8]; N];
+        self.memory
+            .read_exact_at(words.as_flattened_mut(), address)?;
+        Ok(words.map(u64::from_le_bytes))
+    }
+
+    pub(super) fn read_u32(&self, address: u64) -> io::Result<u32> {
+        let mut bytes = [0; 4];
+        self.memory.read_exact_at(&mut bytes, address)?;
+        Ok(u32::from_le_bytes(bytes))
+    }
+
+    /// Reads a path and returns its last component.
+    pub(super) fn read_file_name(&self, address: u64) -> io::Result<String> {
+        let mut bytes = [0; 512];
+        let length = self.memory.read_at(&mut bytes, address)?;
+        let path = bytes[..length].split(|byte| *byte == 0).next();
+        let name = path.and_then(|path| path.rsplit(|byte| *byte == b'/').next());
+        Ok(String::from_utf8_lossy(name.unwrap_or_default()).into_owned())
+    }
+
+    /// Writes to the process's memory, unless `address` is null.
+    pub(super) fn write(&self, address: u64, bytes: &[u8]) -> io::Result<()> {
+        if address == 0 {
+            return Ok(());
+        }
+        self.memory.write_all_at(bytes, address)
+    }
+
+    /// Returns the name and size of the file that is open on a real descriptor.
+    pub(super) fn open_file(&self, fd: u64) -> Option<(String, u64)> {
+        let link = self.proc(&format!("fd/{}", fd as u32));
+        let target = fs::read_link(&link).ok()?;
+        let name = target.file_name()?.to_string_lossy().into_owned();
+        Some((name, fs::metadata(link).ok()?.len()))
+    }
+
+    pub(super) fn file_mapped_at(&self, address: u64) -> Option<PathBuf> {
+        let maps = fs::read_to_string(self.proc("maps")).ok()?;
+        maps.lines().find_map(|line| {
+            let (start, end) = line.split(' ').next()?.split_once('-')?;
+            let [start, end] = [start, end].map(|bound| u64::from_str_radix(bound, 16).ok());
+            let path = &line[line.find('/')?..];
+            (start?..end?).contains(&address).then(|| path.into())
+        })
+    }
+
+    pub(super) fn has_fixed_addresses(&self) -> bool {
+        const ADDR_NO_RANDOMIZE: u32 = 0x4_0000;
+        let text = fs::read_to_string(self.proc("personality")).unwrap_or_default();
+        u32::from_str_radix(text.trim(), 16).is_ok_and(|flags| flags & ADDR_NO_RANDOMIZE != 0)
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}

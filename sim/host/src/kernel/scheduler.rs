@@ -1,0 +1,333 @@
+//! Thread scheduling, and the hand-off between the simulator and the running thread.
+
+use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
+
+use rebound_engine::Time;
+use rebound_preload::abi::{JOURNAL_READ, MAX_THREADS, RESTART};
+use rustix::io::Errno;
+use rustix::thread::futex;
+
+use super::calls::{Call, Outcome};
+use super::{Delays, Exit, FileId, KernelError, Machine, Output, UPTIME, process};
+
+/// The deadline of a thread that has none.
+pub(super) const NEVER: u64 = u64::MAX;
+
+/// How often per second the simulator checks on a thread that has not called back.
+const CHECKS_PER_SECOND: u64 = 50;
+/// The processor time that a thread may use between two system calls.
+const SPIN_SECONDS: u64 = 10;
+/// The real time that a thread may take between two system calls, however loaded the machine is.
+const STALL_SECONDS: u64 = 60;
+/// The system calls that a machine may make in one turn.
+const CALLS_PER_TURN: u64 = 500_000;
+
+/// What a suspended thread waits for, apart from its deadline.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Wait {
+    /// Only the deadline. The call then returns this result.
+    Done(i64),
+    /// Only the deadline, or a signal.
+    Sleep,
+    Epoll(FileId),
+    /// Any of these events on these files. The call is then repeated.
+    Files(Vec<(FileId, u32)>),
+    /// A wake-up on the futex at this address.
+    Futex(u64),
+    /// The end of a child. The call is then repeated.
+    Child,
+}
+
+/// A thread that is suspended in a call.
+#[derive(Debug)]
+pub(super) struct Thread {
+    /// The virtual ID of its process.
+    pub(super) pid: u32,
+    pub(super) wait: Wait,
+    /// On the machine's monotonic clock.
+    pub(super) deadline: u64,
+    call: Call,
+    /// Whether its turn is over, even if it is ready again.
+    yielded: bool,
+}
+
+impl Thread {
+    pub(super) fn new(pid: u32, wait: Wait, deadline: u64) -> Thread {
+        Thread {
+            pid,
+            wait,
+            deadline,
+            call: Call::default(),
+            yielded: false,
+        }
+    }
+}
+
+/// Returns a system call's way of failing with `errno`.
+pub(super) fn failure(errno: Errno) -> i64 {
+    -i64::from(errno.raw_os_error())
+}
+
+impl Machine {
+    pub(super) fn clock(&self) -> u64 {
+        self.channel.now.load(Relaxed)
+    }
+
+    /// Returns when a thread can next run if no input arrives. The time may be in the past.
+    pub(crate) fn next_turn(&self) -> Time {
+        let ready = (0..self.threads.len()).map(|slot| self.ready_at(slot));
+        match ready.min() {
+            None | Some(NEVER) => Time::NEVER,
+            Some(at) => Time(at.saturating_sub(UPTIME)),
+        }
+    }
+
+    /// Returns whether the server's main thread is between two iterations of its event loop.
+    pub(crate) fn is_polling(&self) -> bool {
+        matches!(&self.threads[0], Some(thread) if matches!(thread.wait, Wait::Epoll(_)))
+    }
+
+    /// Makes `epoll_wait` fail with `EINTR`, as Linux does after `SIGSTOP` and `SIGCONT`.
+    pub(crate) fn interrupt(&mut self) {
+        for thread in self.threads.iter_mut().flatten() {
+            if let Wait::Epoll(_) = thread.wait {
+                (thread.wait, thread.deadline) = (Wait::Done(failure(Errno::INTR)), 0);
+            }
+        }
+    }
+
+    /// Runs one turn at `now`: each ready thread continues until it blocks, the main thread for one
+    /// iteration of its event loop.
+    pub(crate) fn run(&mut self, now: Time, delays: Delays<'_>) -> Result<(), KernelError> {
+        self.channel.now.fetch_max(UPTIME + now.nanos(), Relaxed);
+        for thread in self.threads.iter_mut().flatten() {
+            thread.yielded = false;
+        }
+        let mut calls = 0;
+        while let Some(slot) = (0..self.threads.len()).find(|slot| self.can_run(*slot)) {
+            let mut outcome = self.complete(slot, delays)?;
+            while let Outcome::Return(result) = outcome {
+                calls += 1;
+                if calls > CALLS_PER_TURN {
+                    return Err(KernelError::Busy(CALLS_PER_TURN));
+                }
+                outcome = self.resume(slot, result, delays)?;
+            }
+            if let Outcome::Block(wait, deadline) = outcome {
+                let thread = self.thread(slot);
+                // Virtual time passes only between turns, so a thread that polls or sleeps must
+                // not run twice in one.
+                thread.yielded = matches!(wait, Wait::Epoll(_) | Wait::Sleep | Wait::Done(_));
+                (thread.wait, thread.deadline) = (wait, deadline);
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn thread(&mut self, slot: usize) -> &mut Thread {
+        self.threads[slot].as_mut().expect("the thread is alive")
+    }
+
+    /// Returns a slot that no thread uses.
+    pub(super) fn free_slot(&mut self) -> Result<usize, KernelError> {
+        let free = self.threads.iter().position(Option::is_none);
+        let slot = free.unwrap_or(self.threads.len());
+        if slot == MAX_THREADS {
+            let call = format!("clone for more than {MAX_THREADS} threads");
+            return Err(KernelError::Unsupported(call));
+        }
+        self.threads
+            .resize_with(self.threads.len().max(slot + 1), || None);
+        Ok(slot)
+    }
+
+    fn can_run(&self, slot: usize) -> bool {
+        matches!(&self.threads[slot], Some(thread) if !thread.yielded)
+            && self.ready_at(slot) <= self.clock()
+    }
+
+    /// Returns the signal that the thread in `slot` must handle. Signals go to a process's first
+    /// thread, and a forked child has no other.
+    fn signal_for(&self, slot: usize, pid: u32) -> Option<i32> {
+        let first = slot == 0 || pid != self.server_pid;
+        self.processes.get(&pid)?.pending_signal.filter(|_| first)
+    }
+
+    fn ready_at(&self, slot: usize) -> u64 {
+        let Some(thread) = &self.threads[slot] else {
+            return NEVER;
+        };
+        let ready = match &thread.wait {
+            Wait::Epoll(epoll) => self.files.has_events(*epoll),
+            Wait::Files(files) => {
+                (files.iter()).any(|(id, events)| self.files.poll(*id, *events) != 0)
+            }
+            Wait::Child => self.processes.values().any(|child| child.exit.is_some()),
+            Wait::Done(_) | Wait::Sleep | Wait::Futex(_) => false,
+        };
+        if ready || self.signal_for(slot, thread.pid).is_some() {
+            0
+        } else {
+            thread.deadline
+        }
+    }
+
+    /// Finishes the call in which a ready thread is suspended.
+    fn complete(&mut self, slot: usize, delays: Delays<'_>) -> Result<Outcome, KernelError> {
+        let now = self.clock();
+        let thread = self.thread(slot);
+        let (pid, call, deadline) = (thread.pid, thread.call, thread.deadline);
+        let wait = std::mem::replace(&mut thread.wait, Wait::Sleep);
+        if let Some(signal) = self.signal_for(slot, pid) {
+            self.process(pid).pending_signal = None;
+            self.channel.signal.store(signal as u32, Relaxed);
+            return Ok(Outcome::Return(match wait {
+                Wait::Done(result) => result,
+                Wait::Sleep | Wait::Epoll(_) => failure(Errno::INTR),
+                Wait::Files(_) | Wait::Futex(_) | Wait::Child => RESTART,
+            }));
+        }
+        Ok(match wait {
+            Wait::Done(result) => Outcome::Return(result),
+            Wait::Sleep => Outcome::Return(0),
+            Wait::Futex(_) => Outcome::Return(failure(Errno::TIMEDOUT)),
+            Wait::Epoll(epoll) => Outcome::Return(self.report_events(pid, epoll, call)),
+            Wait::Files(_) | Wait::Child => match self.serve(slot, call, delays)? {
+                Outcome::Block(..) if deadline <= now => Outcome::Return(call.timeout_result()),
+                Outcome::Block(wait, _) => Outcome::Block(wait, deadline),
+                outcome @ (Outcome::Return(_) | Outcome::Exited) => outcome,
+            },
+        })
+    }
+
+    /// Lets a thread run from the end of one call to the start of the next, and serves that.
+    fn resume(
+        &mut self,
+        slot: usize,
+        result: i64,
+        delays: Delays<'_>,
+    ) -> Result<Outcome, KernelError> {
+        let pid = self.thread(slot).pid;
+        let channel = &self.channel;
+        while let Some(id) = self.files.changed.pop() {
+            if let Some((fd, permitted)) = self.files.write_permit(id) {
+                channel.descriptors[fd].writable.store(permitted, Relaxed);
+            }
+        }
+        channel.thread.store(slot as u32, Relaxed);
+        channel.pid.store(pid, Relaxed);
+        channel.cached.store(pid == self.server_pid, Relaxed);
+        channel.result.store(result, Relaxed);
+        channel.to_thread[slot].store(1, Release);
+        // If the wake-up fails, the thread never calls back, and `await_call` reports that.
+        let _ = futex::wake(&channel.to_thread[slot], futex::Flags::empty(), 1);
+        let call = self.await_call(Some(pid))?;
+        self.replay_journal(pid);
+        let Some(call) = call else {
+            let direct = (pid == self.server_pid).then(|| process::exit_of(&self.child));
+            return match direct.flatten().unwrap_or(Exit::Unknown) {
+                Exit::Signal(9) => Err(KernelError::Killed),
+                exit @ (Exit::Signal(_) | Exit::Code(_) | Exit::Unknown) => {
+                    Ok(self.exit(pid, exit))
+                }
+            };
+        };
+        self.thread(slot).call = call;
+        self.serve(slot, call, delays)
+    }
+
+    /// Waits for the next call of process `pid`, or for the first call of the spawned program.
+    /// Returns `None` if the process dies instead.
+    pub(super) fn await_call(&self, pid: Option<u32>) -> Result<Option<Call>, KernelError> {
+        const CHECK: futex::Timespec = futex::Timespec {
+            tv_sec: 0,
+            tv_nsec: (1_000_000_000 / CHECKS_PER_SECOND) as i64,
+        };
+        let word = &self.channel.to_simulator;
+        // Checks are counted instead of timed, so that suspending Rebound does not end the run.
+        let (mut checks, mut first_seconds) = (0, None);
+        while word.swap(0, Acquire) == 0 {
+            if futex::wait(word, futex::Flags::empty(), 0, Some(&CHECK)) != Err(Errno::TIMEDOUT) {
+                continue;
+            }
+            let (dead, real_pid) = match pid.map(|pid| &self.processes[&pid]) {
+                Some(running) => (running.is_dead(), running.real_pid()),
+                None => (
+                    process::exit_of(&self.child).is_some(),
+                    self.child.id() as i32,
+                ),
+            };
+            if dead {
+                return Ok(None);
+            }
+            checks += u64::from(!self.debugged);
+            if checks > STALL_SECONDS * CHECKS_PER_SECOND {
+                return Err(KernelError::Stalled(STALL_SECONDS));
+            }
+            if checks > 0
+                && let Some(seconds) = process::processor_seconds(real_pid)
+                && seconds > *first_seconds.get_or_insert(seconds) + SPIN_SECONDS
+            {
+                return Err(KernelError::Spinning(SPIN_SECONDS));
+            }
+        }
+        Ok(Some(Call {
+            number: self.channel.call.load(Relaxed),
+            arguments: (self.channel.arguments.each_ref()).map(|register| register.load(Relaxed)),
+        }))
+    }
+
+    /// Applies the reads and writes that the guest has served itself, and ends the read-ahead.
+    fn replay_journal(&mut self, pid: u32) {
+        let mut journal = vec![0; self.channel.journal.used()];
+        self.channel.journal.read(0, &mut journal);
+        self.channel.journal.clear();
+        let mut rest = journal.as_slice();
+        while let Some((header, tail)) = rest.split_first_chunk() {
+            let header = u64::from_le_bytes(*header);
+            let (fd, length) = (header as u32, (header >> 32) as u32);
+            let is_read = length & JOURNAL_READ != 0;
+            let count = (length & !JOURNAL_READ) as usize;
+            let payload;
+            (payload, rest) = tail.split_at(if is_read { 0 } else { count.min(tail.len()) });
+            match self.file_at(pid, fd.into()) {
+                Ok(id) if is_read => self.files.consume(id, count),
+                // The guest had a permit, so the write cannot fail.
+                Ok(id) => drop(self.files.write(id, payload)),
+                Err(_) => {}
+            }
+        }
+        self.channel.read_ahead.clear();
+        for fd in self.read_ahead.drain(..) {
+            let descriptor = &self.channel.descriptors[fd];
+            descriptor.start.store(0, Relaxed);
+            descriptor.end.store(0, Relaxed);
+            descriptor.drained.store(false, Relaxed);
+        }
+    }
+
+    /// Ends a process. The server's children die with it, as they would with their container.
+    pub(super) fn exit(&mut self, pid: u32, exit: Exit) -> Outcome {
+        let child = pid != self.server_pid;
+        let ending = |other: u32| other == pid || !child;
+        for thread in &mut self.threads {
+            thread.take_if(|thread| ending(thread.pid));
+        }
+        for (_, process) in self
+            .processes
+            .iter_mut()
+            .filter(|(other, _)| ending(**other))
+        {
+            process.kill();
+            process.exit = Some(exit);
+            for id in process.descriptors.drain(..).flatten() {
+                self.files.release(id);
+            }
+        }
+        if !child {
+            self.processes.clear();
+        }
+        self.files.output.push(Output::Exited { child, exit });
+        Outcome::Exited
+    }
+}

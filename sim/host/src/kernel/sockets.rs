@@ -1,0 +1,429 @@
+//! System calls on virtual descriptors: sockets, pipes, epoll and the random devices.
+
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::sync::atomic::Ordering::Relaxed;
+
+use rebound_preload::abi::{EPOLL_EVENT_BYTES, FIRST_VIRTUAL_FD, MAX_FDS};
+use rustix::io::Errno;
+use syscalls::Sysno;
+
+use super::calls::{Call, CallError, CallResult, Outcome, SUCCESS, unsupported};
+use super::files::{Epoll, Kind, READABLE, WRITABLE};
+use super::scheduler::{NEVER, Wait};
+use super::{FileId, Machine};
+
+const AF_INET: u16 = 2;
+/// Also `SOCK_NONBLOCK`.
+const O_NONBLOCK: u64 = 0o4000;
+const SOL_SOCKET: u32 = 1;
+
+/// The most bytes that one call copies from or to the server's memory.
+const TRANSFER_LIMIT: usize = 4 << 20;
+/// The most bytes of one socket that `epoll_wait` copies to the read-ahead buffer.
+const READ_AHEAD_LIMIT: usize = 32 << 10;
+/// How late Linux ends a timeout by default (`timer_slack_ns`).
+const TIMER_SLACK: u64 = 50_000;
+
+impl Machine {
+    /// Serves a call on descriptors. Returns `None` for any other call.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "Linux has hundreds of calls"
+    )]
+    pub(super) fn descriptor_call(
+        &mut self,
+        pid: u32,
+        number: Sysno,
+        arguments: [u64; 6],
+    ) -> Option<CallResult> {
+        type Handler = fn(&mut Machine, u32, FileId, [u64; 6]) -> CallResult;
+        let [first, second, ..] = arguments;
+        let handler: Handler = match number {
+            Sysno::socket => return Some(self.socket(pid, arguments)),
+            Sysno::pipe => return Some(self.pipe(pid, first, 0)),
+            Sysno::pipe2 => return Some(self.pipe(pid, first, second)),
+            Sysno::poll => return Some(self.poll(pid, arguments)),
+            Sysno::epoll_create | Sysno::epoll_create1 => {
+                return Some(self.open(pid, Kind::Epoll(Epoll::default()), 0));
+            }
+            Sysno::ioctl => return Some(Err(Errno::NOTTY.into())),
+            Sysno::read | Sysno::recvfrom => Machine::read,
+            Sysno::write | Sysno::sendto => {
+                |this, pid, id, all| this.write(pid, id, Sysno::write, all)
+            }
+            Sysno::writev => |this, pid, id, all| this.write(pid, id, Sysno::writev, all),
+            Sysno::close => Machine::close,
+            Sysno::fcntl => Machine::fcntl,
+            Sysno::bind => Machine::bind,
+            Sysno::listen => |this, _, id, _| {
+                this.files
+                    .listen(id)
+                    .map_or_else(|errno| Err(errno.into()), |()| SUCCESS)
+            },
+            Sysno::accept => {
+                |this, pid, id, [fd, to, size, ..]| this.accept(pid, id, [fd, to, size, 0, 0, 0])
+            }
+            Sysno::accept4 => Machine::accept,
+            Sysno::connect => Machine::connect,
+            Sysno::shutdown => |this, _, id, _| {
+                this.files.shut_down(id);
+                SUCCESS
+            },
+            Sysno::getsockname => |this, pid, id, [_, to, size, ..]| {
+                let local = this.files.get(id).local;
+                this.write_address(pid, local, to, size)
+            },
+            Sysno::getpeername => Machine::peer_name,
+            Sysno::setsockopt => Machine::set_option,
+            Sysno::getsockopt => Machine::get_option,
+            Sysno::epoll_ctl => Machine::epoll_ctl,
+            Sysno::epoll_wait => |this, _, id, [_, _, _, timeout, ..]| {
+                Ok(Outcome::Block(Wait::Epoll(id), this.deadline_in(timeout)))
+            },
+            _ => return None,
+        };
+        Some(match self.file_at(pid, first) {
+            Ok(id) => handler(self, pid, id, arguments),
+            Err(errno) => Err(errno.into()),
+        })
+    }
+
+    pub(super) fn file_at(&self, pid: u32, fd: u64) -> Result<FileId, Errno> {
+        let index = (fd as u32 as usize).wrapping_sub(FIRST_VIRTUAL_FD);
+        let entry = self.processes[&pid].descriptors.get(index);
+        entry.copied().flatten().ok_or(Errno::BADF)
+    }
+
+    /// Gives a file the lowest free descriptor.
+    fn install(&mut self, pid: u32, id: FileId, flags: u64) -> Result<i64, Errno> {
+        let descriptors = &mut self.process(pid).descriptors;
+        let free = descriptors.iter().position(Option::is_none);
+        let index = free.unwrap_or(descriptors.len());
+        let fd = FIRST_VIRTUAL_FD + index;
+        if fd == MAX_FDS {
+            self.files.release(id);
+            return Err(Errno::MFILE);
+        }
+        descriptors.resize(descriptors.len().max(index + 1), None);
+        descriptors[index] = Some(id);
+        let file = self.files.get(id);
+        file.nonblocking = flags & O_NONBLOCK != 0;
+        file.server_fd = (pid == self.server_pid).then_some(fd);
+        self.files.notify(id);
+        Ok(fd as i64)
+    }
+
+    fn open(&mut self, pid: u32, kind: Kind, flags: u64) -> CallResult {
+        let id = self.files.create(kind);
+        Ok(Outcome::Return(self.install(pid, id, flags)?))
+    }
+
+    pub(super) fn open_random(&mut self, pid: u32) -> CallResult {
+        self.open(pid, Kind::Random, 0)
+    }
+
+    fn socket(&mut self, pid: u32, [family, kind, ..]: [u64; 6]) -> CallResult {
+        const SOCK_STREAM: u64 = 1;
+        // The simulated machines have only TCP over IPv4. The resolver also ends up here.
+        if family as u16 != AF_INET || kind & 0xf != SOCK_STREAM {
+            return Err(Errno::AFNOSUPPORT.into());
+        }
+        self.open(pid, Kind::Socket, kind)
+    }
+
+    fn pipe(&mut self, pid: u32, result: u64, flags: u64) -> CallResult {
+        let [reader, writer] = self.files.pipe();
+        let ends = self.install(pid, reader, flags)? | self.install(pid, writer, flags)? << 32;
+        self.process(pid).write(result, &ends.to_le_bytes())?;
+        SUCCESS
+    }
+
+    fn close(&mut self, pid: u32, id: FileId, [fd, ..]: [u64; 6]) -> CallResult {
+        let fd = fd as u32 as usize;
+        self.process(pid).descriptors[fd - FIRST_VIRTUAL_FD] = None;
+        if pid == self.server_pid {
+            self.files.get(id).server_fd = None;
+            self.channel.descriptors[fd].writable.store(false, Relaxed);
+        }
+        self.files.release(id);
+        SUCCESS
+    }
+
+    fn fcntl(&mut self, _: u32, id: FileId, [_, command, value, ..]: [u64; 6]) -> CallResult {
+        const F_GETFD: u32 = 1;
+        const F_SETFD: u32 = 2;
+        const F_GETFL: u32 = 3;
+        const F_SETFL: u32 = 4;
+        const O_RDWR: u64 = 2;
+        let file = self.files.get(id);
+        match command as u32 {
+            // A hosted server cannot `exec`, so every descriptor may as well be close-on-exec.
+            F_GETFD => Ok(Outcome::Return(1)),
+            F_SETFD => SUCCESS,
+            F_GETFL => Ok(Outcome::Return(
+                (O_RDWR | (O_NONBLOCK * u64::from(file.nonblocking))) as i64,
+            )),
+            F_SETFL => {
+                file.nonblocking = value & O_NONBLOCK != 0;
+                SUCCESS
+            }
+            command => unsupported(format!("fcntl with command {command}")),
+        }
+    }
+
+    /// Suspends a call that would block, unless the file is non-blocking.
+    fn block_on(&mut self, id: FileId, events: u32, errno: Errno) -> CallResult {
+        let now = self.clock();
+        let file = self.files.get(id);
+        if errno != Errno::AGAIN || file.nonblocking {
+            return Err(errno.into());
+        }
+        let deadline = match file.timeouts[usize::from(events == WRITABLE)] {
+            0 => NEVER,
+            timeout => now.saturating_add(timeout),
+        };
+        Ok(Outcome::Block(Wait::Files(vec![(id, events)]), deadline))
+    }
+
+    fn read(&mut self, pid: u32, id: FileId, [_, buffer, capacity, ..]: [u64; 6]) -> CallResult {
+        let capacity = (capacity as usize).min(TRANSFER_LIMIT);
+        let bytes = if let Kind::Random = self.files.get(id).kind {
+            self.entropy.bytes(capacity)
+        } else {
+            match self.files.read(id, capacity) {
+                Ok(bytes) => bytes,
+                Err(errno) => return self.block_on(id, READABLE, errno),
+            }
+        };
+        self.process(pid).write(buffer, &bytes)?;
+        Ok(Outcome::Return(bytes.len() as i64))
+    }
+
+    /// Copies the data of a `write` or `writev` out of the server.
+    pub(super) fn gather(
+        &mut self,
+        pid: u32,
+        number: Sysno,
+        [_, buffer, count, ..]: [u64; 6],
+    ) -> Result<Vec<u8>, CallError> {
+        let process = self.process(pid);
+        if number != Sysno::writev {
+            return Ok(process.read(buffer, (count as usize).min(TRANSFER_LIMIT))?);
+        }
+        let mut bytes = Vec::new();
+        for index in 0..u64::from(count as u32) {
+            let [address, length] = process.read_words(buffer + 16 * index)?;
+            bytes.extend(
+                process.read(address, (length as usize).min(TRANSFER_LIMIT - bytes.len()))?,
+            );
+        }
+        Ok(bytes)
+    }
+
+    fn write(&mut self, pid: u32, id: FileId, number: Sysno, arguments: [u64; 6]) -> CallResult {
+        if self.files.poll(id, WRITABLE) == 0 {
+            return self.block_on(id, WRITABLE, Errno::AGAIN);
+        }
+        let bytes = self.gather(pid, number, arguments)?;
+        Ok(Outcome::Return(self.files.write(id, &bytes)? as i64))
+    }
+
+    fn read_address(&mut self, pid: u32, address: u64) -> Result<SocketAddrV4, CallError> {
+        let [word] = self.process(pid).read_words(address)?;
+        if word as u16 != AF_INET {
+            return Err(Errno::AFNOSUPPORT.into());
+        }
+        let ip = Ipv4Addr::from(u32::from_be((word >> 32) as u32));
+        Ok(SocketAddrV4::new(ip, u16::from_be((word >> 16) as u16)))
+    }
+
+    fn write_address(&mut self, pid: u32, address: SocketAddrV4, to: u64, size: u64) -> CallResult {
+        let (family, port) = (AF_INET.to_le_bytes(), address.port().to_be_bytes());
+        let encoded = [&family[..], &port, &address.ip().octets(), &[0; 8]].concat();
+        let process = self.process(pid);
+        if to != 0 {
+            let capacity = process.read_u32(size)? as usize;
+            process.write(to, &encoded[..capacity.min(encoded.len())])?;
+            process.write(size, &(encoded.len() as u32).to_le_bytes())?;
+        }
+        SUCCESS
+    }
+
+    fn peer_name(&mut self, pid: u32, id: FileId, [_, to, size, ..]: [u64; 6]) -> CallResult {
+        let connected = self
+            .files
+            .stream(id)
+            .filter(|stream| !stream.connecting && stream.error.is_none());
+        let peer = connected.and_then(|stream| stream.peer);
+        self.write_address(pid, peer.ok_or(Errno::NOTCONN)?, to, size)
+    }
+
+    fn bind(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> CallResult {
+        let port = self.read_address(pid, address)?.port();
+        if port != 0 {
+            self.files.get(id).local.set_port(port);
+        }
+        SUCCESS
+    }
+
+    fn accept(&mut self, pid: u32, id: FileId, [_, to, size, flags, ..]: [u64; 6]) -> CallResult {
+        let Kind::Listener(backlog) = &mut self.files.get(id).kind else {
+            return Err(Errno::INVAL.into());
+        };
+        let Some(socket) = backlog.pop_front() else {
+            return self.block_on(id, READABLE, Errno::AGAIN);
+        };
+        if let Some(peer) = self.files.stream(socket).and_then(|stream| stream.peer) {
+            self.write_address(pid, peer, to, size)?;
+        }
+        Ok(Outcome::Return(self.install(pid, socket, flags)?))
+    }
+
+    fn connect(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> CallResult {
+        let nonblocking = self.files.get(id).nonblocking;
+        let pending = match self.files.stream(id) {
+            None => {
+                let to = self.read_address(pid, address)?;
+                self.files.connect(id, to);
+                Errno::INPROGRESS
+            }
+            Some(stream) if stream.connecting => Errno::ALREADY,
+            // Linux reports the outcome of the attempt to the next `connect`.
+            Some(stream) => return stream.error.map_or(SUCCESS, |errno| Err(errno.into())),
+        };
+        self.block_on(
+            id,
+            WRITABLE,
+            if nonblocking { pending } else { Errno::AGAIN },
+        )
+    }
+
+    fn set_option(
+        &mut self,
+        pid: u32,
+        id: FileId,
+        [_, level, name, value, ..]: [u64; 6],
+    ) -> CallResult {
+        const TCP_NODELAY: (u32, u32) = (6, 1);
+        const SO_RCVTIMEO: (u32, u32) = (SOL_SOCKET, 20);
+        const SO_SNDTIMEO: (u32, u32) = (SOL_SOCKET, 21);
+        match (level as u32, name as u32) {
+            TCP_NODELAY => self.files.get(id).nodelay = self.process(pid).read_u32(value)? != 0,
+            option @ (SO_RCVTIMEO | SO_SNDTIMEO) => {
+                let [seconds, micros] = self.process(pid).read_words(value)?;
+                let timeout = seconds.saturating_mul(1_000_000).saturating_add(micros);
+                let index = usize::from(option == SO_SNDTIMEO);
+                self.files.get(id).timeouts[index] = timeout.saturating_mul(1_000);
+            }
+            // The simulated network has no keepalive, and the other options change nothing in it.
+            _ => {}
+        }
+        SUCCESS
+    }
+
+    fn get_option(
+        &mut self,
+        pid: u32,
+        id: FileId,
+        [_, level, name, value, ..]: [u64; 6],
+    ) -> CallResult {
+        const SO_ERROR: (u32, u32) = (SOL_SOCKET, 4);
+        if (level as u32, name as u32) != SO_ERROR {
+            return Err(Errno::NOPROTOOPT.into());
+        }
+        let error = self.files.stream(id).and_then(|stream| stream.error);
+        let error = error.map_or(0, Errno::raw_os_error);
+        self.process(pid).write(value, &error.to_le_bytes())?;
+        SUCCESS
+    }
+
+    fn epoll_ctl(
+        &mut self,
+        pid: u32,
+        epoll: FileId,
+        [_, operation, fd, event, ..]: [u64; 6],
+    ) -> CallResult {
+        const EPOLL_CTL_DEL: u32 = 2;
+        const EPOLLONESHOT_OR_EPOLLET: u32 = 3 << 30;
+        let file = self.file_at(pid, fd)?;
+        let mut interest = None;
+        if operation as u32 != EPOLL_CTL_DEL {
+            let process = self.process(pid);
+            let (events, [data]) = (process.read_u32(event)?, process.read_words(event + 4)?);
+            if events & EPOLLONESHOT_OR_EPOLLET != 0 {
+                return unsupported("epoll_ctl with EPOLLET or EPOLLONESHOT");
+            }
+            interest = Some((events, data));
+        }
+        self.files.watch(epoll, fd as u32, file, interest);
+        SUCCESS
+    }
+
+    /// Converts a timeout in milliseconds, where a negative one means none.
+    fn deadline_in(&self, timeout: u64) -> u64 {
+        match u64::try_from(timeout as i32) {
+            Ok(0) => self.clock(),
+            Ok(millis) => self.clock() + millis * 1_000_000 + TIMER_SLACK,
+            Err(_) => NEVER,
+        }
+    }
+
+    /// Completes an `epoll_wait`: stores the events and copies of the readable data in the channel.
+    pub(super) fn report_events(&mut self, pid: u32, epoll: FileId, call: Call) -> i64 {
+        let ready = self.files.events(epoll);
+        let (events, read_ahead) = (&self.channel.events, &self.channel.read_ahead);
+        events.clear();
+        let capacity = (call.arguments[2] as u32 as usize).min(events.free() / EPOLL_EVENT_BYTES);
+        for (fd, interest) in ready.iter().take(capacity) {
+            events.append(&interest.events.to_le_bytes());
+            events.append(&interest.data.to_le_bytes());
+            // Either all that a read can return is copied or nothing, so that the cache never
+            // changes the length of a read.
+            if pid == self.server_pid
+                && let Some(stream) = self.files.stream(interest.file)
+                && (1..=READ_AHEAD_LIMIT.min(read_ahead.free())).contains(&stream.available())
+            {
+                let descriptor = &self.channel.descriptors[*fd as usize];
+                descriptor.start.store(read_ahead.used() as u32, Relaxed);
+                for part in stream.peek(stream.available()) {
+                    read_ahead.append(part);
+                }
+                descriptor.end.store(read_ahead.used() as u32, Relaxed);
+                let drained = self.files.would_drain(interest.file);
+                descriptor.drained.store(drained, Relaxed);
+                self.read_ahead.push(*fd as usize);
+            }
+        }
+        ready.len().min(capacity) as i64
+    }
+
+    fn poll(&mut self, pid: u32, [entries, count, timeout, ..]: [u64; 6]) -> CallResult {
+        const POLLNVAL: u32 = 0x20;
+        let (mut awaited, mut ready) = (Vec::new(), 0);
+        for entry in (0..count.min(MAX_FDS as u64)).map(|index| entries + 8 * index) {
+            // `struct pollfd`: the descriptor, the wanted events, the returned events.
+            let [word] = self.process(pid).read_words(entry)?;
+            let events = u32::from((word >> 32) as u16);
+            let returned = match self.file_at(pid, word) {
+                Ok(id) => {
+                    awaited.push((id, events));
+                    self.files.poll(id, events)
+                }
+                Err(_) if (word as i32) < 0 => 0,
+                // A regular file is always ready.
+                Err(_) if (word as u32 as usize) < FIRST_VIRTUAL_FD => events,
+                Err(_) => POLLNVAL,
+            };
+            ready += i64::from(returned != 0);
+            self.process(pid)
+                .write(entry + 6, &(returned as u16).to_le_bytes())?;
+        }
+        if ready > 0 {
+            return Ok(Outcome::Return(ready));
+        }
+        Ok(Outcome::Block(
+            Wait::Files(awaited),
+            self.deadline_in(timeout),
+        ))
+    }
+}

@@ -1,0 +1,123 @@
+//! System calls that describe the machine. Every simulated machine gives the same answers, because
+//! they reach `INFO` and travel over the network from there.
+
+use rebound_preload::abi::{DATA_DIRECTORY, MAX_FDS};
+use rustix::io::Errno;
+use syscalls::Sysno;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::Machine;
+use super::calls::{CallResult, Outcome, SUCCESS, unsupported};
+
+/// The seeded source behind `/dev/urandom` and `getrandom`.
+pub(super) struct Entropy {
+    seed: u64,
+    counter: u64,
+}
+
+impl Entropy {
+    pub(super) fn new(seed: u64) -> Entropy {
+        Entropy { seed, counter: 0 }
+    }
+
+    pub(super) fn next_u64(&mut self) -> u64 {
+        self.counter += 1;
+        xxh3_64_with_seed(&self.counter.to_le_bytes(), self.seed)
+    }
+
+    pub(super) fn bytes(&mut self, count: usize) -> Vec<u8> {
+        let words = std::iter::repeat_with(|| self.next_u64());
+        words.flat_map(u64::to_le_bytes).take(count).collect()
+    }
+}
+
+fn words(values: &[u64]) -> Vec<u8> {
+    values
+        .iter()
+        .flat_map(|value| value.to_le_bytes())
+        .collect()
+}
+
+/// Returns a `struct rlimit`.
+fn limit(resource: u64) -> Vec<u8> {
+    const RLIMIT_STACK: u32 = 3;
+    const RLIMIT_NOFILE: u32 = 7;
+    let value = match resource as u32 {
+        RLIMIT_STACK => 8 << 20,
+        RLIMIT_NOFILE => MAX_FDS as u64,
+        _ => u64::MAX,
+    };
+    words(&[value, value])
+}
+
+/// Returns a `struct utsname`.
+fn uname() -> Vec<u8> {
+    let fields = ["Linux", "rebound", "6.1.0", "#1", "x86_64", "(none)"];
+    (fields
+        .iter()
+        .flat_map(|field| field.bytes().chain([0; 65]).take(65)))
+    .collect()
+}
+
+/// Returns a `struct sysinfo` with 16 GiB of memory, all free.
+fn sysinfo() -> Vec<u8> {
+    words(&[0, 0, 0, 0, 16 << 30, 16 << 30, 0, 0, 0, 0, 1, 0, 0, 1])
+}
+
+impl Machine {
+    /// Serves a call that asks about the machine. Returns `None` for any other call.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "Linux has hundreds of calls"
+    )]
+    pub(super) fn information_call(
+        &mut self,
+        pid: u32,
+        number: Sysno,
+        arguments: [u64; 6],
+    ) -> Option<CallResult> {
+        let [first, second, third, fourth, ..] = arguments;
+        let (address, bytes, result) = match number {
+            Sysno::getrandom => {
+                let count = second.min(1 << 20);
+                (first, self.entropy.bytes(count as usize), count)
+            }
+            Sysno::getcwd if second <= DATA_DIRECTORY.len() as u64 => {
+                return Some(Err(Errno::RANGE.into()));
+            }
+            Sysno::getcwd => {
+                let path = [DATA_DIRECTORY.as_bytes(), &[0]].concat();
+                let length = path.len() as u64;
+                (first, path, length)
+            }
+            Sysno::getrusage => (second, vec![0; 144], 0),
+            Sysno::times => (first, vec![0; 32], 0),
+            Sysno::uname => (first, uname(), 0),
+            Sysno::sysinfo => (first, sysinfo(), 0),
+            Sysno::getrlimit => (second, limit(first), 0),
+            Sysno::prlimit64 => (fourth, limit(second), 0),
+            Sysno::clock_getres => (second, words(&[0, 1]), 0),
+            // One processor, number 0.
+            Sysno::sched_getaffinity => (third, words(&[1]), 8),
+            Sysno::getcpu => (first, vec![0; 4], 0),
+            Sysno::setrlimit | Sysno::sched_setaffinity => return Some(SUCCESS),
+            Sysno::setitimer => return Some(self.set_timer(pid, second)),
+            _ => return None,
+        };
+        let written = self.process(pid).write(address, &bytes);
+        Some(
+            written
+                .map(|()| Outcome::Return(result as i64))
+                .map_err(Into::into),
+        )
+    }
+
+    /// Accepts only the call that disarms a timer, which Valkey makes while its watchdog is off.
+    fn set_timer(&mut self, pid: u32, value: u64) -> CallResult {
+        if value == 0 || self.process(pid).read_words(value)? == [0; 4] {
+            SUCCESS
+        } else {
+            unsupported("setitimer (for watchdog-period)")
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! Unmodified Valkey and Redis binaries as the nodes of a deterministic simulation.
+//!
+//! [`Selection::behaviour`] turns binaries into a behaviour, which runs any scenario through the
+//! usual [`Runner`](rebound_sim::Runner):
+//!
+//! ```no_run
+//! use rebound_host::Selection;
+//! use rebound_sim::{Runner, scenario, trace::NoTrace};
+//!
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! let plan = scenario::load("scenarios/handover-slow.json".as_ref())?;
+//! let behaviour = Selection::new("src/valkey-server").behaviour()?;
+//! let report = Runner::new(plan.into(), behaviour).run(417, &mut NoTrace);
+//! println!("{}: {}", report.behaviour, report.verdict.name());
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! The crate has two layers. `kernel` serves one server's system calls in virtual time. `hosted`
+//! configures the servers, connects them to the simulated network, and derives trace events from
+//! their replies and logs. Both need Linux on x86-64; elsewhere `behaviour` returns an error.
+
+pub mod config_files;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod hosted;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod kernel;
+pub mod reply;
+pub mod resp;
+mod selection;
+
+pub use selection::{Breakpoint, Selection};

@@ -1,0 +1,441 @@
+//! Translation of a real server's replies into the model's.
+
+use serde_json::Value as Json;
+
+use rebound_sim::sentinel::{Answer, Note};
+use rebound_sim::valkey::{
+    Addr, Belief, CommandKind, Elements, Encoding, ErrorKind, HashSlot, LinkState, MessageId,
+    NodeId, ParticularsId, Redirect, RedirectKind, Reply, Role, TopologyId, TopologyRange, WriteId,
+};
+
+/// A reply of RESP2.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Resp {
+    /// `+…`
+    Simple(String),
+    /// `-…`, without the minus.
+    Error(String),
+    /// `:…`
+    Int(i64),
+    /// `$…`
+    Bulk(Vec<u8>),
+    /// `$-1` or `*-1`
+    Nil,
+    /// `*…`
+    Array(Vec<Resp>),
+}
+
+impl Resp {
+    /// The reply as recordings have it.
+    pub fn json(&self) -> Json {
+        match self {
+            Resp::Simple(text) => Json::String(format!("+{text}")),
+            Resp::Error(text) => Json::String(format!("-{text}")),
+            Resp::Int(number) => Json::String(format!(":{number}")),
+            Resp::Bulk(bytes) => Json::String(format!("${}", String::from_utf8_lossy(bytes))),
+            Resp::Nil => Json::String("$-1".to_owned()),
+            Resp::Array(items) => Json::Array(items.iter().map(Resp::json).collect()),
+        }
+    }
+
+    /// A string's text, whichever way it is sent.
+    pub fn text(&self) -> Option<String> {
+        match self {
+            Resp::Simple(text) => Some(text.clone()),
+            Resp::Bulk(bytes) => Some(String::from_utf8_lossy(bytes).into_owned()),
+            Resp::Error(_) | Resp::Int(_) | Resp::Nil | Resp::Array(_) => None,
+        }
+    }
+}
+
+/// A reply that the model has none for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnknownReply(pub String);
+
+/// The model's reply for a real one to a command. `address` finds the plan's address for a host
+/// and a port; `belief` is what the node was last seen to be, which no reply but a redirect shows.
+///
+/// # Errors
+/// If the model has no such reply.
+pub fn answer(
+    command: CommandKind,
+    reply: &Resp,
+    belief: Belief,
+    address: impl Fn(&str, u16) -> Option<Addr>,
+) -> Result<Reply, UnknownReply> {
+    let unknown = || UnknownReply(reply.json().to_string());
+    match reply {
+        Resp::Simple(text) => match text.as_str() {
+            "PONG" => Ok(Reply::Pong),
+            "QUEUED" => Ok(Reply::Queued),
+            "OK" => Ok(Reply::Ok),
+            "RESET" => Ok(Reply::Reset),
+            // `REPLICAOF` of the primary that it has: the model says no more than this.
+            "OK Already connected to specified master" => Ok(Reply::Ok),
+            _ => config_epoch(text).ok_or_else(unknown),
+        },
+        Resp::Error(text) => match redirect_of(text) {
+            Some((kind, to)) => {
+                let (host, port) = to.rsplit_once(':').ok_or_else(unknown)?;
+                let port = port.parse().map_err(|_| unknown())?;
+                let to = address(host, port).ok_or_else(unknown)?;
+                Ok(Reply::Redirect(Redirect::new(kind, to, belief)))
+            }
+            None => error_of(text).map(Reply::Error).ok_or_else(unknown),
+        },
+        // Who needs the table reads it itself: [`topology`].
+        Resp::Array(_) | Resp::Bulk(_) if is_about_nodes(command) => {
+            Ok(Reply::Topology(TopologyId(0)))
+        }
+        Resp::Int(number) => u32::try_from(*number)
+            .map(Reply::Int)
+            .map_err(|_| unknown()),
+        Resp::Nil => Ok(Reply::Nil),
+        Resp::Bulk(bytes) if command == CommandKind::Info => {
+            Ok(of_info(&String::from_utf8_lossy(bytes), belief, address))
+        }
+        Resp::Bulk(bytes) if command == CommandKind::ObjectEncoding => {
+            encoding_of(bytes).map(Reply::Encoding).ok_or_else(unknown)
+        }
+        Resp::Bulk(bytes) => Ok(Reply::Value(write_of(bytes))),
+        Resp::Array(items) => array(command, items, belief, address).ok_or_else(unknown),
+    }
+}
+
+/// What `CLUSTER BUMPEPOCH` is answered.
+fn config_epoch(text: &str) -> Option<Reply> {
+    let (said, epoch) = text.split_once(' ')?;
+    let bumped = match said {
+        "BUMPED" => true,
+        "STILL" => false,
+        _ => return None,
+    };
+    let epoch = epoch.parse().ok()?;
+    Some(Reply::ConfigEpoch { bumped, epoch })
+}
+
+/// Whether a command is answered by who serves which slots. The model has one answer for all.
+fn is_about_nodes(command: CommandKind) -> bool {
+    let all = [
+        CommandKind::ClusterSlots,
+        CommandKind::ClusterNodes,
+        CommandKind::ClusterShards,
+    ];
+    all.contains(&command)
+}
+
+/// Which redirect an error is, and where it leads.
+fn redirect_of(text: &str) -> Option<(RedirectKind, &str)> {
+    let (word, rest) = text.split_once(' ')?;
+    let with_slot = |kind: fn(HashSlot) -> RedirectKind| {
+        let (slot, to) = rest.split_once(' ')?;
+        Some((kind(HashSlot(slot.parse().ok()?)), to))
+    };
+    match word {
+        "REDIRECT" => Some((RedirectKind::Redirect, rest)),
+        "MOVED" => with_slot(RedirectKind::Moved),
+        "ASK" => with_slot(RedirectKind::Ask),
+        _ => None,
+    }
+}
+
+/// The table of a real answer to `CLUSTER SLOTS`, ranges in the order of their slots; none if it is
+/// something else.
+pub fn topology(
+    reply: &Resp,
+    address: impl Fn(&str, u16) -> Option<Addr>,
+) -> Option<Vec<TopologyRange>> {
+    let Resp::Array(ranges) = reply else {
+        return None;
+    };
+    let slot = |number: &Resp| match number {
+        Resp::Int(number) => u16::try_from(*number).ok().map(HashSlot),
+        Resp::Simple(_) | Resp::Error(_) | Resp::Bulk(_) | Resp::Nil | Resp::Array(_) => None,
+    };
+    let node = |node: &Resp| match node {
+        Resp::Array(parts) => match parts.as_slice() {
+            [host, Resp::Int(port), ..] => address(&host.text()?, u16::try_from(*port).ok()?),
+            _ => None,
+        },
+        Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Bulk(_) | Resp::Nil => None,
+    };
+    let range = |range: &Resp| match range {
+        Resp::Array(parts) => match parts.as_slice() {
+            [first, last, primary, replicas @ ..] => Some(TopologyRange {
+                first: slot(first)?,
+                last: slot(last)?,
+                primary: node(primary)?,
+                replicas: replicas.iter().map(node).collect::<Option<_>>()?,
+            }),
+            _ => None,
+        },
+        Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Bulk(_) | Resp::Nil => None,
+    };
+    let mut ranges: Vec<TopologyRange> = ranges.iter().map(range).collect::<Option<_>>()?;
+    ranges.sort_by_key(|range| range.first);
+    Some(ranges)
+}
+
+/// The write whose value this is: [`rebound_sim::scenario::request::value`] the other way round.
+pub fn write_of(bytes: &[u8]) -> WriteId {
+    let number = std::str::from_utf8(bytes)
+        .ok()
+        .and_then(|text| text.parse().ok());
+    number.map_or(WriteId::NONE, WriteId)
+}
+
+/// The model knows strings, lists and streams, each in one encoding.
+fn encoding_of(bytes: &[u8]) -> Option<Encoding> {
+    match bytes {
+        b"int" | b"embstr" | b"raw" => Some(Encoding::Int),
+        b"listpack" | b"quicklist" => Some(Encoding::ListPack),
+        b"stream" => Some(Encoding::Stream),
+        _ => None,
+    }
+}
+
+/// A field of a reply that has names and values in turn.
+pub fn field(fields: &[Resp], name: &str) -> Option<String> {
+    let mut pairs = fields.chunks_exact(2);
+    let pair = pairs.find(|pair| pair[0].text().as_deref() == Some(name))?;
+    pair[1].text()
+}
+
+/// What a Sentinel says of the primary: its address, all that it knows of it, or an event.
+fn of_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> Option<Answer> {
+    let node = |host: &str, port: &str| {
+        let addr = address(host, port.parse().ok()?)?;
+        Some(NodeId(addr.0))
+    };
+    let texts: Vec<String> = items.iter().filter_map(Resp::text).collect();
+    let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
+    match texts[..] {
+        [host, port] => Some(Answer::Primary {
+            node: node(host, port)?,
+            down: false,
+            failing_over: false,
+        }),
+        ["pmessage", _, name, said] => {
+            let what = Note::events().find(|note| note.name() == name)?;
+            let words: Vec<&str> = said.split(' ').collect();
+            // `+switch-master` names the old address, then the new one; others end with that of the
+            // primary, or have it behind its name.
+            let place = words.iter().rposition(|word| word.parse::<u16>().is_ok());
+            let known = place.filter(|place| *place > 0);
+            let known = known.and_then(|place| node(words[place - 1], words[place]));
+            let primary = known.unwrap_or(NodeId(0));
+            Some(Answer::Event {
+                what,
+                primary,
+                // No client of the model reads these.
+                about: rebound_sim::sentinel::Party::Node(primary),
+                number: 0,
+            })
+        }
+        // `MASTERS`: a list of fields for each primary, and there is one.
+        [] => {
+            let [Resp::Array(fields)] = items else {
+                return None;
+            };
+            let flags = field(fields, "flags")?;
+            Some(Answer::Primary {
+                node: node(&field(fields, "ip")?, &field(fields, "port")?)?,
+                down: flags.contains("_down"),
+                failing_over: flags.contains("failover_in_progress"),
+            })
+        }
+        _ => None,
+    }
+}
+
+fn array(
+    command: CommandKind,
+    items: &[Resp],
+    belief: Belief,
+    address: impl Fn(&str, u16) -> Option<Addr>,
+) -> Option<Reply> {
+    let count = u16::try_from(items.len()).ok()?;
+    if command == CommandKind::MGet {
+        return Some(Reply::Elements(Elements { first: 0, count }));
+    }
+    let word = items.first().and_then(Resp::text);
+    if command == CommandKind::Sentinel || word.as_deref() == Some("pmessage") {
+        return of_sentinel(items, address).map(Reply::Sentinel);
+    }
+    match (command, word.as_deref()) {
+        (CommandKind::Subscribe, Some("psubscribe")) => Some(Reply::Subscribed),
+        (CommandKind::Subscribe, Some("subscribe")) => Some(Reply::Subscribed),
+        (_, Some("message")) if items.len() == 3 => Some(Reply::Published(MessageId(0))),
+        (CommandKind::Role, Some("master")) => Some(Reply::Info {
+            belief: Belief {
+                role: Role::Primary,
+                link: LinkState::None,
+                ..belief
+            },
+            primary: None,
+            offset: 0.into(),
+            link_down_seconds: 0,
+            particulars: ParticularsId::default(),
+        }),
+        (CommandKind::Role, Some("slave")) => {
+            let (Some(host), Some(Resp::Int(port))) = (items.get(1)?.text(), items.get(2)) else {
+                return None;
+            };
+            let link = match items.get(3)?.text()?.as_str() {
+                "connected" => LinkState::Up,
+                "sync" => LinkState::Sync,
+                _ => LinkState::Down,
+            };
+            Some(Reply::Info {
+                belief: Belief {
+                    role: Role::Replica,
+                    link,
+                    ..belief
+                },
+                primary: address(&host, u16::try_from(*port).ok()?),
+                offset: 0.into(),
+                link_down_seconds: 0,
+                particulars: ParticularsId::default(),
+            })
+        }
+        _ => Some(Reply::Array(count)),
+    }
+}
+
+fn of_info(text: &str, belief: Belief, address: impl Fn(&str, u16) -> Option<Addr>) -> Reply {
+    let field = |name: &str| {
+        text.lines()
+            .find_map(|line| line.trim_end().strip_prefix(name)?.strip_prefix(':'))
+    };
+    let port = field("master_port").and_then(|port| port.parse().ok());
+    let primary = field("master_host").zip(port);
+    Reply::Info {
+        belief,
+        primary: primary.and_then(|(host, port)| address(host, port)),
+        offset: 0.into(),
+        link_down_seconds: 0,
+        particulars: ParticularsId::default(),
+    }
+}
+
+/// The model's error with this text; a text that ends with a number, a name or a place that the
+/// model leaves out is found by its beginning.
+fn error_of(text: &str) -> Option<ErrorKind> {
+    let said = format!("-{text}");
+    let mut best: Option<ErrorKind> = None;
+    for &kind in ErrorKind::ALL {
+        let longer = best.is_none_or(|best| best.text().len() < kind.text().len());
+        if said.starts_with(kind.text()) && longer {
+            best = Some(kind);
+        }
+    }
+    best
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(command: CommandKind, reply: Resp) -> Result<Reply, UnknownReply> {
+        answer(command, &reply, Belief::default(), |host, port| {
+            (host == "127.0.0.1" && port == 7001).then_some(Addr(1))
+        })
+    }
+
+    #[test]
+    fn errors_are_known_by_their_texts() {
+        for &kind in ErrorKind::ALL {
+            let reply = read(CommandKind::Get, Resp::Error(kind.text()[1..].to_owned()));
+            assert_eq!(reply, Ok(Reply::Error(kind)));
+        }
+        let other = Resp::Error("ERR something new".to_owned());
+        assert!(read(CommandKind::Get, other).is_err());
+    }
+
+    #[test]
+    fn redirects_lead_to_addresses_of_the_plan() {
+        let reply = read(
+            CommandKind::Get,
+            Resp::Error("REDIRECT 127.0.0.1:7001".to_owned()),
+        );
+        assert!(matches!(
+            reply,
+            Ok(Reply::Redirect(Redirect { to: Addr(1), .. }))
+        ));
+        let elsewhere = Resp::Error("REDIRECT 127.0.0.1:7009".to_owned());
+        assert!(read(CommandKind::Get, elsewhere).is_err());
+    }
+
+    #[test]
+    fn a_cluster_says_who_serves_which_slots() {
+        let moved = read(
+            CommandKind::Get,
+            Resp::Error("MOVED 7000 127.0.0.1:7001".to_owned()),
+        );
+        let Ok(Reply::Redirect(Redirect { kind, to, .. })) = moved else {
+            panic!("no redirect");
+        };
+        assert_eq!((kind, to), (RedirectKind::Moved(HashSlot(7000)), Addr(1)));
+        let text = |text: &str| Resp::Bulk(text.as_bytes().to_vec());
+        let node = |port| Resp::Array(vec![text("127.0.0.1"), Resp::Int(port), text("id")]);
+        let range = |from, to, port| {
+            Resp::Array(vec![
+                Resp::Int(from),
+                Resp::Int(to),
+                node(port),
+                node(port + 10),
+            ])
+        };
+        let reply = Resp::Array(vec![range(101, 200, 7002), range(0, 100, 7001)]);
+        let table = topology(&reply, |_, port| Some(Addr(port - 7000))).expect("a table");
+        let of = |range: &TopologyRange| (range.first.0, range.primary.0, range.replicas.clone());
+        let all: Vec<_> = table.iter().map(of).collect();
+        assert_eq!(all, [(0, 1, vec![Addr(11)]), (101, 2, vec![Addr(12)])]);
+        assert_eq!(topology(&Resp::Nil, |_, _| None), None);
+    }
+
+    #[test]
+    fn values_are_known_by_their_writes() {
+        let value = Resp::Bulk(b"70".to_vec());
+        assert_eq!(read(CommandKind::Get, value), Ok(Reply::Value(WriteId(70))));
+        let queued = Resp::Array(vec![Resp::Simple("OK".to_owned()), Resp::Nil]);
+        assert_eq!(read(CommandKind::Exec, queued), Ok(Reply::Array(2)));
+    }
+
+    #[test]
+    fn encodings_are_known_by_their_type() {
+        let text = |text: &str| Resp::Bulk(text.as_bytes().to_vec());
+        for (said, known) in [
+            ("embstr", Encoding::Int),
+            ("int", Encoding::Int),
+            ("quicklist", Encoding::ListPack),
+            ("stream", Encoding::Stream),
+        ] {
+            let reply = read(CommandKind::ObjectEncoding, text(said));
+            assert_eq!(reply, Ok(Reply::Encoding(known)));
+        }
+        assert!(read(CommandKind::ObjectEncoding, text("hashtable")).is_err());
+    }
+
+    #[test]
+    fn role_says_who_the_primary_is() {
+        let text = |text: &str| Resp::Bulk(text.as_bytes().to_vec());
+        let role = Resp::Array(vec![
+            text("slave"),
+            text("127.0.0.1"),
+            Resp::Int(7001),
+            text("connected"),
+            Resp::Int(5),
+        ]);
+        let Ok(Reply::Info {
+            belief, primary, ..
+        }) = read(CommandKind::Role, role)
+        else {
+            panic!("no role");
+        };
+        assert_eq!(
+            (belief.role, belief.link, primary),
+            (Role::Replica, LinkState::Up, Some(Addr(1)))
+        );
+    }
+}

@@ -1,0 +1,83 @@
+//! The user's choice of binaries, and the options of their runs.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use rebound_engine::Time;
+use rebound_sim::real::ServerError;
+use rebound_sim::valkey::Behaviour;
+
+/// The binaries of a run.
+///
+/// A program is a path, or a bare name that is looked up in `PATH`. It may be a wrapper script.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Selection {
+    /// The program of every node and Sentinel without an override.
+    pub default: PathBuf,
+    /// Other programs, each for a node's name, for `sentinel`, or for one such as `sentinel/0`.
+    pub overrides: Vec<(String, PathBuf)>,
+    /// The directory that receives each run's logs, in `SCENARIO-seed-N/NODE.log`.
+    pub logs: Option<PathBuf>,
+    /// Stops the first run that reaches its time.
+    pub breakpoint: Option<Breakpoint>,
+    /// Receives warnings for the user.
+    pub warn: fn(&str),
+}
+
+impl Selection {
+    /// Selects one program for all nodes and Sentinels.
+    pub fn new(default: impl Into<PathBuf>) -> Selection {
+        Selection {
+            default: default.into(),
+            overrides: Vec::new(),
+            logs: None,
+            breakpoint: None,
+            warn: |_| {},
+        }
+    }
+
+    /// Checks that each program is a server that can be hosted, and returns their behaviour.
+    ///
+    /// # Errors
+    /// If a program is missing, is no server or is statically linked, or if this platform is not
+    /// Linux on x86-64.
+    pub fn behaviour(self) -> Result<&'static Behaviour, ServerError> {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return crate::hosted::Binaries::probe(self).map(Behaviour::of_real_servers);
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        Err(ServerError::new(
+            "real servers run in virtual time only on Linux on x86-64: use a container or a virtual \
+             machine, or leave out --server to use the model",
+        ))
+    }
+}
+
+/// Receives the name and the real process ID of each running server. Virtual time stands still
+/// until it returns.
+type OnStop = dyn Fn(&[(String, i32)]) + Send + Sync;
+
+/// A virtual instant at which a run stops so that a debugger can attach.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct Breakpoint {
+    /// The instant.
+    pub at: Time,
+    /// Called at that instant. Afterwards the run has no real-time limits.
+    pub on_stop: Arc<OnStop>,
+}
+
+impl Breakpoint {
+    /// Creates a breakpoint that calls `on_stop` with each server's name and real process ID.
+    pub fn new(at: Time, on_stop: impl Fn(&[(String, i32)]) + Send + Sync + 'static) -> Breakpoint {
+        let on_stop = Arc::new(on_stop);
+        Breakpoint { at, on_stop }
+    }
+}
+
+impl fmt::Debug for Breakpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (f.debug_struct("Breakpoint").field("at", &self.at)).finish_non_exhaustive()
+    }
+}

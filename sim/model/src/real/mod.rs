@@ -1,0 +1,229 @@
+//! The interface through which real server processes take the place of the modelled ones.
+//!
+//! The world keeps its scheduler, network, clients, timeline, faults and checks. It hands each
+//! process its [`Input`]s and carries out its [`Effect`]s, as it does for the model. This crate does
+//! no I/O, so `rebound-host` implements the traits.
+//!
+//! A [`Launcher`] becomes a [`Behaviour`](crate::valkey::Behaviour) through
+//! [`Behaviour::of_real_servers`](crate::valkey::Behaviour::of_real_servers). Everything that runs a
+//! scenario under a behaviour can therefore run it on real servers.
+
+mod behaviour;
+mod report;
+
+pub(crate) use behaviour::{binaries_missing, registered};
+pub use report::{RealServersReport, ServerBuild, can_judge};
+
+use std::fmt;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+
+use rebound_engine::{Chooser, Duration, Time};
+use rebound_net::{Closing, ConnectFailure, HostId};
+
+use crate::guests::Guests;
+use crate::scenario::{Plan, Trigger};
+use crate::sentinel::{Party, SentinelCommand};
+use crate::trace::Event;
+use crate::valkey::{Addr, Command, Data, Dropped, ElementLog, Message, Topologies};
+
+/// Returns the IP address by which real servers know an entry of the plan's address book.
+///
+/// The addresses come from the ranges that RFC 5737 and RFC 2544 reserve, and exist only in the
+/// simulation.
+pub fn simulated_ip(addr: Addr) -> Ipv4Addr {
+    match addr.0.to_be_bytes() {
+        [0, low @ 0..254] => Ipv4Addr::new(192, 0, 2, low + 1),
+        [high, low] => Ipv4Addr::new(198, 18, high, low),
+    }
+}
+
+/// A choice of server binaries.
+pub trait Launcher: fmt::Debug + Send + Sync {
+    /// Returns the binaries, the default one first.
+    fn builds(&self) -> Vec<ServerBuild>;
+
+    /// Returns the shell-quoted command-line options that select the same binaries.
+    fn options(&self) -> String;
+
+    /// Prepares the runs of `plan` and registers their random streams. Starts no process.
+    fn prepare(&self, plan: &Arc<Plan>, chooser: &mut Chooser) -> Box<dyn Servers>;
+}
+
+/// The real processes of one run after another. Dropping the value kills them.
+pub trait Servers: Send {
+    /// Brings the servers into the scenario's initial state, in virtual time before the run.
+    ///
+    /// # Errors
+    /// If a server does not start or does not reach that state.
+    fn begin(&mut self, seed: u64, context: &mut Context<'_>) -> Result<(), ServerError>;
+
+    /// Hands a process an input. The process reacts in its next turn.
+    ///
+    /// # Errors
+    /// If a process cannot be started.
+    fn handle(
+        &mut self,
+        process: Party,
+        input: Input,
+        context: &mut Context<'_>,
+    ) -> Result<(), ServerError>;
+
+    /// Offers `host` a connection from `peer`, whose end has `cookie`. Returns the accepting
+    /// socket, or `None` if the process does not take the connection.
+    fn accept(&mut self, host: HostId, peer: HostId, cookie: u32) -> Option<SocketId>;
+
+    /// Runs one iteration of a process's event loop and returns its virtual duration.
+    ///
+    /// # Errors
+    /// If the process does something that cannot be simulated.
+    fn turn(&mut self, process: Party, context: &mut Context<'_>) -> Result<Duration, ServerError>;
+
+    /// Returns when a process needs its next turn. The time may be in the past.
+    fn next_turn(&self, process: Party) -> Time;
+
+    /// Kills a process without giving it a chance to react.
+    fn kill(&mut self, process: Party);
+
+    /// Inspects the nodes, in their order, and then stops all processes.
+    ///
+    /// # Errors
+    /// If a process fails during the inspection, or its log cannot be saved.
+    fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalState>, ServerError>;
+}
+
+/// A socket of a real process. The network keeps it as the cookie of a connection's end.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct SocketId(pub u32);
+
+impl From<u32> for SocketId {
+    fn from(cookie: u32) -> SocketId {
+        SocketId(cookie)
+    }
+}
+
+/// What real servers may use while they handle an input or take a turn.
+#[non_exhaustive]
+pub struct Context<'a> {
+    /// The current time.
+    pub now: Time,
+    /// The source of random choices.
+    pub chooser: &'a mut Chooser,
+    /// The values of `MGET` replies.
+    pub elements: &'a mut ElementLog,
+    /// The tables of `CLUSTER SLOTS` replies.
+    pub topologies: &'a mut Topologies,
+    /// The real clients, if they take the place of the scenario's.
+    pub guests: Option<&'a mut dyn Guests>,
+    /// The effects to carry out, in order.
+    pub effects: &'a mut Vec<Effect>,
+}
+
+/// Something that reaches a real process.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Input {
+    /// The process starts. One that has been running since before the run reports its state.
+    Start,
+    /// The process continues after `SIGSTOP`.
+    Continue,
+    /// The machine's wall clock jumps by this many nanoseconds.
+    JumpClock(i64),
+    /// The operator runs a command on a node.
+    Command(Command),
+    /// The operator runs a command on a Sentinel.
+    SentinelCommand(SentinelCommand),
+    /// A connection attempt has succeeded.
+    Connected(SocketId),
+    /// A connection attempt has failed.
+    ConnectFailed(SocketId, ConnectFailure),
+    /// A message has arrived.
+    Received(SocketId, Message),
+    /// The peer or the network has ended a connection.
+    Closed(SocketId, Closing),
+}
+
+/// The target of a connection attempt.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Destination {
+    /// A node, its cluster bus port, or a Sentinel.
+    Host(HostId),
+    /// One of the scenario's `names`, which the world resolves.
+    Name(Addr),
+}
+
+/// Something that the world must do for a real process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Effect {
+    /// Accept connections at this host, or stop doing so.
+    Listen(HostId, bool),
+    /// Open a connection.
+    Dial {
+        /// The initiating socket.
+        socket: SocketId,
+        /// The host that opens it.
+        from: HostId,
+        /// The host that accepts it.
+        to: Destination,
+        /// Whether Nagle's algorithm delays the initiator's segments.
+        nagle: bool,
+    },
+    /// Send a message, this long after the end of the turn.
+    Send(SocketId, Message, Duration),
+    /// Close a connection or abandon an attempt.
+    Close(SocketId),
+    /// Ask another process again for its next turn.
+    Wake(Party),
+    /// Add an event to the trace.
+    Record(Event),
+    /// Add a line of the server's log to the trace.
+    Log {
+        /// The line, without its prefix.
+        text: String,
+        /// Whether it counts for the trace hash. A crash report contains raw memory and does not.
+        hashed: bool,
+    },
+    /// Run the steps that wait for this trigger.
+    Trigger(Trigger),
+    /// Report a `server-crash` finding with this explanation.
+    Crashed(String),
+    /// The process has ended: by `SHUTDOWN` if `true`, otherwise by a failure.
+    Exited(bool),
+}
+
+/// A node at the end of a run.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct FinalState {
+    /// The writes that it has, or had when it died.
+    pub data: Data,
+    /// The writes that it has discarded.
+    pub dropped: Vec<Dropped>,
+    /// Whether it is a primary.
+    pub is_primary: bool,
+}
+
+/// A reason why a run on real servers has no result.
+///
+/// [`Runner`](crate::Runner)'s methods cannot return an error, so they unwind with this value as
+/// the payload. `rebound-batch` catches it and reports an input error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ServerError(String);
+
+impl ServerError {
+    /// Creates an error with a message for the user.
+    pub fn new(message: impl Into<String>) -> ServerError {
+        ServerError(message.into())
+    }
+}
+
+impl fmt::Display for ServerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for ServerError {}

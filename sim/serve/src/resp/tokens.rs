@@ -1,0 +1,161 @@
+//! A flat view of a real server's reply in RESP2 or RESP3.
+//!
+//! A real client must get the server's own bytes, so a reply is split into tokens that can be put
+//! together again unchanged, and is never decoded into values.
+
+/// A header or scalar of a reply. The elements of an aggregate follow its header.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Token {
+    /// The type byte, such as `+` or `$`.
+    pub(crate) kind: u8,
+    /// The rest of the line, or the contents of a blob.
+    pub(crate) text: Vec<u8>,
+    is_blob: bool,
+}
+
+/// Splits the first whole reply off `bytes`. Returns its tokens and its length in bytes.
+pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<Token>, usize)> {
+    let (mut tokens, mut rest, mut missing) = (Vec::new(), bytes, 1_usize);
+    while missing > 0 {
+        let (&kind, line) = rest.split_first()?;
+        let end = line.windows(2).position(|pair| pair == b"\r\n")?;
+        let mut text = &line[..end];
+        rest = &line[end + 2..];
+        // A null has the length -1, which does not parse.
+        let length = str::from_utf8(text)
+            .ok()
+            .and_then(|digits| digits.parse::<usize>().ok());
+        let is_blob = matches!(kind, b'$' | b'=' | b'!') && length.is_some();
+        let children = match (kind, length.unwrap_or(0)) {
+            (_, length) if is_blob => {
+                (text, rest) = (rest.get(..length)?, rest.get(length.checked_add(2)?..)?);
+                0
+            }
+            (b'*' | b'~' | b'>', count) => count,
+            (b'%', count) => count.saturating_mul(2),
+            // Attributes precede the value that they describe.
+            (b'|', count) => count.saturating_mul(2).saturating_add(1),
+            _ => 0,
+        };
+        missing = (missing - 1).saturating_add(children);
+        tokens.push(Token {
+            kind,
+            text: text.to_vec(),
+            is_blob,
+        });
+    }
+    Some((tokens, bytes.len() - rest.len()))
+}
+
+/// Returns the bytes of a reply.
+pub(crate) fn join(tokens: &[Token]) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    for token in tokens {
+        bytes.push(token.kind);
+        if token.is_blob {
+            bytes.extend(format!("{}\r\n", token.text.len()).as_bytes());
+        }
+        bytes.extend(&token.text);
+        bytes.extend(b"\r\n");
+    }
+    bytes
+}
+
+/// A server's address in the simulation, and the one at which real clients reach it.
+pub(crate) struct Readdress {
+    pub(crate) host: [String; 2],
+    pub(crate) port: [String; 2],
+}
+
+impl Readdress {
+    /// Replaces the address wherever a reply names it: as two neighboring values, or inside a text.
+    pub(crate) fn apply(&self, tokens: &mut [Token]) {
+        let Readdress {
+            host: [old_host, host],
+            port: [old_port, port],
+        } = self;
+        for index in 0..tokens.len() {
+            if tokens[index].text == old_host.as_bytes() {
+                tokens[index].text = host.clone().into_bytes();
+                // `CLUSTER SLOTS` and `ROLE`; the fields of `SENTINEL`; those of `CLUSTER SHARDS`.
+                let places = [index + 1, index + 2, index.wrapping_sub(2)];
+                let is_port = |place: &usize| {
+                    tokens
+                        .get(*place)
+                        .is_some_and(|token| token.text == old_port.as_bytes())
+                };
+                if let Some(place) = places.into_iter().find(is_port) {
+                    tokens[place].text = port.clone().into_bytes();
+                }
+            } else if let Ok(text) = str::from_utf8(&tokens[index].text)
+                && text.contains(old_host)
+            {
+                let separators = [":", " ", ",port=", "\r\nmaster_port:"];
+                let replaced = separators.iter().fold(text.to_owned(), |text, between| {
+                    text.replace(
+                        &format!("{old_host}{between}{old_port}"),
+                        &format!("{host}{between}{port}"),
+                    )
+                });
+                tokens[index].text = replaced.into_bytes();
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reply_is_whole_only_with_its_last_byte() {
+        for reply in [
+            "$-1\r\n",
+            "*2\r\n$3\r\na\r\n\r\n*-1\r\n",
+            "%1\r\n+k\r\n~1\r\n,1.5\r\n",
+            "|1\r\n+a\r\n:1\r\n_\r\n",
+        ] {
+            let bytes = [reply.as_bytes(), b"+next\r\n"].concat();
+            let (tokens, length) = split_reply(&bytes).unwrap();
+            assert_eq!((join(&tokens), length), (reply.into(), reply.len()));
+            assert!(
+                (0..length).all(|cut| split_reply(&bytes[..cut]).is_none()),
+                "{reply:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn addresses_lead_to_the_real_listeners() {
+        let readdress = Readdress {
+            host: ["192.0.2.1".into(), "127.0.0.1".into()],
+            port: ["6379".into(), "40001".into()],
+        };
+        for (before, after) in [
+            (
+                "-MOVED 7 192.0.2.1:6379\r\n",
+                "-MOVED 7 127.0.0.1:40001\r\n",
+            ),
+            (
+                "-MOVED 7 192.0.2.11:6379\r\n",
+                "-MOVED 7 192.0.2.11:6379\r\n",
+            ),
+            (
+                "*2\r\n$9\r\n192.0.2.1\r\n:6379\r\n",
+                "*2\r\n$9\r\n127.0.0.1\r\n:40001\r\n",
+            ),
+            (
+                "%2\r\n+port\r\n:6379\r\n+ip\r\n+192.0.2.1\r\n",
+                "%2\r\n+port\r\n:40001\r\n+ip\r\n+127.0.0.1\r\n",
+            ),
+            (
+                "$16\r\nm 192.0.2.1 6379\r\n",
+                "$17\r\nm 127.0.0.1 40001\r\n",
+            ),
+        ] {
+            let (mut tokens, _) = split_reply(before.as_bytes()).unwrap();
+            readdress.apply(&mut tokens);
+            assert_eq!(String::from_utf8(join(&tokens)).unwrap(), after);
+        }
+    }
+}

@@ -1,0 +1,210 @@
+//! The options that replace the modelled servers with real binaries.
+
+use std::ffi::OsString;
+use std::io::stdin;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+
+use clap::Args;
+use rebound_engine::{Duration, Time};
+use rebound_host::{Breakpoint, Selection};
+use rebound_sim::scenario::shell_word;
+use rebound_sim::valkey::Behaviour;
+
+use super::load::behaviour_named;
+use crate::exit::Failure;
+use crate::interrupts;
+use crate::output::{complain, complain_at_length};
+
+/// Real server binaries.
+#[derive(Args, Clone, Default)]
+pub struct ServerArguments {
+    /// Run this valkey-server or redis-server in virtual time instead of the model; a bare name is
+    /// looked up in PATH. NODE=PATH gives one node, sentinel/N or all Sentinels another binary
+    #[arg(
+        long = "server",
+        value_name = "[NODE=]PATH",
+        help_heading = "Real servers"
+    )]
+    servers: Vec<OsString>,
+    /// Keep the servers' logs, in DIR/SCENARIO-seed-N/
+    #[arg(
+        long,
+        value_name = "DIR",
+        requires = "servers",
+        help_heading = "Real servers"
+    )]
+    logs: Option<PathBuf>,
+    /// Warn unless the binaries have these hashes; printed replay commands include this
+    #[arg(
+        long,
+        value_name = "HASH,…",
+        value_delimiter = ',',
+        requires = "servers",
+        help_heading = "Real servers"
+    )]
+    build: Vec<String>,
+    /// Probing a binary starts it, so that happens once.
+    #[arg(skip)]
+    probed: Arc<OnceLock<Vec<&'static Behaviour>>>,
+    /// The instant of `--stop-at`, for the commands that have it.
+    #[arg(skip)]
+    pub stop_at: Option<Duration>,
+}
+
+/// Splits `NODE=PATH`. A path that contains `=` needs a directory in front, such as `./`.
+fn split_override(argument: &OsString) -> Option<(String, PathBuf)> {
+    let (node, path) = argument.to_str()?.split_once('=')?;
+    let is_name = !node.strip_prefix("sentinel/").unwrap_or(node).contains('/');
+    is_name.then(|| (node.to_owned(), path.into()))
+}
+
+/// Tells the user how to attach a debugger, and waits for Enter.
+fn wait_for_debugger(at: Duration, servers: &[(String, i32)]) {
+    let mut text = format!("stopped at {at} of virtual time; no timeout fires while you debug");
+    for (name, pid) in servers {
+        text += &format!("\n  {name}: gdb -p {pid} -ex 'handle SIGSYS nostop noprint pass'");
+    }
+    complain_at_length(&(text + "\nSet breakpoints and continue in gdb, then press Enter here."));
+    // Without a terminal there is nobody to wait for.
+    let _ = stdin().read_line(&mut String::new());
+}
+
+impl ServerArguments {
+    /// Returns whether `--server` was given.
+    pub fn is_given(&self) -> bool {
+        !self.servers.is_empty()
+    }
+
+    /// Returns one behaviour for each `--server PATH`. Each has all `NODE=PATH` overrides.
+    ///
+    /// # Errors
+    /// If a program cannot be hosted, or there are only overrides.
+    pub fn each(&self) -> Result<Vec<&'static Behaviour>, Failure> {
+        if let Some(probed) = self.probed.get() {
+            return Ok(probed.clone());
+        }
+        let overrides: Vec<(String, PathBuf)> =
+            self.servers.iter().filter_map(split_override).collect();
+        let defaults: Vec<&OsString> = self
+            .servers
+            .iter()
+            .filter(|server| split_override(server).is_none())
+            .collect();
+        if let ([], [(node, _), ..]) = (&defaults[..], &overrides[..]) {
+            return Err(Failure::usage(format!(
+                "--server {node}=… names the binary of one node: add --server PATH for the others"
+            )));
+        }
+        if self.is_given() {
+            interrupts::exit_with_a_message()?;
+        }
+        let mut behaviours = Vec::new();
+        for (number, default) in (1..).zip(&defaults) {
+            let mut selection = Selection::new(default);
+            selection.overrides.clone_from(&overrides);
+            selection.warn = |warning| complain(&format!("warning: {warning}"));
+            selection.logs = self.logs.as_ref().map(|logs| match defaults.len() {
+                1 => logs.clone(),
+                _ => logs.join(format!("server-{number}")),
+            });
+            selection.breakpoint = (self.stop_at).map(|at| {
+                Breakpoint::new(Time::ZERO + at, move |servers| {
+                    wait_for_debugger(at, servers)
+                })
+            });
+            behaviours.push(
+                selection
+                    .behaviour()
+                    .map_err(|error| Failure::usage(error.to_string()))?,
+            );
+        }
+        self.warn_of_other_builds(&behaviours);
+        Ok(self.probed.get_or_init(|| behaviours).clone())
+    }
+
+    fn warn_of_other_builds(&self, behaviours: &[&Behaviour]) {
+        let launchers = behaviours
+            .iter()
+            .filter_map(|behaviour| behaviour.launcher());
+        for (build, expected) in launchers
+            .flat_map(|launcher| launcher.builds())
+            .zip(&self.build)
+        {
+            if !build.hash.starts_with(&expected.to_ascii_lowercase()) {
+                complain(&format!(
+                    "warning: the server is {}, but this run was made with the build {expected}; \
+                     a seed gives the same run only with the same binary",
+                    build.label()
+                ));
+            }
+        }
+    }
+
+    /// Returns the behaviour of the real servers, if `--server` was given.
+    ///
+    /// # Errors
+    /// As [`each`](Self::each), and if there are several.
+    pub fn single(&self) -> Result<Option<&'static Behaviour>, Failure> {
+        match self.each()?[..] {
+            [] => Ok(None),
+            [only] => Ok(Some(only)),
+            _ => Err(Failure::usage(
+                "--server PATH is given more than once: `rebound compare` runs several builds, and \
+                 --server NODE=PATH mixes them in one run",
+            )),
+        }
+    }
+}
+
+/// The servers of a run: a modelled version, or real binaries.
+#[derive(Args, Clone)]
+pub struct TargetArguments {
+    /// Server version (and remedies) to simulate; overrides the scenario
+    #[arg(
+        long,
+        value_name = "NAME",
+        alias = "behavior",
+        conflicts_with = "servers"
+    )]
+    pub behaviour: Option<String>,
+    /// The real binaries.
+    #[command(flatten)]
+    pub servers: ServerArguments,
+}
+
+impl TargetArguments {
+    /// Returns the behaviour that the options select, if any.
+    ///
+    /// # Errors
+    /// If the name is unknown or a program cannot be hosted.
+    pub fn find(&self) -> Result<Option<&'static Behaviour>, Failure> {
+        match &self.behaviour {
+            Some(name) => behaviour_named(name).map(Some),
+            None => self.servers.single(),
+        }
+    }
+
+    /// Like [`find`](Self::find), but returns the behaviour's name.
+    ///
+    /// # Errors
+    /// As `find`.
+    pub fn name(&self) -> Result<Option<&'static str>, Failure> {
+        Ok(self.find()?.map(|behaviour| behaviour.name))
+    }
+}
+
+/// Returns the options that select the behaviour which a report names.
+pub fn options_for(name: &str) -> String {
+    match Behaviour::of_results(name) {
+        Ok(real) if real.launcher().is_some() => real.options(),
+        Ok(_) | Err(_) => format!("--behaviour {}", shell_word(name)),
+    }
+}
+
+/// Returns the options, with a leading space, that a scenario written under this behaviour still
+/// needs. It names a modelled version itself, but never a program.
+pub fn server_options(name: &str) -> String {
+    let launcher = Behaviour::named(name).and_then(Behaviour::launcher);
+    launcher.map_or_else(String::new, |launcher| format!(" {}", launcher.options()))
+}

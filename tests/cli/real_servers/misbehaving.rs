@@ -1,0 +1,192 @@
+//! Programs that are no servers or that misbehave: each gets one message and leaves nothing behind.
+
+use std::os::unix::process::ExitStatusExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::Workspace;
+
+/// Builds the fake server. Rust links through `cc`, so every machine that runs this test has it.
+fn fake(workspace: &Workspace, mode: &str, link: &str) -> PathBuf {
+    workspace.write("fake.c", include_str!("fake_server.c"));
+    let built = Command::new("cc")
+        .current_dir(workspace.path())
+        .args(["-Wall", "-Wextra", "-Werror", link, "fake.c", "-o", mode])
+        .arg(format!("-DMODE=\"{mode}\""))
+        .status();
+    assert!(built.unwrap().success());
+    workspace.path().join(mode)
+}
+
+/// Runs a scenario that must fail with one message, and returns that.
+fn refusal(workspace: &Workspace, server: &Path) -> String {
+    let output = workspace.run("run handover-slow", server);
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    let messages: Vec<&str> = stderr
+        .lines()
+        .filter(|line| !line.contains("warning:"))
+        .collect();
+    assert_eq!(
+        (output.status.code(), messages.len()),
+        (Some(2), 1),
+        "{stderr}"
+    );
+    assert_eq!(
+        (workspace.run_directories(), workspace.servers_running()),
+        (0, 0)
+    );
+    messages[0].to_owned()
+}
+
+fn refusal_of(mode: &str, link: &str) -> String {
+    let workspace = Workspace::new();
+    refusal(&workspace, &fake(&workspace, mode, link))
+}
+
+#[test]
+fn a_file_that_is_no_server_is_refused() {
+    let workspace = Workspace::new();
+    workspace.write("notes.txt", "text");
+    for (server, expected) in [
+        ("no-such-server", "is not in PATH"),
+        ("./missing", "cannot be read"),
+        ("/", "is not a file"),
+        ("./notes.txt", "could not be started"),
+        ("true", "is not a Valkey or Redis server"),
+        ("old=true", "add --server PATH"),
+    ] {
+        let message = refusal(&workspace, server.as_ref());
+        assert!(message.contains(expected), "{server}: {message}");
+    }
+}
+
+#[test]
+fn a_server_that_does_not_load_the_library_is_refused() {
+    assert!(refusal_of("hidden", "-O0").contains("must be dynamically linked"));
+}
+
+#[test]
+fn a_server_that_exits_at_start_up_is_quoted() {
+    let message = refusal_of("exit", "-rdynamic");
+    assert!(
+        message.contains("exited with code 3 at start-up") && message.contains("moon phase"),
+        "{message}"
+    );
+}
+
+#[test]
+fn a_server_that_floods_its_log_is_stopped() {
+    assert!(refusal_of("flood", "-rdynamic").contains("MiB to its log"));
+}
+
+#[test]
+#[ignore = "slow: spins for ten seconds"]
+fn a_server_that_spins_is_stopped() {
+    assert!(refusal_of("spin", "-rdynamic").contains("endless loop"));
+}
+
+#[test]
+fn a_call_that_is_not_simulated_is_named() {
+    assert!(refusal_of("exec", "-rdynamic").contains("system call execve"));
+}
+
+#[test]
+fn raw_system_calls_reach_nothing_real() {
+    let workspace = Workspace::new();
+    let server = fake(&workspace, "raw", "-rdynamic");
+    let message = refusal(&workspace, &server);
+    // 20,454 days after 1970 is 1 January 2026.
+    assert!(
+        message.contains("days=20454 ") && message.contains("udp=-1 outside=-1"),
+        "{message}"
+    );
+    assert!(!message.contains("random=0 "), "{message}");
+    assert_eq!(refusal(&workspace, &server), message);
+}
+
+#[test]
+fn a_temporary_directory_that_cannot_be_written_is_named() {
+    let workspace = Workspace::new();
+    let mut command =
+        workspace.command("run handover-slow", &fake(&workspace, "exit", "-rdynamic"));
+    let output = command
+        .env("TMPDIR", workspace.path().join("missing"))
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(2));
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("set TMPDIR"),
+        "{output:?}"
+    );
+}
+
+#[test]
+fn the_model_refuses_a_step_that_needs_real_servers() {
+    let workspace = Workspace::new();
+    let step = r#"{"at": "1s", "do": {"jump_clock": {"node": "a", "back": "3s"}}}"#;
+    workspace.write(
+        "s.json",
+        &format!(r#"{{"name": "s", "nodes": [{{"name": "a"}}], "timeline": [{step}]}}"#),
+    );
+    let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
+    let output = command
+        .current_dir(workspace.path())
+        .args(["run", "s.json"])
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(2));
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("timeline[0]"),
+        "{output:?}"
+    );
+}
+
+fn wait_until(what: &str, holds: impl Fn() -> bool) {
+    for _ in 0..6_000 {
+        if holds() {
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    panic!("waited in vain until {what}");
+}
+
+/// Starts a run whose server spins, and sends Rebound a signal.
+fn signalled(workspace: &Workspace, signal: Signal) -> Child {
+    let mut command = workspace.command("run handover-slow", &fake(workspace, "spin", "-rdynamic"));
+    let child = command.stderr(Stdio::piped()).spawn().unwrap();
+    // The probe with `--version` runs in the run's directory itself, and a node one below it.
+    let has_node = |run: PathBuf| ["old", "new"].iter().any(|node| run.join(node).exists());
+    wait_until("a node runs", || {
+        workspace
+            .path()
+            .read_dir()
+            .unwrap()
+            .flatten()
+            .any(|entry| has_node(entry.path()))
+            && workspace.servers_running() > 0
+    });
+    kill_process(Pid::from_child(&child), signal).unwrap();
+    child
+}
+
+#[test]
+fn no_server_outlives_rebound() {
+    for signal in [Signal::INT, Signal::KILL] {
+        let workspace = Workspace::new();
+        let output = signalled(&workspace, signal).wait_with_output().unwrap();
+        if signal == Signal::INT {
+            assert_eq!(output.status.code(), Some(130));
+            assert!(String::from_utf8_lossy(&output.stderr).contains("interrupted"));
+        } else {
+            assert_eq!(output.status.signal(), Some(signal.as_raw()));
+        }
+        wait_until("the server is gone", || workspace.servers_running() == 0);
+        // The next run removes the directory, which `refusal` checks.
+        assert_eq!(workspace.run_directories(), 1);
+        refusal(&workspace, "true".as_ref());
+    }
+}

@@ -1,0 +1,105 @@
+//! `--server`: real binaries in virtual time.
+//!
+//! The tests in `misbehaving` build their own programs. The others need real servers, are ignored
+//! by default, and use those in `REBOUND_SERVERS`, which `.ci/servers` provides.
+
+mod library;
+mod misbehaving;
+mod runs;
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+/// A working directory that is also the temporary directory of the commands run in it.
+struct Workspace(tempfile::TempDir);
+
+impl Workspace {
+    fn new() -> Workspace {
+        Workspace(tempfile::tempdir().unwrap())
+    }
+
+    fn path(&self) -> &Path {
+        self.0.path()
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.path().join(name), text).unwrap();
+    }
+
+    /// Returns the program with these space-separated arguments and `--server`.
+    fn command(&self, arguments: &str, server: &Path) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
+        command.current_dir(self.path()).env("TMPDIR", self.path());
+        command
+            .args(arguments.split(' '))
+            .arg("--server")
+            .arg(server);
+        command
+    }
+
+    fn run(&self, arguments: &str, server: &Path) -> Output {
+        self.command(arguments, server).output().unwrap()
+    }
+
+    /// Returns the standard output of a command that must end with a verdict.
+    fn text(&self, arguments: &str, server: &Path) -> String {
+        let output = self.run(arguments, server);
+        assert!(
+            matches!(output.status.code(), Some(0 | 1 | 3)),
+            "{arguments}: {output:?}"
+        );
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    fn json(&self, arguments: &str, server: &Path) -> Value {
+        serde_json::from_str(&self.text(&format!("{arguments} --format json"), server)).unwrap()
+    }
+
+    fn run_directories(&self) -> usize {
+        let names = self
+            .path()
+            .read_dir()
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name());
+        names
+            .filter(|name| name.to_string_lossy().starts_with("rebound-run-"))
+            .count()
+    }
+
+    /// Counts the live processes whose working directory is below this one.
+    fn servers_running(&self) -> usize {
+        let processes = Path::new("/proc").read_dir().unwrap().flatten();
+        let directories =
+            processes.filter_map(|process| process.path().join("cwd").read_link().ok());
+        directories
+            .filter(|directory| directory.starts_with(self.path()) && directory != self.path())
+            .count()
+    }
+}
+
+fn servers() -> Vec<PathBuf> {
+    let listed = std::env::var_os("REBOUND_SERVERS").expect("REBOUND_SERVERS lists real servers");
+    std::env::split_paths(&listed).collect()
+}
+
+/// Returns the listed server of this version.
+fn server(version: &str) -> PathBuf {
+    let has_version = |path: &PathBuf| {
+        let printed = Command::new(path).arg("--version").output().unwrap().stdout;
+        String::from_utf8_lossy(&printed).contains(&format!("v={version} "))
+    };
+    (servers().into_iter().find(has_version))
+        .unwrap_or_else(|| panic!("REBOUND_SERVERS has no {version}"))
+}
+
+/// Returns the names of the checks that have findings in a report.
+fn findings(report: &Value) -> Vec<&str> {
+    report["findings_total"]
+        .as_object()
+        .unwrap()
+        .keys()
+        .map(String::as_str)
+        .collect()
+}

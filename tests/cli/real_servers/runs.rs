@@ -1,0 +1,301 @@
+//! Scenarios on real servers. The tests in `smoke` need Valkey 9.1.0 alone.
+
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+
+use serde_json::json;
+
+use super::{Workspace, findings, server};
+
+/// Writes `s.json`: a primary, a replica and two clients, with `fields` in place of the defaults.
+fn pair(workspace: &Workspace, fields: serde_json::Value) {
+    let mut scenario = json!({
+        "name": "s",
+        "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+        "clients": [{"name": "app", "count": 2, "policy": "warm"}],
+        "phases": {"faults_until": "3s", "load_until": "4s"},
+    });
+    scenario
+        .as_object_mut()
+        .unwrap()
+        .extend(fields.as_object().unwrap().clone());
+    workspace.write("s.json", &scenario.to_string());
+}
+
+fn command(at: &str, node: &str, run: &str) -> serde_json::Value {
+    json!({"at": at, "do": {"command": {"node": node, "run": [run]}}})
+}
+
+mod smoke {
+    use super::*;
+
+    #[test]
+    #[ignore = "needs REBOUND_SERVERS"]
+    fn standalone_verdicts_describe_the_binary() {
+        let (workspace, server) = (Workspace::new(), server("9.1.0"));
+        let fixed = workspace.json("run handover-slow --logs logs", &server);
+        assert_eq!(
+            (&fixed["verdict"], &fixed["hops"]["max_chain"]),
+            (&json!("clean"), &json!(1))
+        );
+        assert_eq!(fixed["real_servers"]["builds"][0]["version"], "9.1.0");
+        let log =
+            std::fs::read_to_string(workspace.path().join("logs/handover-slow-seed-1/old.log"));
+        assert!(log.unwrap().contains("FAILOVER requested"));
+        let text = workspace.text("sweep blocked-clients --seeds 0..1", &server);
+        assert!(
+            text.contains("not judged") && !text.contains("--behaviour"),
+            "{text}"
+        );
+        let bounced = workspace.json("run replicaof-primary-first", &server);
+        assert!(findings(&bounced).contains(&"bounce"));
+        assert!(
+            bounced["findings"][0]["replay"]
+                .as_str()
+                .unwrap()
+                .contains(" --server ")
+        );
+        assert_eq!(
+            (workspace.run_directories(), workspace.servers_running()),
+            (0, 0)
+        );
+    }
+
+    #[test]
+    #[ignore = "needs REBOUND_SERVERS"]
+    fn a_cluster_fails_over_the_same_way_twice() {
+        let (workspace, server) = (Workspace::new(), server("9.1.0"));
+        let [story, again] = [(); 2]
+            .map(|()| workspace.text("replay cluster-retry-stale-offset --kind node,log", &server));
+        assert!(story.contains("logs: Failover election won"), "{story}");
+        assert_eq!(story, again);
+    }
+
+    #[test]
+    #[ignore = "needs REBOUND_SERVERS"]
+    fn sentinel_9_1_0_switches_on_stale_opinions() {
+        assert!(switches_on_stale_opinions("9.1.0"));
+    }
+}
+
+fn switches_on_stale_opinions(version: &str) -> bool {
+    let workspace = Workspace::new();
+    workspace.write("s.json", include_str!("sentinel-stale-opinions.json"));
+    workspace
+        .text("replay s.json --kind log", &server(version))
+        .contains("+switch-master")
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn sentinel_9_0_3_does_not_switch_on_stale_opinions() {
+    assert!(!switches_on_stale_opinions("9.0.3"));
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn lost_writes_are_found_although_later_writes_cover_them() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let promote = [
+        command("2s", "new", "REPLICAOF NO ONE"),
+        command("2s", "old", "REPLICAOF new 6379"),
+    ];
+    let cut = json!({"at": "1s", "do": {"cut": {"from": "new", "to": "old", "lasts": "1500ms"}}});
+    let clients =
+        json!([{"name": "app", "policy": "warm", "workload": {"keys": 1, "mix": {"set": 1}}}]);
+    pair(
+        &workspace,
+        json!({"timeline": [cut, promote[0], promote[1]], "clients": clients}),
+    );
+    assert!(findings(&workspace.json("run s.json", &server)).contains(&"lost-write"));
+    pair(
+        &workspace,
+        json!({"timeline": [command("2s", "old", "FAILOVER")], "clients": clients}),
+    );
+    assert_eq!(workspace.json("run s.json", &server)["verdict"], "clean");
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_kill_before_or_after_a_write_decides_what_the_disk_keeps() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    for (trigger, is_replica) in [("writes", true), ("wrote", false)] {
+        let crash = json!({"crash": {"node": "new", "restart_after": "100ms"}});
+        let timeline = json!([
+            command("1s", "new", "REPLICAOF NO ONE"),
+            command("1s", "new", "CONFIG REWRITE"),
+            {"when": {"node": "new", trigger: "server.conf"}, "do": crash},
+        ]);
+        pair(&workspace, json!({"timeline": timeline}));
+        let story = workspace.text("replay s.json --kind log --node new --from 1100ms", &server);
+        assert!(story.contains("Ready to accept connections"), "{story}");
+        assert_eq!(
+            story.contains("Connecting to PRIMARY old"),
+            is_replica,
+            "{story}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_log_line_triggers_a_step_at_its_own_instant() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let crash = json!({"when": {"node": "old", "logs": "FAILOVER requested to new"}, "do": {"crash": {"node": "old"}}});
+    pair(
+        &workspace,
+        json!({"timeline": [command("1s", "old", "FAILOVER TO new 6379"), crash]}),
+    );
+    let story = workspace.text(
+        "replay s.json --kind log,fault --node old --format json",
+        &server,
+    );
+    let lines: Vec<serde_json::Value> = story
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect();
+    let [.., logged, crashed] = &lines[..] else {
+        panic!("{story}")
+    };
+    assert!(
+        logged["words"]
+            .as_str()
+            .unwrap()
+            .contains("FAILOVER requested"),
+        "{story}"
+    );
+    assert_eq!(
+        (&crashed["kind"], &crashed["at_ns"]),
+        (&json!("fault"), &logged["at_ns"])
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_clock_jump_tilts_a_sentinel() {
+    let workspace = Workspace::new();
+    let jump = json!({"at": "1s", "do": {"jump_clock": {"node": "sentinel/1", "back": "5s"}}});
+    pair(&workspace, json!({"sentinel": {}, "timeline": [jump]}));
+    let story = workspace.text("replay s.json --kind log", &server("9.1.0"));
+    let tilted: Vec<&str> = story
+        .lines()
+        .filter(|line| line.contains("+tilt"))
+        .collect();
+    assert!(
+        tilted.len() == 1 && tilted[0].contains("sentinel/1"),
+        "{story}"
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_snapshot_larger_than_every_buffer_arrives() {
+    let workspace = Workspace::new();
+    // A load this slow makes Rebound pad the data to 16 MiB. The replica does not load from its disk.
+    let nodes = json!([
+        {"name": "old", "config": {"dataset-load": "100s", "repl-diskless-sync-delay": "0s"}},
+        {"name": "new", "replica_of": "old", "config": {"persistence": "none"}},
+    ]);
+    let crash = json!({"at": "100ms", "do": {"crash": {"node": "new", "restart_after": "100ms"}}});
+    pair(&workspace, json!({"nodes": nodes, "timeline": [crash]}));
+    for version in ["9.1.0", "7.0.15"] {
+        let story = workspace.text("replay s.json --kind log", &server(version));
+        assert!(story.contains("Finished with success"), "{story}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn builds_can_be_mixed_and_compared() {
+    let (workspace, old, new) = (Workspace::new(), server("8.1.1"), server("9.1.0"));
+    pair(
+        &workspace,
+        json!({"timeline": [command("1s", "old", "FAILOVER")]}),
+    );
+    let mixed = workspace.json(&format!("run s.json --server new={}", new.display()), &old);
+    let builds = &mixed["real_servers"]["builds"];
+    assert_eq!(
+        (&builds[0]["version"], &builds[1]["node"]),
+        (&json!("8.1.1"), &json!("new"))
+    );
+    assert_eq!(mixed["verdict"], "clean");
+    let compared = workspace.text(
+        &format!("compare s.json --seeds 0..2 --server {}", old.display()),
+        &new,
+    );
+    assert!(
+        compared.contains("valkey-8.1.1@") && compared.contains("valkey-9.1.0@"),
+        "{compared}"
+    );
+    let other = workspace.run("run s.json --build 00000000", &new);
+    assert!(String::from_utf8_lossy(&other.stderr).contains("made with the build 00000000"));
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_shrunk_scenario_reproduces_the_finding_and_names_no_program() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    let timeline = [
+        command("100ms", "old", "REPLICAOF new 6379"),
+        command("150ms", "new", "REPLICAOF NO ONE"),
+    ];
+    pair(
+        &workspace,
+        json!({"timeline": timeline, "phases": {"load_until": "300ms"}}),
+    );
+    workspace.text("shrink s.json --out small.json", &server);
+    let small = std::fs::read_to_string(workspace.path().join("small.json")).unwrap();
+    assert_eq!(
+        serde_json::from_str::<serde_json::Value>(&small).unwrap()["behaviour"],
+        "9.1"
+    );
+    let report = workspace.json("run small.json", &server);
+    assert!(
+        findings(&report).contains(&"bounce") && report["clients"]["total"] == 1,
+        "{report}"
+    );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn check_holds_a_binary_to_the_expectations_of_its_version() {
+    let (workspace, server) = (Workspace::new(), server("9.1.0"));
+    for (verdict, code) in [("clean", 0), ("flagged", 1)] {
+        let expect = json!([{"verdict": verdict}, {"behaviours": ["7.2.7"], "verdict": "flagged"}]);
+        pair(&workspace, json!({"expect": expect}));
+        let output = workspace.run("check --scenarios . --seeds-per-scenario 1", &server);
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+    }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_served_client_can_use_any_command_and_a_failed_assertion_is_a_finding() {
+    let workspace = Workspace::new();
+    let wrapper = format!(
+        "#!/bin/sh\nexec '{}' \"$@\" --enable-debug-command yes\n",
+        server("9.1.0").display()
+    );
+    workspace.write("wrapper", &wrapper);
+    let wrapper = workspace.path().join("wrapper");
+    std::fs::set_permissions(&wrapper, Permissions::from_mode(0o755)).unwrap();
+    let client = r#"exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT
+        printf 'HINCRBY h f 821\r\n' >&3; head -n 1 <&3 > reply
+        printf 'DEBUG ASSERT\r\n' >&3; cat <&3 || true"#;
+    pair(&workspace, json!({}));
+    let mut serve = workspace.command("serve s.json", &wrapper);
+    let output = serve.args(["--", "bash", "-c", client]).output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    let reply = std::fs::read_to_string(workspace.path().join("reply")).unwrap();
+    assert_eq!(
+        (output.status.code(), &*reply),
+        (Some(1), ":821\r\n"),
+        "{text}"
+    );
+    let first_finding = text.lines().find(|line| line.contains(" at 0."));
+    assert!(first_finding.unwrap().starts_with("server-crash"), "{text}");
+    assert!(
+        text.contains("'1 == 2'") && !text.contains("No writes lost"),
+        "{text}"
+    );
+}
