@@ -12,7 +12,7 @@ pub struct Global {
     /// Print only verdicts and problems; no progress
     #[arg(long, short, global = true)]
     pub quiet: bool,
-    /// Print every finding and figure (run, sweep, compare, merge, serve)
+    /// Print every finding and figure
     #[arg(long, short, global = true, conflicts_with = "quiet")]
     pub verbose: bool,
     /// Use the exit codes of `git bisect run`: 0 clean, 1 flagged, 125 otherwise

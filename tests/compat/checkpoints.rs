@@ -61,7 +61,7 @@ fn the_checkpoints_of_every_release_keep_their_figures() {
 #[test]
 fn a_figure_that_a_release_did_not_measure_is_not_shown_as_zero() {
     for (release, measured) in [("d236899", false), ("5b112ed", true)] {
-        let merged = Release::named(release).expect("merge compare-state.json", &[0]);
+        let merged = Release::named(release).expect("merge compare-state.json --verbose", &[0]);
         assert_eq!(
             merged.stdout.contains("full resyncs"),
             measured,

@@ -155,12 +155,23 @@ fn compare(old: &Shape, new: &Shape) -> Vec<String> {
         // The fixture does not show the type of a field that was always null.
         let is_unknown = types.iter().eq(["null"]);
         match new.paths.get(path) {
+            None if depends_on_search(path) => {}
             None => breaks.push(format!("{path} is gone")),
             Some(now) if is_unknown || now.is_subset(types) => {}
             Some(now) => breaks.push(format!("{path} was {types:?}, is {now:?}")),
         }
     }
     breaks
+}
+
+/// Returns whether `path` exists only if a fault search happens to find a certain step or chain of
+/// redirects. Any change of the model can lead the search elsewhere.
+fn depends_on_search(path: &str) -> bool {
+    let steps = ".finds[].ways[].scenario.timeline[].";
+    let in_step = path
+        .strip_prefix(steps)
+        .is_some_and(|rest| rest.contains('.'));
+    in_step || (path.starts_with(".sweep.causes.") && path.contains(".hops."))
 }
 
 /// Runs `line` and returns the shape of what it prints, or of what it writes to a file `out.*`.
