@@ -501,6 +501,7 @@ fn the_answer_comes_first_and_fits_a_screen() {
 }
 
 #[test]
+#[ignore = "slow: draws 200 clients for 130 simulated seconds"]
 fn a_page_opens_with_the_answer_and_its_diagram_has_the_main_finding() {
     let mut scenario = case("upgrade-20-clients");
     // So many clients that the diagram is full long before the loss at 130 s.
