@@ -395,7 +395,7 @@ mod tests {
             ),
             (
                 "{\"schema\": \"rebound.check/1\"}",
-                "and is not: missing field",
+                "document: missing field",
             ),
             (
                 "{\"at_ns\":1,\"words\":\"x\"}\n{\"at_ns\":2,\"words\":\"y\"}\n",
