@@ -226,7 +226,7 @@ fn told(
     text.push_str(&match (&order.run, &arguments.out) {
         (None, _) => "  no timed run was found that reproduces it\n".to_owned(),
         (Some(_), None) => {
-            "  a timed run reproduces it: --out FOLDER saves it as a scenario\n".to_owned()
+            "  a run reproduces it: save that with --out FOLDER\n".to_owned()
         }
         (Some(_), Some(folder)) => {
             let path = folder.join(file_name(report, check));
