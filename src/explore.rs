@@ -225,9 +225,7 @@ fn told(
     }
     text.push_str(&match (&order.run, &arguments.out) {
         (None, _) => "  no timed run was found that reproduces it\n".to_owned(),
-        (Some(_), None) => {
-            "  a run reproduces it: save that with --out FOLDER\n".to_owned()
-        }
+        (Some(_), None) => "  a run reproduces it: save that with --out FOLDER\n".to_owned(),
         (Some(_), Some(folder)) => {
             let path = folder.join(file_name(report, check));
             format!("  rebound run {}\n", shell_path(&path.to_string_lossy()))

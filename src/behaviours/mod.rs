@@ -206,7 +206,7 @@ fn rows(behaviours: &[&Behaviour]) -> Vec<(String, Vec<String>)> {
 }
 
 fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
-    let mut text = "The position of each gate in processCommand, and other rules:\n".to_owned();
+    let mut text = "The order of the gates, and other rules:\n".to_owned();
     text.push_str(&columns(out, behaviours, &rows(behaviours)));
     let different = cluster::different(behaviours);
     text.push('\n');
