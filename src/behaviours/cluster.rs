@@ -44,7 +44,7 @@ const RULES: [Rule; 34] = [
     }),
     ("votes in reach", |r| {
         match (r.refusal_is_told, r.lost_election) {
-            (false, _) => "ignored",
+            (false, _) => "no matter",
             (true, LostElection::ByNumbers) => "by numbers",
             (true, LostElection::ByVoter) => "by voter",
         }
@@ -56,7 +56,7 @@ const RULES: [Rule; 34] = [
         false => "2",
         true => "1",
     }),
-    ("manual: timeout", |r| match r.manual_timeout_option {
+    ("manual: time-out", |r| match r.manual_timeout_option {
         false => "5 s",
         true => "option",
     }),
@@ -69,7 +69,7 @@ const RULES: [Rule; 34] = [
         FailureReports::OfVoters => "of voters",
         FailureReports::BySecond => "by second",
     }),
-    ("reconnect throttle", |r| yes_or_no(r.dials_are_rationed)),
+    ("dials rationed", |r| yes_or_no(r.dials_are_rationed)),
     ("link renewed", |r| match r.renewed_despite_data {
         false => "if silent",
         true => "no PONG",
@@ -84,7 +84,7 @@ const RULES: [Rule; 34] = [
         News::AtOnce | News::AlsoOfSubReplicas => "at once",
     }),
     ("demoted: slots", |r| match r.slots_outlive_role {
-        false => "unowned",
+        false => "nobody's",
         true => "until claimed",
     }),
     ("joins a shard", |r| {
@@ -116,7 +116,7 @@ const RULES: [Rule; 34] = [
         false => "of one node",
         true => "of all nodes",
     }),
-    ("forgotten rejoins", |r| yes_or_no(r.greets_again)),
+    ("forgotten greets", |r| yes_or_no(r.greets_again)),
     ("MIGRATESLOTS", |r| {
         match (r.atomic_slot_migration, r.slots_told_at_once) {
             (false, _) => "no",

@@ -344,7 +344,7 @@ fn failover_target(behaviour: &Behaviour) -> &'static str {
 
 fn demotion(behaviour: &Behaviour) -> &'static str {
     match behaviour.demotion {
-        Demotion::BeforeDialling => "before connecting",
+        Demotion::BeforeDialling => "before dialling",
         Demotion::WhenConnected => "when connected",
     }
 }

@@ -10,16 +10,16 @@ type Rule = (&'static str, fn(&RedisRules) -> &'static str);
 /// The rules in which Redis 6.2 differs from later versions.
 const RULES: [Rule; 10] = [
     ("pauses", |r| match r.pauses_are_apart {
-        false => "shared",
-        true => "separate",
+        false => "one for all",
+        true => "each its own",
     }),
     ("its replicas", |r| match r.history_is_kept {
         false => "left at demotion",
         true => "kept until it loads",
     }),
     ("restarted primary", |r| match r.history_is_loaded {
-        false => "new replid",
-        true => "keeps old replid",
+        false => "new history",
+        true => "old history too",
     }),
     ("diskless sync", |r| yes_or_no(r.diskless_sync)),
     ("CLUSTER FAILOVER", |r| match r.manual_failover_unpauses {

@@ -53,7 +53,11 @@ fn lab() -> Lab {
     let recordings = concat!(env!("CARGO_MANIFEST_DIR"), "/sim/conform/tests/recordings");
     let text = std::fs::read_to_string(format!("{recordings}/8.0.1/S6-idle-2.jsonl"));
     lab.write("x.jsonl", &text.expect("a recording"));
-    lab.write("x.edn", "{:process 0, :type :invoke, :f :read, :value nil}");
+    lab.write(
+        "x.edn",
+        "{:process 0, :type :invoke, :f :read, :value nil}\n\
+ {:process 0, :type :ok, :f :read, :value nil}",
+    );
     lab
 }
 

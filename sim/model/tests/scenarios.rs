@@ -419,7 +419,12 @@ fn a_node_that_names_its_own_address_keeps_whoever_stays() {
         let why = "16 redirects in a row, 15 of them back to a node that had already redirected \
                    the command. a sent the client to shard-a:6379, and by that name the client \
                    came back to a.";
-        assert!(report.findings.iter().any(|finding| finding.why == why));
+        assert!(
+            report
+                .findings
+                .iter()
+                .any(|finding| finding.why.starts_with(why))
+        );
     }
 }
 

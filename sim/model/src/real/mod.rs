@@ -12,7 +12,8 @@ mod behaviour;
 mod report;
 
 pub(crate) use behaviour::{binaries_missing, registered};
-pub use report::{RealServersReport, ServerBuild, can_judge};
+pub(crate) use report::can_judge;
+pub use report::{RealServersReport, ServerBuild};
 
 use std::fmt;
 use std::net::Ipv4Addr;

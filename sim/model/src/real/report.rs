@@ -60,7 +60,7 @@ impl RealServersReport {
 }
 
 /// Returns whether the replies, logs and `INFO` of real servers are enough to judge a check.
-pub fn can_judge(plan: &Plan, check: CheckId) -> bool {
+pub(crate) fn can_judge(plan: &Plan, check: CheckId) -> bool {
     // These recognize a write or a message by contents that only the model's clients send.
     let needs_marked_values = matches!(
         check,

@@ -157,7 +157,7 @@ mod tests {
                 "8.0.1+unblock-at-completion+redirect-at-completion",
                 &[
                     "clients in a blocking command",
-                    "behind \"unblock-at-completion\"",
+                    "after \"unblock-at-completion\"",
                 ],
             ),
             (

@@ -141,6 +141,8 @@ fn misplaced_list(value: &Value, path: &str, field: &str) -> Option<String> {
         Value::Array(_) if !LISTS.contains(&field) => Some(path.to_owned()),
         Value::Array(items) => (items.iter().enumerate())
             .find_map(|(place, item)| misplaced_list(item, &format!("{path}[{place}]"), "")),
+        // Any setting can have a list of values.
+        Value::Object(_) if field == "server_config" => None,
         Value::Object(fields) => fields.iter().find_map(|(name, inner)| {
             let dot = if path.is_empty() { "" } else { "." };
             misplaced_list(inner, &format!("{path}{dot}{name}"), name)

@@ -219,7 +219,7 @@ mod tests {
         for (parameter, text, expected) in [
             (Parameter::Hz, "0", "a number from 1 to 500"),
             (Parameter::ReplicaReadOnly, "1", "yes or no"),
-            (Parameter::ReplTimeout, "60s", "seconds, from 1 on"),
+            (Parameter::ReplTimeout, "60s", "seconds, at least 1"),
             (
                 Parameter::ReplBacklogSize,
                 "5gb",
