@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    Bounces, ChainHop, Clients, Commands, Finding, Hops, Resyncs, RunReport, Verdict, Writes,
+    Bounces, ChainHop, CheckId, Clients, Commands, Finding, Hops, Resyncs, RunReport, Verdict,
+    Writes,
 };
 
 use crate::output::{Output, Style};
@@ -394,6 +395,14 @@ pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
     text.push_str(&format!("    {:>12}  {between} more hops\n", "…"));
     text.extend(hops[hops.len() - tail..].iter().map(line));
     text
+}
+
+/// Returns the checks that can have findings on these real servers, or on the model.
+pub fn judged_checks(real: Option<&RealServersReport>) -> impl Iterator<Item = CheckId> {
+    let left_out = real.map_or(&[CheckId::ServerCrash][..], |real| &real.not_judged);
+    CheckId::ALL
+        .into_iter()
+        .filter(|check| !left_out.contains(check))
 }
 
 /// Returns the row that names the checks left out on real servers. It is empty for the model.

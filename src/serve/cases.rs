@@ -6,6 +6,7 @@ use rebound_batch::verify;
 use rebound_sim::results::{CheckId, RunReport};
 
 use crate::ci::{Case, Checked, Ending, Place, Shown, Subject};
+use crate::figures::judged_checks;
 use crate::figures::{bounced_clients, commands, count, counts, redirects, writes};
 
 /// Adds the session.
@@ -35,9 +36,8 @@ pub fn add(checked: &mut Checked, run: &verify::Case, report: &RunReport) {
         }),
         ..Case::broken(subject, Place::of(&run.plan.path), found)
     };
-    let checks = CheckId::ALL
-        .into_iter()
-        .filter(|check| run.plan.checks.enabled(*check));
+    let checks =
+        judged_checks(report.real_servers.as_ref()).filter(|check| run.plan.checks.enabled(*check));
     checked.cases.extend(checks.map(|check| {
         let findings = report.findings_total.get(check.name());
         let ending = match findings {

@@ -9,6 +9,7 @@ use super::over::Over;
 use super::text::{seeds_done, story_worth, verdicts, worst};
 use crate::arguments::stored::model_notice;
 use crate::ci::{Case, Checked, Ending, Place, Shown, Subject};
+use crate::figures::judged_checks;
 use crate::figures::{bounced_clients, commands, count, counts, grouped, redirects, share, writes};
 use crate::report::Document;
 use crate::since;
@@ -26,7 +27,7 @@ pub fn add(checked: &mut Checked, over: &Over<'_>) {
     checked.figures = figures(over);
     let report = Document::Sweep(Box::new(over.report.clone()));
     checked.page = Some((report, over.followed.clone()));
-    let checks = CheckId::ALL.into_iter();
+    let checks = judged_checks(over.report.real_servers.as_ref());
     let checks = checks.filter(|check| over.plan.is_none_or(|plan| plan.checks.enabled(*check)));
     checked.cases.extend(checks.map(|check| over.check(check)));
     checked.cases.push(over.verdict());

@@ -89,7 +89,8 @@ fn the_rest(draw: &mut Draw) -> Map<String, Value> {
     }
     let mut checks = Map::new();
     for check in CheckId::ALL {
-        if check != CheckId::BudgetExceeded && draw.once_in(4) {
+        let is_fixed = matches!(check, CheckId::BudgetExceeded | CheckId::ServerCrash);
+        if !is_fixed && draw.once_in(4) {
             let enabled = draw.once_in(2) || draw.once_in(2);
             checks.insert(check.name().to_owned(), json!({"enabled": enabled}));
         }

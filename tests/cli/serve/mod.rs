@@ -99,7 +99,8 @@ fn assert_refused(lab: &Lab, line: &str, message: &str) {
 
 #[test]
 fn a_program_is_told_where_the_servers_are_and_its_failure_counts() {
-    let lab = lab(json!({"config": {"requirepass": true}, "password": "secret"}));
+    let lab =
+        lab(json!({"config": {"requirepass": true, "primaryauth": true}, "password": "secret"}));
     let talk = r#"exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT
         for request in "AUTH $REBOUND_PASSWORD" "HGET h f" "INCR n"; do
             echo "$request" >&3; read -r reply <&3; echo "$REBOUND_MODE $REBOUND_SECONDS $reply"
