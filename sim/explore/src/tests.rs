@@ -179,5 +179,5 @@ fn more_than_can_be_told_apart_is_refused() {
     let programs = refused(|workload| {
         (workload.mix.del, workload.mix.ping) = (1, 1);
     });
-    assert!(programs.is_some_and(|why| why.contains("65536 programs")));
+    assert!(programs.is_some_and(|why| why.contains("65536 command sequences")));
 }
