@@ -78,7 +78,7 @@ impl<'a> Over<'a> {
         }
     }
 
-    /// Returns the command that replays `seed`, or the reason why there is none.
+    /// Returns the command that replays `seed`, or the reason why it cannot be replayed.
     pub fn replay(&self, seed: u64) -> String {
         match (model_notice(&self.report.model), self.plan) {
             (None, Some(plan)) => replay_command(plan, self.behaviour, seed),

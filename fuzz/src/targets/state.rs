@@ -29,7 +29,7 @@ fn body(text: &str) {
     }
 }
 
-/// What a sweep and a comparison keep. They are generated so that they have the current format.
+/// Returns checkpoints of a sweep and a comparison, generated in the current format.
 fn states() -> Vec<String> {
     let folder = tempdir().expect("a folder");
     let scenario = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/canary.json");

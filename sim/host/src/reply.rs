@@ -102,7 +102,7 @@ pub fn answer(
     }
 }
 
-/// What `CLUSTER BUMPEPOCH` is answered.
+/// Parses the reply to `CLUSTER BUMPEPOCH`.
 fn config_epoch(text: &str) -> Option<Reply> {
     let (said, epoch) = text.split_once(' ')?;
     let bumped = match said {
@@ -124,7 +124,7 @@ fn is_about_nodes(command: CommandKind) -> bool {
     all.contains(&command)
 }
 
-/// Which redirect an error is, and where it leads.
+/// Returns the kind and the target of a redirect error.
 fn redirect_of(text: &str) -> Option<(RedirectKind, &str)> {
     let (word, rest) = text.split_once(' ')?;
     let with_slot = |kind: fn(HashSlot) -> RedirectKind| {
@@ -201,7 +201,7 @@ pub fn field(fields: &[Resp], name: &str) -> Option<String> {
     pair[1].text()
 }
 
-/// What a Sentinel says of the primary: its address, all that it knows of it, or an event.
+/// Parses a Sentinel's reply: the primary's address, its state, or an event.
 fn of_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> Option<Answer> {
     let node = |host: &str, port: &str| {
         let addr = address(host, port.parse().ok()?)?;

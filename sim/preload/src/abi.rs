@@ -108,7 +108,7 @@ impl<const N: usize> Buffer<N> {
     }
 }
 
-/// What the guest may do with a descriptor without calling the simulator.
+/// The descriptor state that lets the guest serve a call without the simulator.
 #[repr(C)]
 #[non_exhaustive]
 pub struct Descriptor {

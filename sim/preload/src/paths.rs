@@ -2,7 +2,7 @@
 
 use crate::abi::DATA_DIRECTORY;
 
-/// What a path refers to.
+/// The classification of a path.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Location {
     /// Something in the private directory. The relative path begins at this offset.

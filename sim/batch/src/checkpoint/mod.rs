@@ -79,9 +79,9 @@ pub(crate) fn write<T: State>(path: &Path, origin: &Origin, content: &T) -> Resu
 pub(crate) struct CheckpointFile {
     /// The file.
     pub path: PathBuf,
-    /// What the caller wants to do with it, such as `merge`.
+    /// The operation that error messages name, such as `merge`.
     purpose: &'static str,
-    /// What it must agree with, such as `this sweep`.
+    /// The job or file that the checkpoint must match, such as `this sweep`.
     against: String,
 }
 

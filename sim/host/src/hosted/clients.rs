@@ -220,14 +220,14 @@ fn verdict(reply: Reply) -> GateVerdict {
     GateVerdict::Rejected(gate, error)
 }
 
-/// What a server has written to its clients during one turn, translated.
+/// The decoded replies that a server wrote to its clients during one turn.
 #[derive(Default)]
 pub(super) struct Replies {
     /// The server's state before and after the turn.
     pub(super) beliefs: [Belief; 2],
     pub(super) notes: Vec<Note>,
     pub(super) count: u64,
-    /// How many postponed commands have run.
+    /// The number of postponed commands that have run.
     pub(super) released: u32,
 }
 

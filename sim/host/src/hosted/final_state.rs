@@ -16,9 +16,9 @@ use crate::reply::{Resp, write_of};
 
 #[derive(Copy, Clone, Debug, Default)]
 struct Set {
-    /// How often a request with it has reached a server.
+    /// The number of times that the write has reached a server.
     deliveries: u32,
-    /// When it was first seen to be executed.
+    /// The time of its first observed execution.
     executed: Option<Time>,
 }
 

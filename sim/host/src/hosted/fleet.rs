@@ -30,10 +30,10 @@ use crate::Breakpoint;
 use crate::kernel::{FileId, Files};
 use crate::resp::encode;
 
-/// How often a delivery takes a server two reads.
+/// The probability that a delivery is split across two reads.
 const SPLIT_READ: Odds = Odds::per_million(10_000);
 
-/// What a run holds on the real machine.
+/// The operating system resources of one run.
 struct Resources {
     seed: u64,
     directory: RunDirectory,

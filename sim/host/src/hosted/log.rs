@@ -47,7 +47,7 @@ impl Line<'_> {
     }
 }
 
-/// What a line of a node's log reveals that `INFO` does not.
+/// An event that appears in a node's log and not in `INFO`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum NodeFact {
     Cluster(ClusterEvent),

@@ -43,7 +43,7 @@ impl SharedIds {
     }
 }
 
-/// What has been observed of one process of a node.
+/// The observed state of one server process.
 #[derive(Debug, Default)]
 pub(super) struct Monitor {
     /// The last status outside of loading.

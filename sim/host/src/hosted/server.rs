@@ -31,7 +31,7 @@ pub(super) fn owner(file: FileId) -> usize {
     (file.0 >> FILE_BITS) as usize
 }
 
-/// Why the observer has sent a command.
+/// The purpose of a command that the observer has sent.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Query {
     /// `ROLE`, for a primary's offset at the start of a turn.
@@ -81,7 +81,7 @@ pub(super) struct Server {
     pub(super) config: Config,
     pub(super) streams: Streams,
     pub(super) process: Option<Process>,
-    /// How far its wall clock is from the other machines', in nanoseconds.
+    /// The offset of its wall clock from the other machines', in nanoseconds.
     pub(super) clock_error: i64,
     /// The raw log of all its processes in this run.
     pub(super) log: String,

@@ -41,7 +41,7 @@ pub(super) struct Status {
     pub(super) cluster: Option<ClusterView>,
 }
 
-/// What a node knows of its cluster.
+/// A node's view of its cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ClusterView {
     pub(super) ok: bool,

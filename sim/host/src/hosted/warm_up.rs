@@ -18,7 +18,7 @@ use super::fleet::Fleet;
 use super::server::{Query, owner};
 use crate::kernel::FileId;
 
-/// How long the nodes may take to synchronize, beyond the configured delays.
+/// The timeout for the initial synchronization, in addition to the configured delays.
 const PATIENCE: Duration = Duration::secs(60);
 const POLL: Duration = Duration::millis(500);
 /// The period of `replicationCron`, and of a replica's acknowledgements.

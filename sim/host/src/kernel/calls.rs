@@ -33,7 +33,7 @@ impl Call {
     }
 }
 
-/// What a call does to its thread.
+/// The effect of a system call on the calling thread.
 #[derive(Debug)]
 pub(super) enum Outcome {
     Return(i64),

@@ -107,7 +107,7 @@ impl Stream {
     }
 }
 
-/// What an epoll instance watches a descriptor for.
+/// A descriptor's entry in the interest list of an epoll instance.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Interest {
     pub(super) file: FileId,

@@ -29,7 +29,7 @@ use scheduler::{Thread, Wait};
 /// The monotonic clock of a machine at `Time::ZERO`, in nanoseconds: a day of uptime.
 const UPTIME: u64 = 86_400_000_000_000;
 
-/// How a process ended.
+/// The exit status of a process.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Exit {
     Code(i32),
@@ -131,7 +131,7 @@ pub(crate) struct Machine {
     logged_bytes: usize,
     /// An address in the server's code.
     code_address: u64,
-    /// How long a forked child waits before it runs.
+    /// The delay before a forked child runs.
     pub(crate) fork_delay: Duration,
     /// Turns off the real-time limits, because a debugger may stop the server.
     pub(crate) debugged: bool,

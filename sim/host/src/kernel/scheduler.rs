@@ -13,7 +13,7 @@ use super::{Delays, Exit, FileId, KernelError, Machine, Output, UPTIME, process}
 /// The deadline of a thread that has none.
 pub(super) const NEVER: u64 = u64::MAX;
 
-/// How often per second the simulator checks on a thread that has not called back.
+/// The rate at which the simulator polls a thread that has not called back.
 const CHECKS_PER_SECOND: u64 = 50;
 /// The processor time that a thread may use between two system calls.
 const SPIN_SECONDS: u64 = 10;
@@ -22,7 +22,7 @@ const STALL_SECONDS: u64 = 60;
 /// The system calls that a machine may make in one turn.
 const CALLS_PER_TURN: u64 = 500_000;
 
-/// What a suspended thread waits for, apart from its deadline.
+/// The event that wakes a suspended thread before its deadline.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Wait {
     /// Only the deadline. The call then returns this result.

@@ -21,7 +21,7 @@ const SOL_SOCKET: u32 = 1;
 const TRANSFER_LIMIT: usize = 4 << 20;
 /// The most bytes of one socket that `epoll_wait` copies to the read-ahead buffer.
 const READ_AHEAD_LIMIT: usize = 32 << 10;
-/// How late Linux ends a timeout by default (`timer_slack_ns`).
+/// Linux's default timer slack (`timer_slack_ns`).
 const TIMER_SLACK: u64 = 50_000;
 
 impl Machine {

@@ -104,7 +104,7 @@ impl From<u32> for SocketId {
     }
 }
 
-/// What real servers may use while they handle an input or take a turn.
+/// The simulation state that real servers use to handle an input or take a turn.
 #[non_exhaustive]
 pub struct Context<'a> {
     /// The current time.

@@ -1,9 +1,9 @@
 //! What applications feel: how long their commands take, and how long they go unserved.
 //!
 //! An **outage** of a client's reads or writes lasts from the issue of a command to the end of the
-//! next one of that kind that is served by the same shard. A command that is served at once is none: at once is what
-//! it takes at most where nothing is wrong, and a command that was redirected or postponed was not
-//! served at once, however fast it was.
+//! next one of that kind that the same shard serves. A command that is served "at once", within the
+//! highest latency of a healthy system, starts no outage. A redirected or postponed command never
+//! counts as served at once, however fast it was.
 //!
 //! A blocking pop waits for an element, which is no outage; only the time that no node has it
 //! waiting is.
