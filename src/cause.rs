@@ -175,8 +175,9 @@ fn tried(heading: &str, choices: &[ChoiceTried]) -> String {
 }
 
 fn fate(survives: bool) -> &'static str {
-    match survives {
-        true => "not needed",
-        false => "NEEDED, the finding disappears without it",
+    if survives {
+        "not needed"
+    } else {
+        "NEEDED, the finding disappears without it"
     }
 }

@@ -187,9 +187,10 @@ pub fn parse() -> Result<Cli, ExitCode> {
         if error.use_stderr() {
             let text = text.trim_end();
             complain_at_length(text.strip_prefix("error: ").unwrap_or(text));
-            return match std::env::args_os().any(|argument| argument == "--git-bisect") {
-                true => Exit::Usage.for_git_bisect(),
-                false => Exit::Usage.into(),
+            return if std::env::args_os().any(|argument| argument == "--git-bisect") {
+                Exit::Usage.for_git_bisect()
+            } else {
+                Exit::Usage.into()
             };
         }
         let mut stdout = stdout();

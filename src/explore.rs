@@ -133,15 +133,16 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         grouped(report.depth)
     );
     if !whole.is_empty() {
-        let said = match report.complete {
-            true => format!(
+        let said = if report.complete {
+            format!(
                 "no interleaving within these bounds violates {}: {size}",
                 one_of(&whole)
-            ),
-            false => format!(
+            )
+        } else {
+            format!(
                 "stopped early, without a counterexample for {}: {size}",
                 one_of(&whole)
-            ),
+            )
         };
         text.push_str(&wrapped(&said, "  "));
     }

@@ -35,9 +35,10 @@ pub fn wrapped(text: &str, indent: &str) -> String {
 /// terminal it stays one line, because programs read it by lines.
 pub fn hanging(text: &str, behind: usize) -> Cow<'_, str> {
     let room = width::table().saturating_sub(behind);
-    match room < SOME_WORDS || text.len() <= room || text.chars().count() <= room {
-        true => Cow::Borrowed(text),
-        false => Cow::Owned(wrapped_to(text, "", room)),
+    if room < SOME_WORDS || text.len() <= room || text.chars().count() <= room {
+        Cow::Borrowed(text)
+    } else {
+        Cow::Owned(wrapped_to(text, "", room))
     }
 }
 
@@ -223,9 +224,10 @@ pub fn histogram(hops: &Hops) -> String {
         }
         figures.insert(figures.len() - 1, "  …".to_owned());
     }
-    match room == whole {
-        true => figures.concat().trim_start().to_owned(),
-        false => format!("▕{bars}▏{}", figures.concat()),
+    if room == whole {
+        figures.concat().trim_start().to_owned()
+    } else {
+        format!("▕{bars}▏{}", figures.concat())
     }
 }
 
@@ -272,9 +274,10 @@ pub fn resyncs(resyncs: &BTreeMap<String, Resyncs>) -> String {
         }
         format!("{node}: {}", parts.join(", "))
     });
-    match resyncs.is_empty() {
-        true => "none".to_owned(),
-        false => each.collect::<Vec<_>>().join("; "),
+    if resyncs.is_empty() {
+        "none".to_owned()
+    } else {
+        each.collect::<Vec<_>>().join("; ")
     }
 }
 
@@ -330,18 +333,20 @@ pub fn about(finding: &Finding) -> impl Iterator<Item = &str> {
 /// The same in brackets, to be read after the check: ` (app/3, GET #7)`.
 pub fn about_whom(finding: &Finding) -> String {
     let parts: Vec<&str> = about(finding).collect();
-    match parts.is_empty() {
-        true => String::new(),
-        false => format!(" ({})", parts.join(", ")),
+    if parts.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", parts.join(", "))
     }
 }
 
 /// The checks that found something, to be read after the verdict: ` by bounce, connection-storm`.
 pub fn found_by(report: &RunReport) -> String {
     let found: Vec<&str> = report.found().collect();
-    match found.is_empty() {
-        true => String::new(),
-        false => format!(" by {}", found.join(", ")),
+    if found.is_empty() {
+        String::new()
+    } else {
+        format!(" by {}", found.join(", "))
     }
 }
 
@@ -380,9 +385,10 @@ pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
         let used = 4 + 12 + 2 + who.chars().count() + 2 + via.len() + "BOUNCE".len() + 2;
         // What has no room stands below.
         let line = format!("    {at:>12}  {who}  {via}{mark}");
-        match used + belief.chars().count() > width::text() {
-            true => format!("{}\n{:18}{belief}\n", line.trim_end(), ""),
-            false => format!("{line}  {belief}\n"),
+        if used + belief.chars().count() > width::text() {
+            format!("{}\n{:18}{belief}\n", line.trim_end(), "")
+        } else {
+            format!("{line}  {belief}\n")
         }
     };
     let (head, tail) = SHOWN;

@@ -74,9 +74,10 @@ fn main() -> ExitCode {
             failure.exit
         }
     };
-    match global.git_bisect {
-        true => exit.for_git_bisect(),
-        false => exit.into(),
+    if global.git_bisect {
+        exit.for_git_bisect()
+    } else {
+        exit.into()
     }
 }
 

@@ -169,9 +169,10 @@ fn tell(
     out: &mut Output,
     verify: impl FnOnce(&RunReport) -> Result<(), Failure>,
 ) -> Result<Exit, Failure> {
-    let marks = match arguments.cause {
-        true => cause::of(case, out)?.marks(),
-        false => Vec::new(),
+    let marks = if arguments.cause {
+        cause::of(case, out)?.marks()
+    } else {
+        Vec::new()
     };
     let mut telling = Telling {
         run: Run::new(&case.plan, case.behaviour),
@@ -320,9 +321,10 @@ impl Printer<'_> {
         }
         self.left -= 1;
         self.told += 1;
-        match self.out.json_wanted() {
-            true => lines::append_json(line, &mut self.gathered),
-            false => lines::append_text(self.out, line, self.width, &mut self.gathered),
+        if self.out.json_wanted() {
+            lines::append_json(line, &mut self.gathered)
+        } else {
+            lines::append_text(self.out, line, self.width, &mut self.gathered)
         }
         if self.gathered.len() >= GATHERED {
             self.hand_over();

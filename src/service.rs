@@ -23,9 +23,10 @@ pub fn table(groups: &[GroupReport]) -> String {
     // Where all has no room, outages have a table of their own.
     let all = [&[0, 1, 2, 3, 4, 5, 6, 7][..]];
     let parts = [&[0, 1, 2, 3, 4, 5][..], &[0, 6, 7]];
-    let tables = match wide(&rows, all[0]) <= width::text() {
-        true => &all[..],
-        false => &parts,
+    let tables = if wide(&rows, all[0]) <= width::text() {
+        &all[..]
+    } else {
+        &parts
     };
     let mut text = "\n  latencies and longest outages\n".to_owned();
     for columns in tables {

@@ -57,9 +57,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     } else {
         out.text(&text(arguments, &report, out.quiet()))?;
     }
-    Ok(match report.complete {
-        true => Exit::Clean,
-        false => Exit::Inconclusive,
+    Ok(if report.complete {
+        Exit::Clean
+    } else {
+        Exit::Inconclusive
     })
 }
 
@@ -71,9 +72,10 @@ fn text(arguments: &Arguments, report: &ShrinkReport, quiet: bool) -> String {
             report.scenario,
             report.behaviour,
             report.seed,
-            match report.complete {
-                true => "minimised",
-                false => "stopped, with the smallest run so far",
+            if report.complete {
+                "minimised"
+            } else {
+                "stopped, with the smallest run so far"
             }
         );
         text.push_str(&row("finding", &report.same.to_string()));

@@ -178,9 +178,10 @@ fn same_entry(text: &str, entry: Range<usize>, other: &str, draw: &mut Draw) -> 
     let alike: Vec<_> = others
         .filter(|range| name(&other[range.clone()]) == named)
         .collect();
-    match alike.is_empty() {
-        true => without(text, entry),
-        false => with(text, entry, &other[draw.entry(&alike).clone()]),
+    if alike.is_empty() {
+        without(text, entry)
+    } else {
+        with(text, entry, &other[draw.entry(&alike).clone()])
     }
 }
 

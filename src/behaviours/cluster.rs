@@ -22,14 +22,20 @@ const RULES: [Rule; 34] = [
         } => "T/30",
     }),
     ("failed-primary rank", |r| yes_or_no(r.failed_primary_rank)),
-    ("best replica", |r| match r.best_replica_at_once {
-        false => "waits",
-        true => "at once",
+    ("best replica", |r| {
+        if r.best_replica_at_once {
+            "at once"
+        } else {
+            "waits"
+        }
     }),
     ("stale FAIL flag", |r| yes_or_no(r.stale_fail_flag)),
-    ("planned", |r| match r.planned_at_fail {
-        false => "by the cron",
-        true => "at FAIL",
+    ("planned", |r| {
+        if r.planned_at_fail {
+            "at FAIL"
+        } else {
+            "by the cron"
+        }
     }),
     ("reset by epoch", |r| yes_or_no(r.reset_by_foreign_epoch)),
     ("votes once in 2T", |r| yes_or_no(r.votes_are_rationed)),
@@ -52,17 +58,22 @@ const RULES: [Rule; 34] = [
     ("late votes count", |r| yes_or_no(r.late_votes)),
     ("restarted: votes", |r| yes_or_no(r.restarted_votes)),
     ("manual resets", |r| yes_or_no(r.manual_resets_election)),
-    ("manual: turns", |r| match r.manual_in_one_turn {
-        false => "2",
-        true => "1",
+    ("manual: turns", |r| {
+        if r.manual_in_one_turn { "1" } else { "2" }
     }),
-    ("manual: time-out", |r| match r.manual_timeout_option {
-        false => "5 s",
-        true => "option",
+    ("manual: time-out", |r| {
+        if r.manual_timeout_option {
+            "option"
+        } else {
+            "5 s"
+        }
     }),
-    ("FAIL checked", |r| match r.fail_checked_at_pfail {
-        false => "at reports",
-        true => "at PFAIL too",
+    ("FAIL checked", |r| {
+        if r.fail_checked_at_pfail {
+            "at PFAIL too"
+        } else {
+            "at reports"
+        }
     }),
     ("reports", |r| match r.failure_reports {
         FailureReports::OfAll => "all",
@@ -70,9 +81,12 @@ const RULES: [Rule; 34] = [
         FailureReports::BySecond => "by second",
     }),
     ("dials rationed", |r| yes_or_no(r.dials_are_rationed)),
-    ("link renewed", |r| match r.renewed_despite_data {
-        false => "if silent",
-        true => "no PONG",
+    ("link renewed", |r| {
+        if r.renewed_despite_data {
+            "no PONG"
+        } else {
+            "if silent"
+        }
     }),
     ("gossip chosen", |r| match r.gossip_choice {
         GossipChoice::OneByOne => "one by one",
@@ -83,9 +97,12 @@ const RULES: [Rule; 34] = [
         News::WithNextPing => "next ping",
         News::AtOnce | News::AlsoOfSubReplicas => "at once",
     }),
-    ("demoted: slots", |r| match r.slots_outlive_role {
-        false => "nobody's",
-        true => "until claimed",
+    ("demoted: slots", |r| {
+        if r.slots_outlive_role {
+            "until claimed"
+        } else {
+            "nobody's"
+        }
     }),
     ("joins a shard", |r| {
         match (r.keeps_old_place, r.stands_when_synced) {
@@ -94,9 +111,12 @@ const RULES: [Rule; 34] = [
             (false, true) => "to wait",
         }
     }),
-    ("slots move", |r| match r.slots_by_old_primary {
-        false => "by winner",
-        true => "by either",
+    ("slots move", |r| {
+        if r.slots_by_old_primary {
+            "by either"
+        } else {
+            "by winner"
+        }
     }),
     ("stale packets", |r| match r.stale_packets {
         StalePackets::Believed => "half read",
@@ -104,17 +124,26 @@ const RULES: [Rule; 34] = [
         StalePackets::DroppedByEither => "dropped (2)",
     }),
     ("keyless redirect", |r| yes_or_no(r.keyless_redirect)),
-    ("scripts ask for", |r| match r.script_slots_first {
-        true => "the slot",
-        false => "the role",
+    ("scripts ask for", |r| {
+        if r.script_slots_first {
+            "the slot"
+        } else {
+            "the role"
+        }
     }),
-    ("replica's epoch", |r| match r.replicas_keep_epochs {
-        false => "none",
-        true => "its last",
+    ("replica's epoch", |r| {
+        if r.replicas_keep_epochs {
+            "its last"
+        } else {
+            "none"
+        }
     }),
-    ("FORGET", |r| match r.forgotten_by_all {
-        false => "of one node",
-        true => "of all nodes",
+    ("FORGET", |r| {
+        if r.forgotten_by_all {
+            "of all nodes"
+        } else {
+            "of one node"
+        }
     }),
     ("forgotten greets", |r| yes_or_no(r.greets_again)),
     ("MIGRATESLOTS", |r| {
@@ -124,9 +153,12 @@ const RULES: [Rule; 34] = [
             (true, true) => "told at once",
         }
     }),
-    ("failover waits", |r| match r.failover_after_slots {
-        false => "for nothing",
-        true => "for slots",
+    ("failover waits", |r| {
+        if r.failover_after_slots {
+            "for slots"
+        } else {
+            "for nothing"
+        }
     }),
 ];
 

@@ -9,29 +9,44 @@ type Rule = (&'static str, fn(&RedisRules) -> &'static str);
 
 /// The rules in which Redis 6.2 differs from later versions.
 const RULES: [Rule; 10] = [
-    ("pauses", |r| match r.pauses_are_apart {
-        false => "one for all",
-        true => "each its own",
+    ("pauses", |r| {
+        if r.pauses_are_apart {
+            "each its own"
+        } else {
+            "one for all"
+        }
     }),
-    ("its replicas", |r| match r.history_is_kept {
-        false => "left at demotion",
-        true => "kept until it loads",
+    ("its replicas", |r| {
+        if r.history_is_kept {
+            "kept until it loads"
+        } else {
+            "left at demotion"
+        }
     }),
-    ("restarted primary", |r| match r.history_is_loaded {
-        false => "new history",
-        true => "old history too",
+    ("restarted primary", |r| {
+        if r.history_is_loaded {
+            "old history too"
+        } else {
+            "new history"
+        }
     }),
     ("diskless sync", |r| yes_or_no(r.diskless_sync)),
-    ("CLUSTER FAILOVER", |r| match r.manual_failover_unpauses {
-        false => "pauses for 10 s",
-        true => "unpauses at its end",
+    ("CLUSTER FAILOVER", |r| {
+        if r.manual_failover_unpauses {
+            "unpauses at its end"
+        } else {
+            "pauses for 10 s"
+        }
     }),
     ("SHUTDOWN waits", |r| yes_or_no(r.shutdown_waits)),
     ("scripts declare", |r| yes_or_no(r.scripts_declare)),
     ("flags of 7.0", |r| yes_or_no(r.newer_flags)),
-    ("half-moved keys", |r| match r.half_moved_waits {
-        false => "ASK",
-        true => "TRYAGAIN",
+    ("half-moved keys", |r| {
+        if r.half_moved_waits {
+            "TRYAGAIN"
+        } else {
+            "ASK"
+        }
     }),
     ("cluster hostnames", |r| yes_or_no(r.cluster_hostnames)),
 ];

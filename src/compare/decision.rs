@@ -146,9 +146,10 @@ fn trouble(column: &BehaviourColumn) -> String {
     if inconclusive > 0 && inconclusive < runs {
         flagged.push_str(&format!(", {} inconclusive", grouped(inconclusive)));
     }
-    match parts.is_empty() {
-        true => flagged,
-        false => format!("{flagged}: {}", parts.join("; ")),
+    if parts.is_empty() {
+        flagged
+    } else {
+        format!("{flagged}: {}", parts.join("; "))
     }
 }
 
@@ -171,8 +172,9 @@ fn price(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
         })
     };
     let prices: Vec<String> = PRICES.iter().filter_map(dearer).collect();
-    match prices.is_empty() {
-        true => format!("Its price against {against}: none measured"),
-        false => format!("Its price against {against}: {}", prices.join(", ")),
+    if prices.is_empty() {
+        format!("Its price against {against}: none measured")
+    } else {
+        format!("Its price against {against}: {}", prices.join(", "))
     }
 }

@@ -150,11 +150,12 @@ impl TableArgument {
     /// # Errors
     /// If it does not.
     pub fn check(self, out: &Output) -> Result<(), Failure> {
-        match out.json_wanted() && self.table != Layout::Terminal {
-            true => Err(Failure::usage(
+        if out.json_wanted() && self.table != Layout::Terminal {
+            Err(Failure::usage(
                 "--table lays out text: leave it out with --format json",
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 
@@ -184,12 +185,11 @@ impl TableArgument {
         summary.write(|| format!("{}\n", table::markdown(report)))?;
         let scenarios = report.scenarios.iter();
         let mut columns = scenarios.flat_map(|scenario| &scenario.behaviours);
-        Ok(
-            match columns.any(|column| column.verdicts.inconclusive > 0) {
-                true => Exit::Inconclusive,
-                false => Exit::Clean,
-            },
-        )
+        Ok(if columns.any(|column| column.verdicts.inconclusive > 0) {
+            Exit::Inconclusive
+        } else {
+            Exit::Clean
+        })
     }
 }
 

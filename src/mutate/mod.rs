@@ -62,8 +62,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
 /// A scenario that notices nothing is as good as one whose expectation fails: neither guards anything.
 fn verdict(report: &MutateReport) -> Exit {
-    match report.scenarios.iter().all(|scenario| scenario.can_fail()) {
-        true => Exit::Clean,
-        false => Exit::Flagged,
+    if report.scenarios.iter().all(|scenario| scenario.can_fail()) {
+        Exit::Clean
+    } else {
+        Exit::Flagged
     }
 }

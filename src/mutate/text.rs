@@ -134,9 +134,10 @@ fn together(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
 
 /// A heading and what is below it; nothing if that is empty.
 fn part(out: &Output, heading: &str, lines: &str) -> String {
-    match lines.is_empty() {
-        true => String::new(),
-        false => format!("\n{}\n{lines}", out.paint(Style::Bold, heading)),
+    if lines.is_empty() {
+        String::new()
+    } else {
+        format!("\n{}\n{lines}", out.paint(Style::Bold, heading))
     }
 }
 

@@ -36,9 +36,10 @@ pub(super) fn append_text(out: &Output, line: &StoryLine, width: usize, text: &m
             text.push('\n');
             text.extend(spaces(indent));
         }
-        match line.bounce && out.coloured() {
-            true => text.push_str(&out.paint(Style::Bad, words)),
-            false => text.push_str(words),
+        if line.bounce && out.coloured() {
+            text.push_str(&out.paint(Style::Bad, words))
+        } else {
+            text.push_str(words)
         }
     }
     text.push('\n');
@@ -70,9 +71,10 @@ pub(super) fn append_json(line: &StoryLine, json: &mut String) {
     }
     json.push_str(r#","command":"#);
     json.push_str(command.map_or("null", |number| digits.format(number)));
-    match bounce {
-        true => json.push_str(r#","bounce":true,"words":"#),
-        false => json.push_str(r#","bounce":false,"words":"#),
+    if bounce {
+        json.push_str(r#","bounce":true,"words":"#)
+    } else {
+        json.push_str(r#","bounce":false,"words":"#)
     }
     append_string(words, json);
     json.push_str("}\n");

@@ -123,9 +123,10 @@ fn of_comparison(kind: String, report: &CompareReport) -> About {
     About {
         kind,
         verdict: None,
-        result: match clean.is_empty() {
-            true => "no behaviour is clean".to_owned(),
-            false => format!("clean: {}", clean.join(", ")),
+        result: if clean.is_empty() {
+            "no behaviour is clean".to_owned()
+        } else {
+            format!("clean: {}", clean.join(", "))
         },
         seeds: range(&report.seeds),
         behaviours: names,

@@ -84,23 +84,25 @@ pub fn of(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, Strin
 fn place(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
     let Some(out) = out else {
         let path = folder.join(FILE);
-        return match path.exists() && !is_list(&path) {
-            true => Err(Failure::usage(format!(
+        return if path.exists() && !is_list(&path) {
+            Err(Failure::usage(format!(
                 "{} is there already, and is not a report index: --out names another file in that \
                  folder",
                 path.display()
-            ))),
-            false => Ok(path),
+            )))
+        } else {
+            Ok(path)
         };
     };
     let own = out.parent().filter(|own| !own.as_os_str().is_empty());
-    match files::are_same(own.unwrap_or(Path::new(".")), folder) {
-        true => Ok(out.to_owned()),
-        false => Err(Failure::usage(format!(
+    if files::are_same(own.unwrap_or(Path::new(".")), folder) {
+        Ok(out.to_owned())
+    } else {
+        Err(Failure::usage(format!(
             "the list of the pages in {} links to them: expected --out in that folder, found {}",
             folder.display(),
             out.display()
-        ))),
+        )))
     }
 }
 

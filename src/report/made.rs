@@ -190,9 +190,10 @@ fn one(arguments: &Arguments, scenario: PathBuf, out: &Output) -> Result<Documen
     };
     let case = run.case(arguments.seed)?;
     let part = window(arguments.window)?;
-    let cause = match arguments.cause {
-        true => Some(cause::of(&case, out)?),
-        false => None,
+    let cause = if arguments.cause {
+        Some(cause::of(&case, out)?)
+    } else {
+        None
     };
     progress::alone(&case.title(), out, || {
         let drawn = Drawn {

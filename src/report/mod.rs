@@ -237,16 +237,15 @@ fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<Followed>)
         return Ok((made::run(arguments, scenarios, out)?, Vec::new()));
     };
     alone(arguments, &path, &scenarios)?;
-    let followed = match documents.is_empty() {
-        true => Vec::new(),
-        false => {
-            let now = since::of_document(&last, &path)?;
-            let earlier = documents.iter();
-            let earlier = earlier.map(|(path, one)| since::of_document(one, path));
-            let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
-            are_of(&earlier, now.scenario())?;
-            follow(&earlier, &now)
-        }
+    let followed = if documents.is_empty() {
+        Vec::new()
+    } else {
+        let now = since::of_document(&last, &path)?;
+        let earlier = documents.iter();
+        let earlier = earlier.map(|(path, one)| since::of_document(one, path));
+        let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
+        are_of(&earlier, now.scenario())?;
+        follow(&earlier, &now)
     };
     Ok((drawn(arguments, &path, last, out)?, followed))
 }

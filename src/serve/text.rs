@@ -17,9 +17,10 @@ pub fn addresses(title: &str, addresses: &Addresses) -> String {
     );
     let all = [&addresses.nodes, &addresses.names, &addresses.sentinels];
     for listener in all.into_iter().flatten() {
-        let remark = match listener.address == addresses.start {
-            true => "  clients start here",
-            false => "",
+        let remark = if listener.address == addresses.start {
+            "  clients start here"
+        } else {
+            ""
         };
         text += &row(&listener.name, &format!("{}{remark}", listener.address));
     }

@@ -122,9 +122,10 @@ impl<'a> Over<'a> {
     /// The same, if nobody minds findings.
     fn unflagged(&self) -> Verdict {
         let done = self.report.verdicts.total();
-        match self.report.verdicts.inconclusive > 0 || done < self.seeds.count() {
-            true => Verdict::Inconclusive,
-            false => Verdict::Clean,
+        if self.report.verdicts.inconclusive > 0 || done < self.seeds.count() {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Clean
         }
     }
 
@@ -134,9 +135,10 @@ impl<'a> Over<'a> {
             return Exit::NothingRan;
         }
         let judged = self.judged();
-        match judged == Verdict::Flagged && !since.fails(&self.followed) {
-            true => self.unflagged().into(),
-            false => judged.into(),
+        if judged == Verdict::Flagged && !since.fails(&self.followed) {
+            self.unflagged().into()
+        } else {
+            judged.into()
         }
     }
 }

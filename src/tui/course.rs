@@ -64,9 +64,10 @@ impl Course {
     /// Takes note of a record that `now` has just observed.
     pub fn note(&mut self, record: &Record, now: &Run) {
         if let Event::Client(_, ClientNote::Hop { bounce, .. }) = record.event {
-            match bounce {
-                true => self.bounces.push(record.at),
-                false => self.redirects.push(record.at),
+            if bounce {
+                self.bounces.push(record.at)
+            } else {
+                self.redirects.push(record.at)
             }
         }
         if let Event::Fault { kind, .. } = record.event {
@@ -204,9 +205,10 @@ pub fn line(
     here: Time,
     (width, palette): (usize, Palette),
 ) -> Line<'static> {
-    let [from, until] = match width >= LABELLED {
-        true => stretch.bounds().map(|bound| format!(" {bound} ")),
-        false => [String::new(), String::new()],
+    let [from, until] = if width >= LABELLED {
+        stretch.bounds().map(|bound| format!(" {bound} "))
+    } else {
+        [String::new(), String::new()]
     };
     let (from, until) = (from.trim_start(), until.trim_end());
     let room = width.saturating_sub(columns(from) + columns(until));
@@ -230,9 +232,10 @@ pub fn line(
         before = *phase;
     }
     for (at, begins) in &course.faults {
-        match begins {
-            true => cells.mark(*at, "x", Tone::Strong, Shift::Left),
-            false => cells.mark(*at, "o", Tone::Strong, Shift::Right),
+        if begins {
+            cells.mark(*at, "x", Tone::Strong, Shift::Left)
+        } else {
+            cells.mark(*at, "o", Tone::Strong, Shift::Right)
         }
     }
     for at in &course.promotions {

@@ -43,12 +43,13 @@ pub fn rows(
                 instant(finding.shows_at()),
                 name(finding)
             );
-            match here {
-                true => Text::default()
+            if here {
+                Text::default()
                     .with(tone, what)
                     .with(Tone::Plain, format!(": {}", finding.why))
-                    .wrapped(width, 2, palette),
-                false => vec![Text::default().with(tone, what).cut(width, palette)],
+                    .wrapped(width, 2, palette)
+            } else {
+                vec![Text::default().with(tone, what).cut(width, palette)]
             }
         })
         .collect();

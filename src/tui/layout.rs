@@ -75,9 +75,10 @@ pub fn place(area: Rect, wanted: Wanted) -> Panes {
     // Something is left for the client.
     let nodes = take(wanted.nodes, most.saturating_sub(2 + found).max(1));
     let clients = take(wanted.clients, most.saturating_sub(nodes + found).max(1));
-    let findings = match wide {
-        true => u16::MAX,
-        false => wanted.found.max(room / 5),
+    let findings = if wide {
+        u16::MAX
+    } else {
+        wanted.found.max(room / 5)
     };
     let findings = take(wanted.findings, findings);
     let rect = |y: u16, height: u16| Rect {

@@ -59,9 +59,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let (from, until) = arguments.window.times()?;
     let window = Window { from, until };
     terminal::check()?;
-    let marks = match arguments.cause {
-        true => cause::of(&case, out)?.marks(),
-        false => Vec::new(),
+    let marks = if arguments.cause {
+        cause::of(&case, out)?.marks()
+    } else {
+        Vec::new()
     };
     let recording = Recording::new(&case, window)?.marked(marks);
     if recording.records().is_empty() {

@@ -33,9 +33,12 @@ impl Palette {
     /// A tone as a terminal escape.
     pub fn style(self, tone: Tone) -> Style {
         let plain = Style::default();
-        let colour = |style: Style, colour| match self.coloured {
-            true => style.fg(colour),
-            false => style,
+        let colour = |style: Style, colour| {
+            if self.coloured {
+                style.fg(colour)
+            } else {
+                style
+            }
         };
         match tone {
             Tone::Plain => plain,

@@ -57,9 +57,10 @@ impl Told {
         Told {
             run: Run::new(plan, plan.behaviour),
             story: Story::default(),
-            filter: match full {
-                true => Filter::all(),
-                false => Filter::story(Vec::new()),
+            filter: if full {
+                Filter::all()
+            } else {
+                Filter::story(Vec::new())
             },
         }
     }

@@ -95,9 +95,10 @@ impl Wanted {
         let mut wanted = Wanted::default();
         for defect in Defect::ALL {
             // Those of clusters come last.
-            let ground = match defect < Defect::SecondVote {
-                true => STANDALONE,
-                false => CLUSTER,
+            let ground = if defect < Defect::SecondVote {
+                STANDALONE
+            } else {
+                CLUSTER
             };
             // What is a defect in one version was the rule in an earlier one.
             for sound in ["8.0.1", "9.1"] {
@@ -261,9 +262,10 @@ fn print(rows: &[Row]) {
         for row in rows {
             let link = |name| format!("[`{name}`](../scenarios/{name}.json)");
             let links: Vec<String> = row.scenarios.iter().map(link).collect();
-            let what = match links.is_empty() {
-                true => format!("`{}`", row.what),
-                false => format!("{}, as in {}", row.what, links.join(", ")),
+            let what = if links.is_empty() {
+                format!("`{}`", row.what)
+            } else {
+                format!("{}, as in {}", row.what, links.join(", "))
             };
             println!("| {what} | `{}` | {} |", row.behaviour, row.cells());
         }

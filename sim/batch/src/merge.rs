@@ -100,11 +100,12 @@ pub(crate) fn whole(parts: &mut [Part<'_>]) -> Result<Seeds, Error> {
 }
 
 fn missing(seeds: std::ops::Range<u64>) -> Result<(), Error> {
-    match seeds.is_empty() {
-        true => Ok(()),
-        false => Err(Error::Input(format!(
+    if seeds.is_empty() {
+        Ok(())
+    } else {
+        Err(Error::Input(format!(
             "cannot merge: seeds {} are in none of the files",
             Seeds(seeds)
-        ))),
+        )))
     }
 }

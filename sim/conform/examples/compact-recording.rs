@@ -51,9 +51,12 @@ fn recordings(path: &Path) -> Vec<PathBuf> {
         name.ends_with(".jsonl") || name.ends_with(".jsonl.gz")
     };
     (paths.into_iter())
-        .flat_map(|path| match path.is_dir() {
-            true => recordings(&path),
-            false => Vec::from_iter(named(&path).then_some(path)),
+        .flat_map(|path| {
+            if path.is_dir() {
+                recordings(&path)
+            } else {
+                Vec::from_iter(named(&path).then_some(path))
+            }
         })
         .collect()
 }

@@ -111,9 +111,10 @@ impl Op {
     /// When it was sent first, if the server was slow to read it then.
     pub(crate) fn issued_late(&self) -> Time {
         let first = self.redirects.first().map_or(self.ended, |first| first.at);
-        match first.since(self.issued) <= Duration::millis(100) {
-            true => Time(first.0.saturating_sub(Duration::micros(300).0)).max(self.issued),
-            false => self.issued,
+        if first.since(self.issued) <= Duration::millis(100) {
+            Time(first.0.saturating_sub(Duration::micros(300).0)).max(self.issued)
+        } else {
+            self.issued
         }
     }
 

@@ -16,9 +16,12 @@ fn queue(criterion: &mut Criterion) {
         group.bench_function(format!("hold {pending}"), |bench| {
             let mut queue = Queue::default();
             let mut random = StdRng::seed_from_u64(1);
-            let mut delay = move || match random.random_ratio(1, 16) {
-                true => random.random_range(1_000_000_000..2_000_000_000),
-                false => random.random_range(100_000..1_100_000_u64),
+            let mut delay = move || {
+                if random.random_ratio(1, 16) {
+                    random.random_range(1_000_000_000..2_000_000_000)
+                } else {
+                    random.random_range(100_000..1_100_000_u64)
+                }
             };
             for event in 0..pending {
                 queue.push(Time(delay()), 0, event);

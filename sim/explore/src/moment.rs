@@ -266,9 +266,10 @@ impl<'m> Moment<'m> {
                 let host = HostId(node.0.into());
                 let made = (self.setting.plan.addresses.node(to))
                     .is_some_and(|to| self.connect(opener, host, to));
-                let input = match made {
-                    true => Input::LinkConnected(link),
-                    false => Input::LinkFailed(link, ConnectFailure::Refused),
+                let input = if made {
+                    Input::LinkConnected(link)
+                } else {
+                    Input::LinkFailed(link, ConnectFailure::Refused)
                 };
                 self.server(node).deliver(input);
             }

@@ -61,9 +61,10 @@ impl Setting {
             },
             Step::Break(place) => {
                 let wire = wire(place);
-                let lost = match wire.is_busy() {
-                    true => ", losing the data in flight",
-                    false => "",
+                let lost = if wire.is_busy() {
+                    ", losing the data in flight"
+                } else {
+                    ""
                 };
                 let opener = self.opener(wire.opener);
                 format!(

@@ -37,9 +37,10 @@ impl Timing<'_> {
         let until = end.since(Time::ZERO);
         // A run in which clients bounce for ever is as long as it has to be.
         let last = self.times.last().copied().unwrap_or(BEGINS);
-        let more = match check == CheckId::StuckClient {
-            true => self.setting.patience,
-            false => Duration::secs(1),
+        let more = if check == CheckId::StuckClient {
+            self.setting.patience
+        } else {
+            Duration::secs(1)
         };
         let settle_within = last.since(end) + more;
         fields.insert(

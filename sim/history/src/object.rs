@@ -62,9 +62,10 @@ impl ObjectKind {
             let has = |kind: &ObjectKind| kind.functions().contains(&record.function.as_str());
             if !fits.iter().any(has) {
                 let known = ObjectKind::ALL.iter().any(has);
-                let expected = match known {
-                    true => format!("an operation of a {}", fits[0].name()),
-                    false => "read, write, cas, txn, acquire, release, get, put or append".into(),
+                let expected = if known {
+                    format!("an operation of a {}", fits[0].name())
+                } else {
+                    "read, write, cas, txn, acquire, release, get, put or append".into()
                 };
                 let found = format!("the operation :{}", cut(&record.function));
                 return Err(Mistake::new(

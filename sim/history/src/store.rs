@@ -192,9 +192,10 @@ fn changed(
         Effect::Append(end) => {
             let whole = [text(values.get(now))?, text(values.get(end))?].concat();
             let seen = wanted.is_none_or(|wanted| wanted.has_text(key, &whole));
-            Some(match seen {
-                true => values.id(Edn::string(whole)),
-                false => ValueId::UNSEEN,
+            Some(if seen {
+                values.id(Edn::string(whole))
+            } else {
+                ValueId::UNSEEN
             })
         }
         Effect::Increment(told) => {

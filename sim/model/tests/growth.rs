@@ -237,9 +237,10 @@ impl Shape {
             workload,
             timeline,
         } = self;
-        let pace = match workload.contains("pace") {
-            true => "",
-            false => r#""pace": {"closed": {"workers": 1, "think": "100ms"}}, "#,
+        let pace = if workload.contains("pace") {
+            ""
+        } else {
+            r#""pace": {"closed": {"workers": 1, "think": "100ms"}}, "#
         };
         let group = format!(
             r#""count": {clients}, "policy": "warm", "arrive": {arrive}, "workload": {{{pace}{workload}}}"#

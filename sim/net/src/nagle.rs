@@ -88,16 +88,18 @@ impl Nagle {
 
     /// The latest segment arrives in its turn at `arrives_at`.
     fn expect(&mut self, arrives_at: Time, timing: Timing, timers: &TcpTimers) {
-        let (arrives_at, back) = match timers.proxied {
-            true => (timing.first_at, Duration::ZERO),
-            false => (arrives_at, timing.latency),
+        let (arrives_at, back) = if timers.proxied {
+            (timing.first_at, Duration::ZERO)
+        } else {
+            (arrives_at, timing.latency)
         };
         self.answers &= self.goes_at > arrives_at;
         self.arrives_at = arrives_at;
         let delayed = self.answers && timers.delayed_ack > Duration::ZERO;
-        let goes_at = match delayed {
-            true => arrives_at + timers.delayed_ack,
-            false => arrives_at,
+        let goes_at = if delayed {
+            arrives_at + timers.delayed_ack
+        } else {
+            arrives_at
         };
         self.acknowledged_at = goes_at + back;
         self.goes_at = if delayed { goes_at } else { Time::NEVER };
@@ -115,9 +117,10 @@ impl Nagle {
     ) -> bool {
         let last = pipe.back(items);
         let waits = last.is_some_and(|last| last.timing.waits(back_at));
-        let came_at = match waits {
-            true => self.before_arrives_at,
-            false => self.arrives_at,
+        let came_at = if waits {
+            self.before_arrives_at
+        } else {
+            self.arrives_at
         };
         if came_at > at {
             return false;

@@ -112,9 +112,10 @@ impl Exchange {
         let shown = auth.map_or(4, |place| place + 1).min(4);
         let words = self.words.iter().take(shown).map(Word::to_string);
         let more = (self.words.len() > shown).then(|| "…".to_owned());
-        match self.words.is_empty() {
-            true => "bytes that are not RESP".to_owned(),
-            false => words.chain(more).collect::<Vec<_>>().join(" "),
+        if self.words.is_empty() {
+            "bytes that are not RESP".to_owned()
+        } else {
+            words.chain(more).collect::<Vec<_>>().join(" ")
         }
     }
 }

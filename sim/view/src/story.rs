@@ -400,9 +400,10 @@ fn scene(names: Names<'_>, event: &Event) -> Scene {
         Event::Sentinel {
             by, what, about, ..
         } => {
-            let kind = match what.is_of_process() {
-                true => StoryKind::Fault,
-                false => StoryKind::Operator,
+            let kind = if what.is_of_process() {
+                StoryKind::Fault
+            } else {
+                StoryKind::Operator
             };
             let sentinel = names.party_host(Party::Sentinel(by));
             scene(kind, sentinel, Some(names.party_host(about)))

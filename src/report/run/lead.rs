@@ -22,12 +22,13 @@ pub fn answer(report: &RunReport) -> Markup {
 
 /// Each cause, the most important first, beside the story of the client that met the worst.
 pub fn section(run: &Drawn) -> Markup {
-    let (title, more) = match run.report.findings.is_empty() {
-        true => ("Result", ""),
-        false => (
+    let (title, more) = if run.report.findings.is_empty() {
+        ("Result", "")
+    } else {
+        (
             "What went wrong",
             "<p><a href=\"#findings\">All findings in detail</a></p>\n",
-        ),
+        )
     };
     let story = run.shown.as_ref().map(|shown| story(&shown.story));
     markup!(

@@ -134,9 +134,10 @@ fn median(metric: Metric, value: u64) -> Cell {
 
 /// What a share of pairs says.
 fn pairs(share: f64) -> String {
-    let (share, which) = match share > 0.5 {
-        true => (share, "more"),
-        false => (1.0 - share, "less"),
+    let (share, which) = if share > 0.5 {
+        (share, "more")
+    } else {
+        (1.0 - share, "less")
     };
     let percent = (share * 100.0).floor();
     format!("{which} than a clean one in {percent} % of pairs")

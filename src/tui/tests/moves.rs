@@ -2,8 +2,8 @@
 
 use rebound_sim::results::CheckId;
 
-use super::super::app::Front;
 use super::*;
+use crate::tui::app::Front;
 
 /// The record that has happened last.
 fn record(app: &App<'_>) -> Record {

@@ -102,9 +102,10 @@ impl CauseReport {
         let mark = |turn: &Turn| {
             let decisive = turn.choices.iter().filter(|choice| !choice.survives);
             let decisive: Vec<&str> = decisive.map(|choice| choice.words.as_str()).collect();
-            let what = match decisive.is_empty() {
-                true => String::new(),
-                false => format!(": {}", decisive.join("; ")),
+            let what = if decisive.is_empty() {
+                String::new()
+            } else {
+                format!(": {}", decisive.join("; "))
             };
             StoryLine {
                 at_ns: turn.from_ns,

@@ -160,8 +160,9 @@ fn difference(run: &RunReport, sound: &Seen) -> String {
     {
         return format!("a failure of timeline[{}]", step.index);
     }
-    match parts.is_empty() {
-        true => format!("a longest chain of {}", run.hops.max_chain),
-        false => parts.join(", "),
+    if parts.is_empty() {
+        format!("a longest chain of {}", run.hops.max_chain)
+    } else {
+        parts.join(", ")
     }
 }

@@ -109,9 +109,10 @@ impl<O: Observer<MutateProgress>> Work<'_, O> {
         let pool = results.work.pool;
         pool.run(jobs, || (), |(), one, _| job(one).into(), &mut results)?;
         let done = results.done;
-        match done.len() < count {
-            true => Err(Error::Stopped),
-            false => Ok(done),
+        if done.len() < count {
+            Err(Error::Stopped)
+        } else {
+            Ok(done)
         }
     }
 }

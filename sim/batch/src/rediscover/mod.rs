@@ -98,9 +98,10 @@ impl Quarry {
                         Known::Hazard(hazard) => reduced.shows(hazard)?,
                         Known::Broken(broken) => is_told_apart(&tried, self.behaviour, broken),
                     };
-                    match is_found {
-                        true => seeds.push(seed - first + 1),
-                        false => open.push((known, seeds)),
+                    if is_found {
+                        seeds.push(seed - first + 1)
+                    } else {
+                        open.push((known, seeds))
                     }
                 }
             }

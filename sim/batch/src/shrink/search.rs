@@ -155,10 +155,7 @@ impl<'o> Search<'o> {
             self.report = *report;
             return Ok(Some(place));
         }
-        match ended {
-            true => Err(Ended::Early),
-            false => Ok(None),
-        }
+        if ended { Err(Ended::Early) } else { Ok(None) }
     }
 
     fn progress(&self) -> ShrinkProgress {
@@ -201,9 +198,10 @@ impl Collector<(Candidate, Option<u128>, Trial)> for Results<'_> {
         if late || self.observer.progress(&self.progress).is_break() {
             self.ended = true;
         }
-        match self.found.is_some() || self.ended {
-            true => ControlFlow::Break(()),
-            false => ControlFlow::Continue(()),
+        if self.found.is_some() || self.ended {
+            ControlFlow::Break(())
+        } else {
+            ControlFlow::Continue(())
         }
     }
 }

@@ -385,9 +385,10 @@ impl Whose {
     /// The scenario with this group in place of its own, and with the other groups or without.
     fn alone(&self, scenario: &Value, group: Value, others: bool) -> Value {
         let mut scenario = scenario.clone();
-        match others {
-            true => scenario["clients"][self.group] = group,
-            false => scenario["clients"] = json!([group]),
+        if others {
+            scenario["clients"][self.group] = group
+        } else {
+            scenario["clients"] = json!([group])
         }
         scenario
     }

@@ -66,9 +66,10 @@ fn description(run: &Candidate, same: &Same) -> String {
         .map(|clause| sentence(&clause))
         .collect();
     let shows = format!("It shows {same}.");
-    match sentences.is_empty() {
-        true => shows,
-        false => format!("{} {shows}", sentences.join(" ")),
+    if sentences.is_empty() {
+        shows
+    } else {
+        format!("{} {shows}", sentences.join(" "))
     }
 }
 

@@ -67,9 +67,10 @@ impl Find {
 impl Way {
     /// What it needs, as one word: `clog+force`, or `nothing`.
     pub fn name(&self) -> String {
-        match self.needs.is_empty() {
-            true => "nothing".to_owned(),
-            false => self.needs.join("+"),
+        if self.needs.is_empty() {
+            "nothing".to_owned()
+        } else {
+            self.needs.join("+")
         }
     }
 

@@ -181,9 +181,10 @@ impl<'o, O: Observer<SweepProgress>> Course<'o, O> {
 
     /// Takes in the run of a seed. In order of seeds.
     fn take(&mut self, seed: u64, tried: Tried, hunt: &mut Hunt) {
-        self.without_new = match hunt.learn(&tried) {
-            true => 0,
-            false => self.without_new + 1,
+        self.without_new = if hunt.learn(&tried) {
+            0
+        } else {
+            self.without_new + 1
         };
         self.tally.add(seed, &tried.report);
         self.tally.merge(tried.tally);

@@ -168,9 +168,10 @@ impl Bench {
         let gone: Vec<BusLink> = gone;
         for link in gone {
             if link.to == node {
-                let input = match link.connected {
-                    true => BusInput::Closed(Way::Out),
-                    false => BusInput::Failed,
+                let input = if link.connected {
+                    BusInput::Closed(Way::Out)
+                } else {
+                    BusInput::Failed
                 };
                 self.server_mut(link.from).deliver(Input::Bus(node, input));
             } else {

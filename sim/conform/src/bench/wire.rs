@@ -34,9 +34,10 @@ pub(super) struct Link {
 
 impl Link {
     fn way(&mut self, forward: bool) -> &mut VecDeque<(Time, Carried)> {
-        match forward {
-            true => &mut self.forward,
-            false => &mut self.backward,
+        if forward {
+            &mut self.forward
+        } else {
+            &mut self.backward
         }
     }
 
@@ -123,9 +124,10 @@ impl Bench {
     }
 
     fn put(&mut self, index: usize, forward: bool, what: Carried) {
-        let delay = match self.hurries(index, forward, what) {
-            true => Duration::ZERO,
-            false => self.delay_of(index, forward),
+        let delay = if self.hurries(index, forward, what) {
+            Duration::ZERO
+        } else {
+            self.delay_of(index, forward)
         };
         let at = self.now + delay;
         self.links[index].way(forward).push_back((at, what));

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::agreement::{Difference, Observation};
-use super::super::distributions::differ_by_chance;
-use super::super::envelope::observation;
 use super::run::Millis;
 use super::story::{Milestone, POLL, Story, What};
+use crate::agreement::{Difference, Observation};
+use crate::distributions::differ_by_chance;
+use crate::envelope::observation;
 
 /// Logs have whole milliseconds.
 const CLOCK: Millis = 1.0;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::agreement::{Difference, Observation, Outcome};
 use super::run::{Millis, Op, Run};
+use crate::agreement::{Difference, Observation, Outcome};
 use rebound_sim::valkey::ClusterFailover;
 
 /// How much is known of what real servers do.
@@ -224,9 +224,12 @@ fn side_by_side(recorded: &Sets, model: &Sets, matching: Match) -> Vec<(String, 
             Match::Equal => seen == modelled,
         };
         if !same {
-            let told = |set: &BTreeSet<String>| match set.is_empty() {
-                true => "nothing".to_owned(),
-                false => Vec::from_iter(set.iter().map(String::as_str)).join(" | "),
+            let told = |set: &BTreeSet<String>| {
+                if set.is_empty() {
+                    "nothing".to_owned()
+                } else {
+                    Vec::from_iter(set.iter().map(String::as_str)).join(" | ")
+                }
             };
             differ.push((format!("{key}: {}", told(seen)), told(modelled)));
         }

@@ -1,11 +1,11 @@
 //! A scenario of a cluster that was driven on real servers, and the model's runs of the same
 //! scenario, as stories.
 
-use super::super::agreement::Observation;
-use super::super::recording::{Event, Line};
 use super::against::against;
 use super::story::{Story, What};
 use super::traced::Kept;
+use crate::agreement::Observation;
+use crate::recording::{Event, Line};
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::{Occasion, Plan};
 use rebound_sim::valkey::NodeId;

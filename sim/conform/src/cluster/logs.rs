@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::recording::{Event, Failure, Hop, Line, NodeSeen};
 use super::run::Millis;
 use super::story::{Milestone, Story, What, shard};
+use crate::recording::{Event, Failure, Hop, Line, NodeSeen};
 use rebound_sim::valkey::{ElectionReset, HashSlot, VoteRefusal};
 
 /// Lines of logs that begin like this, and what they tell. The texts are those of

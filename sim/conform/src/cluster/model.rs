@@ -7,8 +7,8 @@ use rebound_sim::valkey::{
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::super::as_driven::on_one_machine;
 use super::run::{Mark, Op, Run, Step};
+use crate::as_driven::on_one_machine;
 use rebound_engine::Time;
 use rebound_sim::client::{CommandOutcome, Note as ClientNote};
 use rebound_sim::trace::{Event, Record};

@@ -3,9 +3,9 @@
 
 use serde_json::Value;
 
-use super::super::error::RecordingError;
-use super::super::recording::{Event, Line};
 use super::run::{Mark, Millis, Op, Run, Step};
+use crate::error::RecordingError;
+use crate::recording::{Event, Line};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{ClusterFailover, HashSlot};
 

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::super::error::RecordingError;
-use super::super::recording::{Event, Line};
 use super::run::Millis;
+use crate::error::RecordingError;
+use crate::recording::{Event, Line};
 use rebound_sim::scenario::quoted;
 
 /// What a recording's script comes to.

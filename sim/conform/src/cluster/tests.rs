@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use super::super::recording::Event;
-use super::super::{Agreement, against_model, parse};
 use super::script::Script;
 use super::*;
+use crate::recording::Event;
+use crate::{Agreement, against_model, parse};
 use rebound_sim::valkey::HashSlot;
 
 fn recording() -> Vec<Line> {

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::super::agreement::{Observation, Outcome};
-use super::super::as_driven::on_one_machine;
-use super::super::error::RecordingError;
-use super::super::recording::Line;
 use super::against::{against, distributions};
 use super::recorded::name;
 use super::script::Script;
 use super::story::Story;
 use super::traced::Kept;
+use crate::agreement::{Observation, Outcome};
+use crate::as_driven::on_one_machine;
+use crate::error::RecordingError;
+use crate::recording::Line;
 use rebound_engine::Time;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::{Runner, scenario};

@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use super::super::recording::{Event, Line};
 use super::Stretches;
+use crate::recording::{Event, Line};
 
 /// A command that takes longer than this has waited for something.
 const LONG_MS: f64 = 20.0;

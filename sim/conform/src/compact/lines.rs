@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::super::recording::{Event, Line, Way};
 use super::Stretches;
+use crate::recording::{Event, Line, Way};
 
 /// Beginnings of lines of logs that tell of snapshots on their way from disk to disk, or of a
 /// server that starts: the model's have neither files nor modules.

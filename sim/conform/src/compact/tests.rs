@@ -2,8 +2,8 @@
 
 #![allow(clippy::wildcard_enum_match_arm)]
 
-use super::super::parse;
 use super::*;
+use crate::parse;
 
 /// A recording of two clients that do the same for three seconds, with a failover in it.
 fn recording() -> Vec<Line> {

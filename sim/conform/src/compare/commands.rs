@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::super::agreement::Observation;
-use super::super::clients::{Op, Redirect};
-use super::super::replay::OpReplies;
 use super::{Run, Sides, Tally, not_compared};
+use crate::agreement::Observation;
+use crate::clients::{Op, Redirect};
+use crate::replay::OpReplies;
 use rebound_engine::{Duration, Time};
 
 /// From here on a recorded command waited for the server, beyond all lateness of the recorder.

@@ -1,10 +1,10 @@
 //! What servers are at the end: their roles and links, and how their replication ids and offsets
 //! stand to one another.
 
-use super::super::agreement::Observation;
-use super::super::recording::Event;
-use super::super::script::Act;
 use super::{Run, Sides, Tally, operator, states};
+use crate::agreement::Observation;
+use crate::recording::Event;
+use crate::script::Act;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, ReplId};
 
@@ -88,9 +88,10 @@ pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
         let Some(second) = known.replid2 else {
             continue;
         };
-        let recorded = match second.bytes().all(|b| b == b'0') {
-            true => "none".to_owned(),
-            false => which(&mut recorded_ids, &second),
+        let recorded = if second.bytes().all(|b| b == b'0') {
+            "none".to_owned()
+        } else {
+            which(&mut recorded_ids, &second)
         };
         let model = match &ending.replids.1 {
             None => "none".to_owned(),

@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use super::super::agreement::Observation;
-use super::super::evidence::openers;
-use super::super::recording::{Event, Line};
-use super::super::replies;
-use super::super::talk::{self, Talk, first_word};
 use super::{Run, Sides, Tally, not_compared};
+use crate::agreement::Observation;
 use crate::bench::WireEvent;
+use crate::evidence::openers;
+use crate::recording::{Event, Line};
+use crate::replies;
+use crate::talk::{self, Talk, first_word};
 use rebound_engine::Time;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 

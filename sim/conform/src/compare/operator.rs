@@ -1,10 +1,10 @@
 //! The operator's replies, and whether what the script waited for came.
 
-use super::super::agreement::Observation;
-use super::super::recording::{Event, Line};
-use super::super::replies;
-use super::super::script::{Act, What, instant};
 use super::{Run, Sides, Tally, not_compared};
+use crate::agreement::Observation;
+use crate::recording::{Event, Line};
+use crate::replies;
+use crate::script::{Act, What, instant};
 use rebound_engine::Time;
 use serde_json::Value;
 

@@ -7,9 +7,9 @@
 //! replica takes up to a second and as long as its acknowledgement takes; where the recording does
 //! not show when the replica acknowledges of itself, anything up to [`SECOND`] is right.
 
-use super::super::agreement::Observation;
-use super::super::milestones::{Mark, Milestone};
 use super::{Run, Sides, Tally, not_compared};
+use crate::agreement::Observation;
+use crate::milestones::{Mark, Milestone};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
@@ -113,9 +113,10 @@ fn durations(sides: &Sides<'_>, run: &Run, tally: &mut Tally) {
             tally.compared += 1;
             let shown = one.name != "waiting for sync" || acknowledges(sides);
             let (least, most) = (one.length.min(other.length), one.length.max(other.length));
-            let bound = match shown {
-                true => least + Duration(least.0 / 10) + SPREAD + sides.lag(),
-                false => SECOND + SPREAD + sides.lag(),
+            let bound = if shown {
+                least + Duration(least.0 / 10) + SPREAD + sides.lag()
+            } else {
+                SECOND + SPREAD + sides.lag()
             };
             if most > bound {
                 let text =

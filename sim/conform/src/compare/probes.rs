@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use super::super::agreement::Observation;
-use super::super::clients::Probe;
-use super::super::replay::ProbeReplies;
 use super::commands::reply_came_in_phase;
 use super::{Run, Sides, Tally, not_compared};
+use crate::agreement::Observation;
+use crate::clients::Probe;
+use crate::replay::ProbeReplies;
 use rebound_engine::Time;
 
 /// Facts of connections that no run of the model has done like the recording yet: a place among

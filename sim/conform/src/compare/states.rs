@@ -2,11 +2,11 @@
 //! what it shows must be in the model in this order, and what lasts in the model must be in the
 //! recording.
 
-use super::super::agreement::Observation;
-use super::super::recording::{Event, Line};
-use super::super::replies::NodeState;
-use super::super::script::instant;
 use super::{Run, Sides, Tally};
+use crate::agreement::Observation;
+use crate::recording::{Event, Line};
+use crate::replies::NodeState;
+use crate::script::instant;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverState, Role};
 
@@ -120,9 +120,10 @@ fn align(
     for r in (0..rows).rev() {
         for m in (0..columns).rev() {
             let skip = best[r + 1][m].max(best[r][m + 1]);
-            let taken = match recorded[r].1 == model[m].1 {
-                true => best[r + 1][m + 1] + 1 + u32::from(lasting(m)),
-                false => 0,
+            let taken = if recorded[r].1 == model[m].1 {
+                best[r + 1][m + 1] + 1 + u32::from(lasting(m))
+            } else {
+                0
             };
             best[r][m] = skip.max(taken);
         }

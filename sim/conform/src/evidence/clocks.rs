@@ -1,9 +1,9 @@
 //! A server's clock: when its `serverCron` runs, as what it says to its primary shows.
 
-use super::super::members::Members;
-use super::super::recording::{Event, Line, Way};
-use super::super::script::instant;
 use super::{GETACK, Stop, openers, seen_by_proxy};
+use crate::members::Members;
+use crate::recording::{Event, Line, Way};
+use crate::script::instant;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, Persistence};
 
@@ -121,9 +121,10 @@ fn persistence(recording: &[Line], members: &Members, of: NodeId) -> Persistence
         let of_later = members.node(&line.who) == Some(of) && instant(line.t) > died;
         of_later && matches!(&line.event, Event::Log { line } if line.starts_with("DB loaded from"))
     });
-    match loaded {
-        true => Persistence::LastSync,
-        false => Persistence::None,
+    if loaded {
+        Persistence::LastSync
+    } else {
+        Persistence::None
     }
 }
 
@@ -164,9 +165,10 @@ fn before_stop(tick: Time, stop: &Stop) -> Time {
 fn in_step(tick: Time, again: Time) -> Time {
     let period = Duration::millis(100).0;
     let off = (tick.0 + period - again.0 % period) % period;
-    match off > period / 2 {
-        true => Time(tick.0 + period - off),
-        false => Time(tick.0 - off),
+    if off > period / 2 {
+        Time(tick.0 + period - off)
+    } else {
+        Time(tick.0 - off)
     }
 }
 

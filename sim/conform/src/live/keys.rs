@@ -109,18 +109,20 @@ impl Written {
 
     /// Reads all keys that clients have set, and says what each node has kept.
     pub async fn read(&self, stage: &Stage) -> Vec<Kept> {
-        let keys: BTreeSet<u32> = match operator_removes(&stage.plan) {
-            true => BTreeSet::new(),
-            false => self.sets.values().map(|set| set.key).collect(),
+        let keys: BTreeSet<u32> = if operator_removes(&stage.plan) {
+            BTreeSet::new()
+        } else {
+            self.sets.values().map(|set| set.key).collect()
         };
         let mut nodes = Vec::new();
         for node in stage.ids() {
             let runs = stage.node(node).server.borrow_mut().runs();
             let asked = tokio::time::timeout(PATIENCE, values(stage, node, &keys));
-            let values = match runs {
+            let values = if runs {
                 // Who does not answer has lost nothing for certain.
-                true => asked.await.ok().and_then(Result::ok).unwrap_or_default(),
-                false => Values::new(),
+                asked.await.ok().and_then(Result::ok).unwrap_or_default()
+            } else {
+                Values::new()
             };
             let primary = stage.node(node).belief.get().role == Role::Primary;
             nodes.push((self.kept(&values), primary, runs));

@@ -105,10 +105,11 @@ async fn ready(
     if replicas > 0 && field(&info, "master_repl_offset") == Some("0") {
         // The model's nodes have written before; 9.1 would begin an empty stream with a PING of its
         // own, perhaps in the middle of the run.
-        let written = match in_cluster {
+        let written = if in_cluster {
             // There messages go by the bus.
-            true => "FLUSHALL",
-            false => "PUBLISH rebound begins",
+            "FLUSHALL"
+        } else {
+            "PUBLISH rebound begins"
         };
         line.as_mut()?.say(written).await.ok()?;
         return Some(false);
@@ -131,9 +132,10 @@ async fn sees_all(stage: &Stage, node: NodeId, line: &mut Line) -> Option<bool> 
         .filter(|other| cluster.are_acquainted(node, *other));
     let as_planned = known.all(|other| {
         let root = stage.plan.root_of(other);
-        let (role, primary) = match root == other {
-            true => ("master", "-".to_owned()),
-            false => ("slave", letter(root)),
+        let (role, primary) = if root == other {
+            ("master", "-".to_owned())
+        } else {
+            ("slave", letter(root))
         };
         let seen = seen.get(&letter(other));
         seen.is_some_and(|NodeSeen(flags, its, _, link, _)| {

@@ -291,9 +291,10 @@ impl Script {
                 if hit.is_empty() {
                     continue;
                 }
-                let whose = match hit.len() == others().count() {
-                    true => vec![None],
-                    false => hit.into_iter().map(Some).collect(),
+                let whose = if hit.len() == others().count() {
+                    vec![None]
+                } else {
+                    hit.into_iter().map(Some).collect()
                 };
                 for from in whose {
                     if let Some(event) = said_of(fault, begins, from.map(letter)) {
@@ -322,9 +323,10 @@ fn said_of(fault: PathFault, begins: bool, from: Option<String>) -> Option<LineE
             })
         }
         PathFault::Spike(extra) => {
-            let ms = match begins {
-                true => extra.as_nanos() as f64 / 1e6,
-                false => 0.0,
+            let ms = if begins {
+                extra.as_nanos() as f64 / 1e6
+            } else {
+                0.0
             };
             Some(LineEvent::PxDelay { ms, from })
         }

@@ -84,13 +84,14 @@ fn configuration(
     };
     let ports = sentinels[usize::from(id.0)];
     let from = ports.from.unwrap_or(Ipv4Addr::LOCALHOST);
-    let mut lines = match binary.is_at_least(7, 0) {
-        true => vec![
+    let mut lines = if binary.is_at_least(7, 0) {
+        vec![
             "bind 127.0.0.1".to_owned(),
             format!("bind-source-addr {from}"),
-        ],
+        ]
+    } else {
         // It dials from the first address on which it listens.
-        false => vec![format!("bind {from} 127.0.0.1")],
+        vec![format!("bind {from} 127.0.0.1")]
     };
     lines.extend([
         format!("port {}", ports.own),

@@ -101,9 +101,10 @@ pub(super) fn logged(text: &str) -> Option<ClusterEvent> {
 /// longer, at the latest, so that no two primaries are seen that there have not been: its time has
 /// whole milliseconds, and the rest is cut off.
 pub(super) fn written(what: &ClusterEvent, ago: Duration) -> Duration {
-    let cut_off = match matches!(what, ClusterEvent::ManualFailoverEnded { .. }) {
-        true => Duration::from_millis(1),
-        false => Duration::ZERO,
+    let cut_off = if matches!(what, ClusterEvent::ManualFailoverEnded { .. }) {
+        Duration::from_millis(1)
+    } else {
+        Duration::ZERO
     };
     ago.saturating_sub(cut_off)
 }

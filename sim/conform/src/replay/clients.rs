@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::clients::Redirect;
-use super::super::replies;
-use super::super::time_map::TimeMap;
 use super::{Pace, Plan, Shift};
 use crate::bench::{Bench, Client};
+use crate::clients::Redirect;
+use crate::replies;
+use crate::time_map::TimeMap;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{CommandKind, NodeId, Reply};
 

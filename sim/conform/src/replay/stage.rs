@@ -1,11 +1,11 @@
 //! The script's side of a replay: the bench and the operator.
 
-use super::super::evidence::{Path, second};
-use super::super::recording::Way;
-use super::super::replies;
-use super::super::script::{Act, Step, Wait, What};
 use super::{Plan, Talks, is_met};
 use crate::bench::{Bench, Client};
+use crate::evidence::{Path, second};
+use crate::recording::Way;
+use crate::replies;
+use crate::script::{Act, Step, Wait, What};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{Clock, Command, NodeId, ReplId, Reply};
 

@@ -104,9 +104,10 @@ pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
         if 2 * seen.len() < recorded.len() {
             return None;
         }
-        let by_chance = match shown.is_empty() {
-            true => 0.0,
-            false => differ_by_chance(&seen, &shown, SLACK),
+        let by_chance = if shown.is_empty() {
+            0.0
+        } else {
+            differ_by_chance(&seen, &shown, SLACK)
         };
         let told = |times: &[Millis]| {
             let mut sorted = times.to_vec();

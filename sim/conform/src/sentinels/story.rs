@@ -193,9 +193,10 @@ impl Story {
             _ => "the other replica",
         };
         let told = |said: &Said| {
-            let by = match leaders.contains(said.by.as_str()) {
-                true => "the leader",
-                false => "another Sentinel",
+            let by = if leaders.contains(said.by.as_str()) {
+                "the leader"
+            } else {
+                "another Sentinel"
             };
             let key = format!("{by}: {} {}", said.what.name(), whom(said));
             let nth = times.entry((said.by.clone(), key.clone())).or_default();

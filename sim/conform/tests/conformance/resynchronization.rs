@@ -32,9 +32,10 @@ fn from_9_0_on_a_full_resynchronization_ends_with_the_cron() {
         bench.start(B);
         bench.advance(Duration::millis(950));
         let by_the_cron = matches!(version, "9.0" | "9.1");
-        let expected = match by_the_cron {
-            true => LinkState::Sync,
-            false => LinkState::Up,
+        let expected = if by_the_cron {
+            LinkState::Sync
+        } else {
+            LinkState::Up
         };
         assert_eq!(link(&bench, B), expected, "{version}");
         // It counts as online all the while.
@@ -143,10 +144,11 @@ fn a_replica_whose_stream_a_pause_holds_asks_for_everything_when_its_link_breaks
                 bench.ask(client, set);
             }
             bench.cut(B, A);
-            let expected = match held {
-                false => LinkState::Up,
+            let expected = if held {
                 // It waits for the snapshot.
-                true => LinkState::Down,
+                LinkState::Down
+            } else {
+                LinkState::Up
             };
             assert_eq!(link(&bench, B), expected, "{version}, held: {held}");
             bench.advance(Duration::secs(7));

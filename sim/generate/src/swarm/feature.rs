@@ -113,9 +113,10 @@ impl Feature {
             self,
             Feature::Fault(_) | Feature::Partition | Feature::SentinelFault
         );
-        match is_fault {
-            true => plan.limits.heal_at.nanos(),
-            false => plan.limits.load_until.nanos(),
+        if is_fault {
+            plan.limits.heal_at.nanos()
+        } else {
+            plan.limits.load_until.nanos()
         }
     }
 

@@ -112,9 +112,10 @@ impl Swarm {
         let thing = |_| {
             let feature = *draw.entry(&features);
             let any_time = draw.between(0, feature.end(&self.plan) / 1_000) * 1_000;
-            let step = match self.steps.is_empty() {
-                true => any_time,
-                false => *draw.entry(&self.steps),
+            let step = if self.steps.is_empty() {
+                any_time
+            } else {
+                *draw.entry(&self.steps)
             };
             let node = *draw.entry(&nodes);
             scene.about[0] = Some(node);

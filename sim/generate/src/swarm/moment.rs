@@ -45,9 +45,10 @@ impl Moment {
     /// A little before or after a step.
     pub(super) fn near(step: u64, draw: &mut Draw) -> Moment {
         let distance = soon(draw);
-        Moment::at(match draw.once_in(4) {
-            true => step.saturating_sub(distance),
-            false => step + distance,
+        Moment::at(if draw.once_in(4) {
+            step.saturating_sub(distance)
+        } else {
+            step + distance
         })
     }
 
@@ -146,10 +147,7 @@ fn when(plan: &Plan, trigger: Trigger) -> Value {
 
 /// Usually at once.
 fn at_once_or_soon(draw: &mut Draw) -> u64 {
-    match draw.once_in(4) {
-        true => soon(draw),
-        false => 0,
-    }
+    if draw.once_in(4) { soon(draw) } else { 0 }
 }
 
 /// From 16 µs, which is less than a message takes, to half a second.

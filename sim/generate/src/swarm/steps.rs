@@ -67,9 +67,10 @@ impl Stage<'_> {
             Feature::ConfigSet => self.config_set(draw),
             Feature::Shutdown => self.shutdown(draw),
             Feature::SentinelFault => {
-                let who = match draw.once_in(2) {
-                    true => "sentinel/leader".to_owned(),
-                    false => self.sentinel(draw),
+                let who = if draw.once_in(2) {
+                    "sentinel/leader".to_owned()
+                } else {
+                    self.sentinel(draw)
                 };
                 let kind = draw.one_of(&["pause", "crash", "host_down"]);
                 let (action, length) = fault_of(kind, &who, Default::default(), draw);
@@ -78,9 +79,10 @@ impl Stage<'_> {
             Feature::SentinelFailover => {
                 let sentinels = self.plan.sentinel.as_ref();
                 let can = sentinels.is_some_and(|all| all.config.release.coordinates());
-                let how = match can && draw.once_in(2) {
-                    true => "coordinated",
-                    false => "classic",
+                let how = if can && draw.once_in(2) {
+                    "coordinated"
+                } else {
+                    "classic"
                 };
                 vec![Step::new(json!({"sentinel": {"failover": how}}))]
             }
@@ -124,9 +126,10 @@ impl Stage<'_> {
     /// outlast its time-outs, whatever these are.
     fn length(&self, draw: &mut Draw) -> u64 {
         let tenths = self.plan.limits.heal_at.nanos() / 100_000_000;
-        match tenths > 1 && draw.once_in(2) {
-            true => draw.between(1, tenths * 2 / 3) * 100_000_000,
-            false => long(draw),
+        if tenths > 1 && draw.once_in(2) {
+            draw.between(1, tenths * 2 / 3) * 100_000_000
+        } else {
+            long(draw)
         }
     }
 
@@ -148,9 +151,10 @@ impl Stage<'_> {
         if fields.get("from").is_some() && draw.once_in(3) {
             fields["both_ways"] = json!(true);
         }
-        match kind == "crash" && draw.once_in(3) {
-            true => Step::new(action),
-            false => Step::new(action).lasting(length, self.length(draw)),
+        if kind == "crash" && draw.once_in(3) {
+            Step::new(action)
+        } else {
+            Step::new(action).lasting(length, self.length(draw))
         }
     }
 
@@ -177,9 +181,10 @@ impl Stage<'_> {
                 group["start"] = json!(self.name(self.node));
             }
             // Some hit a window of a millisecond, others stay for seconds.
-            let think = match draw.once_in(2) {
-                true => 100_000,
-                false => 4 * soon(draw),
+            let think = if draw.once_in(2) {
+                100_000
+            } else {
+                4 * soon(draw)
             };
             group["workload"]["pace"] = json!({"closed": {"workers": 1, "think": written(think)}});
             Step::new(group).after(draw.between(0, 2) * think)
@@ -210,13 +215,12 @@ impl Stage<'_> {
     fn switch_over(&self, draw: &mut Draw) -> Vec<Step> {
         let (old, new) = self.shard(draw);
         let follows = format!("REPLICAOF {}", self.address(new));
-        let demotes = match draw.once_in(3) {
+        let demotes = if draw.once_in(3) {
             // A careful operator waits for the replicas first. `WAIT` is about one's own writes.
-            true => {
-                let wait = format!("WAIT {} 5000", self.plan.nodes.len() - 1);
-                commands(self.name(old), &["SET 999 x", &wait, &follows])
-            }
-            false => self.run(old, &follows),
+            let wait = format!("WAIT {} 5000", self.plan.nodes.len() - 1);
+            commands(self.name(old), &["SET 999 x", &wait, &follows])
+        } else {
+            self.run(old, &follows)
         };
         let mut steps = vec![self.run(new, "REPLICAOF NO ONE"), demotes];
         if draw.once_in(2) {
@@ -307,9 +311,10 @@ impl Stage<'_> {
     fn shutdown(&self, draw: &mut Draw) -> Vec<Step> {
         let node = self.name(self.node);
         let how = draw.one_of(&["SHUTDOWN", "SHUTDOWN NOSAVE", "SHUTDOWN NOW"]);
-        let mut steps = match draw.once_in(2) {
-            true => vec![commands(node, &["CONFIG REWRITE", how])],
-            false => vec![commands(node, &[how])],
+        let mut steps = if draw.once_in(2) {
+            vec![commands(node, &["CONFIG REWRITE", how])]
+        } else {
+            vec![commands(node, &[how])]
         };
         if !draw.once_in(4) {
             steps.push(Step::new(json!({"restart": {"node": node}})).after(long(draw)));

@@ -122,9 +122,10 @@ impl Check for DuplicateWrite {
 }
 
 fn cause(all: &[Repeated]) -> Cause {
-    match all.iter().any(|one| one.changed) {
-        true => Cause::EffectAgain,
-        false => Cause::NoEffect,
+    if all.iter().any(|one| one.changed) {
+        Cause::EffectAgain
+    } else {
+        Cause::NoEffect
     }
 }
 
@@ -184,9 +185,9 @@ impl DuplicateWrite {
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::{plan, write};
-    use super::super::{CheckId, Checks};
     use super::*;
+    use crate::check::testing::{plan, write};
+    use crate::check::{CheckId, Checks};
     use rebound_net::HostId;
 
     fn repeated(number: u32) -> Event {

@@ -89,9 +89,10 @@ impl Elections<'_> {
             1 => "1 vote".to_owned(),
             votes => format!("{votes} votes"),
         };
-        let refused = match refused.is_empty() {
-            true => String::new(),
-            false => format!(", refused by {}", listed(&refused)),
+        let refused = if refused.is_empty() {
+            String::new()
+        } else {
+            format!(", refused by {}", listed(&refused))
         };
         format!("did not win the election of epoch {epoch}: {votes}{refused}")
     }

@@ -235,9 +235,9 @@ impl Listener {
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::served;
-    use super::super::{CheckId, Checks};
     use super::*;
+    use crate::check::testing::served;
+    use crate::check::{CheckId, Checks};
     use crate::client::{Saw, WriteRange};
 
     fn at(millis: u64) -> Time {

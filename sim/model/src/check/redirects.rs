@@ -212,9 +212,10 @@ impl<'a> Redirects<'a> {
         let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
         let since = self.issued.unwrap_or(first);
         let changes: Vec<Moment> = self.known.chronicle.changes(since, last).copied().collect();
-        match changes.is_empty() {
-            true => Why::ReplicaChain,
-            false => Why::RoleChanges(changes),
+        if changes.is_empty() {
+            Why::ReplicaChain
+        } else {
+            Why::RoleChanges(changes)
         }
     }
 
@@ -229,9 +230,10 @@ impl<'a> Redirects<'a> {
             return Why::OwnersDisagree(slot, one.from, other.from);
         }
         let mut by_hand = self.plan.operators_commands();
-        match by_hand.any(|command| matches!(command, Command::ClusterSetSlot(..))) {
-            true => Why::SetSlot(slot),
-            false => self.who_was_wrong(slot),
+        if by_hand.any(|command| matches!(command, Command::ClusterSetSlot(..))) {
+            Why::SetSlot(slot)
+        } else {
+            self.who_was_wrong(slot)
         }
     }
 

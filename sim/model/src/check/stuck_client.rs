@@ -35,12 +35,13 @@ impl StuckClient {
             let (within, healed_at) = (self.within, self.healed_at);
             findings.harmed(Cause::EndedLate, command.0);
             findings.add(Cause::EndedLate, || {
-                    let why = match issued_at < healed_at {
-                        true => format!(
+                    let why = if issued_at < healed_at {
+format!(
                             "It took {took}, and {waited} of that after the fault phase ended, at {healed_at}; {within} is allowed."
-                        ),
-                        false => format!("It took {took}; {within} is allowed."),
-                    };
+                        )
+} else {
+format!("It took {took}; {within} is allowed.")
+};
                     Found::of_command(Cause::EndedLate, now, command, why).during(issued_at, now)
                 });
         }
@@ -75,9 +76,10 @@ impl Check for StuckClient {
     fn end(&mut self, ending: &Ending<'_>, known: &Known, findings: &mut Findings) {
         for unfinished in &ending.unfinished {
             let waited = ending.at.since(unfinished.issued_at.max(ending.healed_at));
-            let after = match unfinished.issued_at < ending.healed_at {
-                true => "the fault phase ended",
-                false => "that",
+            let after = if unfinished.issued_at < ending.healed_at {
+                "the fault phase ended"
+            } else {
+                "that"
             };
             let cause = cause(unfinished.waits);
             findings.harmed(cause, unfinished.command.0);

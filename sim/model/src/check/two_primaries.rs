@@ -159,9 +159,10 @@ impl TwoPrimaries {
         };
         findings.add(cause, || {
             let names: Vec<&str> = all.iter().map(|node| self.plan.node_name(*node)).collect();
-            let how = match together.most == all.len() {
-                true => "were primaries at the same time".to_owned(),
-                false => format!("were primaries, {} at a time,", together.most),
+            let how = if together.most == all.len() {
+                "were primaries at the same time".to_owned()
+            } else {
+                format!("were primaries, {} at a time,", together.most)
             };
             let why = format!(
                 "{} {how} for {lasted}, until {until}. {}",

@@ -87,9 +87,10 @@ impl UndoneMigration {
                 (self.taken.iter().rev()).find(|taken| taken.by == node && taken.slots == slots)
         {
             let own = shards.of(taken.from) == shards.of(peer);
-            let cause = match own {
-                true => Cause::BackToSource,
-                false => Cause::ToAnotherShard,
+            let cause = if own {
+                Cause::BackToSource
+            } else {
+                Cause::ToAnotherShard
             };
             findings.add(cause, || {
                 let name = |node| self.plan.node_name(node);

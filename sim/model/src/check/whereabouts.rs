@@ -44,10 +44,13 @@ impl Whereabouts<'_> {
             Some((_, _, Fact::Died)) => Cause::Crash,
             Some((_, _, Fact::NeverHad)) => Cause::TwoHistories,
             Some((_, _, Fact::Promoted { by_force: Some(_) })) => Cause::Force,
-            Some((at, _, Fact::Promoted { by_force: None })) => match self.died_before(at) {
-                true => Cause::Crash,
-                false => Cause::Promotion,
-            },
+            Some((at, _, Fact::Promoted { by_force: None })) => {
+                if self.died_before(at) {
+                    Cause::Crash
+                } else {
+                    Cause::Promotion
+                }
+            }
             Some((_, _, Fact::Keeps)) | None => Cause::Unseen,
         }
     }
@@ -148,11 +151,12 @@ impl Whereabouts<'_> {
             return None;
         }
         let at = self.known.chronicle.of(id).next_back()?.at;
-        let fact = match at <= self.at {
-            true => Fact::NeverHad,
-            false => Fact::Promoted {
+        let fact = if at <= self.at {
+            Fact::NeverHad
+        } else {
+            Fact::Promoted {
                 by_force: self.became(Became::Forced, at),
-            },
+            }
         };
         Some((at, fact))
     }

@@ -314,9 +314,9 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::presets::policy;
-    use super::super::workload::Mix;
     use super::*;
+    use crate::client::presets::policy;
+    use crate::client::workload::Mix;
 
     fn rejects(change: impl FnOnce(&mut Policy, &mut Workload), named: &str) {
         let mut policy = policy("warm").expect("known");

@@ -37,7 +37,7 @@ impl Plan {
 
 #[cfg(test)]
 mod tests {
-    use super::super::parse;
+    use crate::scenario::parse;
     use crate::valkey::Behaviour;
 
     fn told(rest: &str, behaviour: &str) -> Option<String> {

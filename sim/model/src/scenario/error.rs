@@ -145,10 +145,13 @@ fn wrong_type(text: &str) -> Option<String> {
         "sequence" => "a list".to_owned(),
         "null" => "null".to_owned(),
         // serde would read an object's fields from a list, too, if there were enough of them.
-        length if length.parse::<usize>().is_ok() => match expected.contains("tuple") {
-            true => format!("a list of length {length}"),
-            false => "a list".to_owned(),
-        },
+        length if length.parse::<usize>().is_ok() => {
+            if expected.contains("tuple") {
+                format!("a list of length {length}")
+            } else {
+                "a list".to_owned()
+            }
+        }
         other => shorten_in_quotes(other),
     };
     let range = |max: u64| format!("a whole number from 0 to {max}");

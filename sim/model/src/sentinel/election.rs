@@ -31,9 +31,10 @@ impl Sentinel {
             return;
         }
         self.objectively_down = down;
-        let what = match down {
-            true => Note::ObjectivelyDown,
-            false => Note::ObjectivelyUp,
+        let what = if down {
+            Note::ObjectivelyDown
+        } else {
+            Note::ObjectivelyUp
         };
         self.tell(what, Party::Node(self.primary), ctx);
     }

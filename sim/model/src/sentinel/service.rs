@@ -71,9 +71,10 @@ impl Sentinel {
             what,
             primary: self.primary,
             about,
-            number: match what == Note::ObjectivelyDown {
-                true => self.finding_down(),
-                false => self.epoch,
+            number: if what == Note::ObjectivelyDown {
+                self.finding_down()
+            } else {
+                self.epoch
             },
         });
         let peers = self.subscribers.of(EVENTS).map(|slot| PeerSlot(slot.0));

@@ -83,9 +83,10 @@ impl AddressBook {
             });
             self.entries.len() - 1
         });
-        match place < MOST {
-            true => Ok(Addr(place as u16)),
-            false => Err(format!("more than {MOST} addresses")),
+        if place < MOST {
+            Ok(Addr(place as u16))
+        } else {
+            Err(format!("more than {MOST} addresses"))
         }
     }
 

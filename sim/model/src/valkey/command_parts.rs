@@ -164,9 +164,9 @@ impl Command {
 
 #[cfg(test)]
 mod tests {
-    use super::super::command_table::Writes;
-    use super::super::script::Script;
     use super::*;
+    use crate::valkey::command_table::Writes;
+    use crate::valkey::script::Script;
 
     #[test]
     fn keys_follow_one_another() {

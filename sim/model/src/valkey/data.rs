@@ -110,9 +110,10 @@ impl Data {
 
     /// Bytes that it takes. An element of a list is one of the writes, of which the run has so many.
     pub(crate) fn memory(&self) -> u64 {
-        let elements = match self.lists.is_empty() {
-            true => 0,
-            false => self.applied.len() * 64,
+        let elements = if self.lists.is_empty() {
+            0
+        } else {
+            self.applied.len() * 64
         };
         memory::of_list::<Value>(self.values.len())
             + memory::of_list::<(u32, Value)>(self.named.len())

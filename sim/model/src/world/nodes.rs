@@ -340,9 +340,10 @@ impl Session<'_> {
             effects: &mut state.node_effects,
         };
         let interrupted = std::mem::take(&mut node.interrupted);
-        let mut takes = match interrupted {
-            false => node.server.turn(&mut turn),
-            true => node.server.turn_without_input(&mut turn),
+        let mut takes = if interrupted {
+            node.server.turn_without_input(&mut turn)
+        } else {
+            node.server.turn(&mut turn)
         };
         for factor in &node.slowed {
             takes = takes.times(u64::from(*factor));

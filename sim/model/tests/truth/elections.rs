@@ -115,9 +115,10 @@ pub const SENTENCES: &[Sentence] = &[
         r"{b} (?P<now>won the election of|gave itself) epoch {e}, though {a} had (?P<had>won it|given itself that epoch) at {t}\.",
         |c| {
             let epoch = c.number("e")?;
-            let gets = |is: &ClusterEvent, won| match won {
-                true => *is == ClusterEvent::ElectionWon { epoch },
-                false => {
+            let gets = |is: &ClusterEvent, won| {
+                if won {
+                    *is == ClusterEvent::ElectionWon { epoch }
+                } else {
                     matches!(is, ClusterEvent::EpochTaken { epoch: taken, .. } if *taken == epoch)
                 }
             };

@@ -87,9 +87,10 @@ impl<O: Outside> Bridge<'_, O> {
         let is_full = self.is_full();
         let (mut call, spec) = self.call_of(id, server);
         let before = call.client.mode.clone();
-        let answer = match is_full {
-            true => Err(Halt::out_of_memory()),
-            false => act(&mut call, spec.expect("it was admitted")),
+        let answer = if is_full {
+            Err(Halt::out_of_memory())
+        } else {
+            act(&mut call, spec.expect("it was admitted"))
         };
         let mode = Some(call.client.mode.clone()).filter(|mode| *mode != before);
         self.prepared.entry(id).or_default().mode.clone_from(&mode);

@@ -124,15 +124,13 @@ pub(super) fn nodes(call: &mut Call, node: &mut Node) -> Answer {
             member.epoch,
             if member.connected { "" } else { "dis" },
         );
-        text.extend(
-            member
-                .slots
-                .iter()
-                .map(|slots| match slots.first == slots.last {
-                    true => format!(" {}", slots.first.0),
-                    false => format!(" {slots}"),
-                }),
-        );
+        text.extend(member.slots.iter().map(|slots| {
+            if slots.first == slots.last {
+                format!(" {}", slots.first.0)
+            } else {
+                format!(" {slots}")
+            }
+        }));
         if member.node == myself {
             for (arrow, moving) in [("->-", &survey.migrating), ("-<-", &survey.importing)] {
                 for (slot, other) in moving {

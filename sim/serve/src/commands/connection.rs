@@ -72,11 +72,12 @@ impl Call<'_> {
 
 /// `validateClientAttr`. An empty one removes what was there.
 fn attribute(what: &str, value: &Word) -> Result<Option<Word>, Halt> {
-    match value.iter().all(u8::is_ascii_graphic) {
-        true => Ok((!value.is_empty()).then(|| value.clone())),
-        false => Err(Halt::err(format!(
+    if value.iter().all(u8::is_ascii_graphic) {
+        Ok((!value.is_empty()).then(|| value.clone()))
+    } else {
+        Err(Halt::err(format!(
             "{what} cannot contain spaces, newlines or special characters."
-        ))),
+        )))
     }
 }
 
@@ -164,9 +165,10 @@ pub(super) fn ping(call: &mut Call) -> Answer {
     let echo = call.words.get(1).cloned().map(Frame::Bulk);
     let mode = &call.client.mode;
     Ok(
-        match mode.is_subscriber() && mode.protocol == Protocol::Resp2 {
-            true => Frame::array([Frame::text("pong"), echo.unwrap_or(Frame::text(""))]),
-            false => echo.unwrap_or(Frame::Status("PONG")),
+        if mode.is_subscriber() && mode.protocol == Protocol::Resp2 {
+            Frame::array([Frame::text("pong"), echo.unwrap_or(Frame::text(""))])
+        } else {
+            echo.unwrap_or(Frame::Status("PONG"))
         },
     )
 }
@@ -246,8 +248,9 @@ pub(super) fn info(call: &mut Call) -> Answer {
 }
 
 pub(super) fn capa(call: &mut Call, node: &mut Node) -> Answer {
-    match call.words[2..].iter().any(|name| name.is("redirect")) {
-        true => native(node, Command::ClientCapa),
-        false => native(node, Command::ClientCapaUnknown),
+    if call.words[2..].iter().any(|name| name.is("redirect")) {
+        native(node, Command::ClientCapa)
+    } else {
+        native(node, Command::ClientCapaUnknown)
     }
 }

@@ -36,13 +36,14 @@ impl Call<'_> {
 
     pub(super) fn server_section(&self, run_id: &str, port: u16) -> Section {
         let (base, version) = (self.server.behaviour.base, self.version());
-        let mut lines = match base < Base::V7_2_7 {
-            true => vec![format!("redis_version:{version}")],
-            false => vec![
+        let mut lines = if base < Base::V7_2_7 {
+            vec![format!("redis_version:{version}")]
+        } else {
+            vec![
                 "redis_version:7.2.4".to_owned(),
                 "server_name:valkey".to_owned(),
                 format!("valkey_version:{version}"),
-            ],
+            ]
         };
         let prefix = if base < Base::V8_0_0Rc1 {
             "redis"

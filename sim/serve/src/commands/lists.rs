@@ -19,9 +19,10 @@ enum End {
 impl End {
     /// As a command's name says: `LPUSH`, `BRPOP`.
     fn of(call: &Call) -> End {
-        match call.words[0].keyword().contains('l') {
-            true => End::Left,
-            false => End::Right,
+        if call.words[0].keyword().contains('l') {
+            End::Left
+        } else {
+            End::Right
         }
     }
 
@@ -135,9 +136,10 @@ pub(super) fn blocking_pop(call: &mut Call, node: &mut Node) -> Answer {
             return Ok(Frame::array([key.clone(), element].map(Frame::Bulk)));
         }
     }
-    match node.may_block() {
-        true => block(call, keys, timeout_ms),
-        false => Ok(Frame::NullArray),
+    if node.may_block() {
+        block(call, keys, timeout_ms)
+    } else {
+        Ok(Frame::NullArray)
     }
 }
 

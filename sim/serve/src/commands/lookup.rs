@@ -106,9 +106,10 @@ impl Call<'_> {
             let Some(second) = arguments.first() else {
                 return Halt::Refused(ErrorKind::Arity, wrong_arity(&name.keyword()));
             };
-            let problem = match is_6_2 {
-                true => "Unknown subcommand or wrong number of arguments for",
-                false => "unknown subcommand",
+            let problem = if is_6_2 {
+                "Unknown subcommand or wrong number of arguments for"
+            } else {
+                "unknown subcommand"
             };
             let text = format!("ERR {problem} '{}'. Try {what} HELP.", second.quoted());
             what = format!("{what} {second}").to_ascii_uppercase();

@@ -30,9 +30,10 @@ pub(super) fn parse(source: &[u8]) -> Option<Vec<Expression>> {
     let source = str::from_utf8(source)
         .ok()
         .filter(|text| text.len() <= LONGEST)?;
-    let rest = match source.starts_with("#!lua") {
-        true => source.split_once('\n')?.1,
-        false => source,
+    let rest = if source.starts_with("#!lua") {
+        source.split_once('\n')?.1
+    } else {
+        source
     };
     let (mut parser, mut statements) = (Parser { source, rest }, Vec::new());
     while !parser.eat("return") && !parser.rest.is_empty() {
@@ -40,9 +41,10 @@ pub(super) fn parse(source: &[u8]) -> Option<Vec<Expression>> {
         statements.push(statement.filter(|it| matches!(it, Expression::Call { .. }))?);
         parser.eat(";");
     }
-    statements.push(match parser.rest.trim().is_empty() {
-        true => Expression::Nil,
-        false => parser.expression(0)?,
+    statements.push(if parser.rest.trim().is_empty() {
+        Expression::Nil
+    } else {
+        parser.expression(0)?
     });
     parser.eat(";");
     parser.rest.trim().is_empty().then_some(statements)

@@ -41,9 +41,10 @@ impl Mode {
 
 /// The channels or the patterns, as the command's name says.
 fn subscribed<'a>(call: &'a mut Call) -> &'a mut RedBlackTreeSet<Word> {
-    match call.words[0].keyword().starts_with('p') {
-        true => &mut call.client.mode.patterns,
-        false => &mut call.client.mode.channels,
+    if call.words[0].keyword().starts_with('p') {
+        &mut call.client.mode.patterns
+    } else {
+        &mut call.client.mode.channels
     }
 }
 

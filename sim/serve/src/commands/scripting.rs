@@ -90,16 +90,17 @@ pub(super) fn eval(call: &mut Call, node: &mut Node) -> Answer {
         ));
     };
     let (name, base) = (call.words[0].keyword(), call.server.behaviour.base);
-    let source = match name.contains("sha") {
-        false => call.words[1].clone(),
-        true => cached(call, node, &call.words[1]).ok_or_else(|| {
+    let source = if name.contains("sha") {
+        cached(call, node, &call.words[1]).ok_or_else(|| {
             let advice = if base < Base::V8_0_0Rc1 {
                 " Please use EVAL."
             } else {
                 ""
             };
             Halt::Mistake(format!("NOSCRIPT No matching script.{advice}"))
-        })?,
+        })?
+    } else {
+        call.words[1].clone()
     };
     let (sha, statements) = compile(call, node, &source)?;
     let script = Script {

@@ -120,9 +120,10 @@ fn describe(call: &Call, survey: &Survey, entry: &Watched) -> Frame {
 
 /// `sentinelGetPrimaryByNameOrReplyError`
 fn check_name(call: &Call) -> Result<(), Halt> {
-    match *call.words[2] == *MONITORED.as_bytes() {
-        true => Ok(()),
-        false => Err(Halt::err("No such master with that name")),
+    if *call.words[2] == *MONITORED.as_bytes() {
+        Ok(())
+    } else {
+        Err(Halt::err("No such master with that name"))
     }
 }
 

@@ -37,8 +37,9 @@ pub(super) fn wait(call: &mut Call, node: &mut Node) -> Answer {
             None => return Err(Halt::err("timeout is not an integer or out of range")),
         },
     };
-    match node.may_block() {
-        true => Err(Halt::Deferred(Outcome::Execute(command))),
-        false => native(node, command),
+    if node.may_block() {
+        Err(Halt::Deferred(Outcome::Execute(command)))
+    } else {
+        native(node, command)
     }
 }

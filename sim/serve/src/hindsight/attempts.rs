@@ -128,9 +128,10 @@ fn attempt(transcript: &Transcript, calls: Vec<CallId>, kind: CommandKind) -> At
         (Some((moment, reply)), _) if trouble.is_some() || reply != Reply::Queued => {
             Some((moment, trouble.unwrap_or(Fate::Served)))
         }
-        (_, Some((moment, Closer::Server))) => Some(match connection.is_connected {
-            true => (moment, lost(CommandOutcome::Disconnected)),
-            false => (moment, lost(CommandOutcome::Unreachable)),
+        (_, Some((moment, Closer::Server))) => Some(if connection.is_connected {
+            (moment, lost(CommandOutcome::Disconnected))
+        } else {
+            (moment, lost(CommandOutcome::Unreachable))
         }),
         // Closing the connection is the usual way to end a blocking pop.
         (None, Some((moment, Closer::Client))) if !kind.is_blocking_pop() => {

@@ -97,8 +97,9 @@ pub(crate) fn name(label: &Word) -> String {
     let is_odd = |c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c);
     let name = label.quoted().replace(is_odd, "_");
     // It would be taken for an option, or for a Sentinel.
-    match name.starts_with('-') || name == "sentinel" {
-        true => format!("_{name}"),
-        false => name,
+    if name.starts_with('-') || name == "sentinel" {
+        format!("_{name}")
+    } else {
+        name
     }
 }

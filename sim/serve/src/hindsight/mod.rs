@@ -168,9 +168,10 @@ impl Hindsight {
                 kind,
                 issued_at: issued.at,
                 queued: Duration::ZERO,
-                waits: match connection.is_connected {
-                    true => Waits::Reply(from),
-                    false => Waits::Connection(from),
+                waits: if connection.is_connected {
+                    Waits::Reply(from)
+                } else {
+                    Waits::Connection(from)
                 },
                 over: None,
             });

@@ -1,6 +1,6 @@
 //! What happens in a cluster, in words.
 
-use super::super::words;
+use crate::words;
 use rebound_sim::scenario::Names;
 use rebound_sim::valkey::{
     ClusterEvent, ClusterHealth, ErrorKind, ManualEnd, MigrationStep, NodeId, SlotRange,
@@ -130,9 +130,10 @@ fn go_first(replicas: u64, primaries: u64) -> String {
         _ => Some(format!("replicas of {primaries} failed primaries go first")),
     };
     let parts: Vec<String> = replicas.into_iter().chain(primaries).collect();
-    match parts.is_empty() {
-        true => String::new(),
-        false => format!(": {}", parts.join(", and ")),
+    if parts.is_empty() {
+        String::new()
+    } else {
+        format!(": {}", parts.join(", and "))
     }
 }
 

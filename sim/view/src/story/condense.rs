@@ -311,9 +311,10 @@ impl Condenser {
                 words: format!(
                     "… {} served {} until {}",
                     words::count(quiet.count, "command"),
-                    match quiet.slowest < SLOW {
-                        true => "at once".to_owned(),
-                        false => format!("within {}", quiet.slowest),
+                    if quiet.slowest < SLOW {
+                        "at once".to_owned()
+                    } else {
+                        format!("within {}", quiet.slowest)
                     },
                     quiet.last
                 ),

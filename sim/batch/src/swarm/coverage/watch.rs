@@ -194,9 +194,10 @@ fn carried(message: &Message) -> Carried {
 
 fn asked(request: &Request) -> Carried {
     if let Command::Psync { failover, .. } = request.command {
-        match failover {
-            true => Carried::HandOver,
-            false => Carried::Psync,
+        if failover {
+            Carried::HandOver
+        } else {
+            Carried::Psync
         }
     } else if request.tag.number().is_some() {
         Carried::Command

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::super::history::{CommandRef, Scope, Step};
 use super::operation::{Action, Operation};
+use crate::check::history::{CommandRef, Scope, Step};
 use crate::client::{Saw, WriteRange, WrittenKeys};
 use crate::scenario::Plan;
 use crate::trace::{Event, Record, Sink};

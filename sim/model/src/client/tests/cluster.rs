@@ -1,7 +1,7 @@
 //! Clients of a cluster: where commands go, and what MOVED, ASK and errors lead to.
 
-use super::super::note::Note;
 use super::*;
+use crate::client::note::Note;
 
 pub(super) fn moved(slot: u16, to: Addr) -> Does {
     redirect_by(RedirectKind::Moved(HashSlot(slot)), to)

@@ -174,9 +174,10 @@ fn errors_that_pass_are_retried_each_by_itself() {
             rig.run(ms(1_000), at_first(1, error(kind)));
             // LOADING and MASTERDOWN are as the other transient errors unless they are named.
             let meant = kind == *own || (place == 3 && kind != ErrorKind::NoReplicas);
-            let expected = match meant {
-                true => (CommandOutcome::Served, ms(3 + 40)),
-                false => (CommandOutcome::Error(kind), ms(2)),
+            let expected = if meant {
+                (CommandOutcome::Served, ms(3 + 40))
+            } else {
+                (CommandOutcome::Error(kind), ms(2))
             };
             let found = (outcomes(&rig)[0], when_ended(&rig)[0]);
             assert_eq!(found, expected, "{kind:?} with {own:?}");

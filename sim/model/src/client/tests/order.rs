@@ -1,7 +1,7 @@
 //! Pipelines, transactions, blocking commands, time-outs, reconnecting, the end of a run.
 
-use super::super::note::{Note, WriteRange};
 use super::*;
+use crate::client::note::{Note, WriteRange};
 use crate::valkey::{MessageId, Tag};
 
 fn ended_writes(rig: &Rig) -> Vec<WriteRange> {

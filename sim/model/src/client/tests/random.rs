@@ -48,9 +48,12 @@ fn workload(pick: u8, policy: &Policy) -> Workload {
 /// Servers that answer as the next number of `dice` says, and behave once those run out.
 fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Does + '_ {
     let mut dice = dice.iter();
-    let redirect = move |to| match cluster {
-        false => redirect(to),
-        true => cluster::moved(5, to),
+    let redirect = move |to| {
+        if cluster {
+            cluster::moved(5, to)
+        } else {
+            redirect(to)
+        }
     };
     move |addr, command, _| {
         let roll = dice.next().copied().unwrap_or(255);

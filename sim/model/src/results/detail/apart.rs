@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::super::run::Verdict;
+use crate::results::run::Verdict;
 
 /// Binary digits of a value that are kept: it is exact to one per cent.
 const DIGITS: u32 = 8;

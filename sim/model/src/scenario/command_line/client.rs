@@ -1,7 +1,7 @@
 //! `CLIENT …`, as an operator types it.
 
-use super::super::nearest::no_such;
 use super::{milliseconds, usage};
+use crate::scenario::nearest::no_such;
 use crate::valkey::{ClientType, Command, PauseKind};
 
 /// Reads what follows `CLIENT`.

@@ -1,7 +1,7 @@
 //! `CLUSTER …`, as an operator types it.
 
-use super::super::nearest::{no_such, quoted};
 use super::{integer, usage};
+use crate::scenario::nearest::{no_such, quoted};
 use crate::valkey::{
     AddressBook, ClusterFailover, Command, HASH_SLOTS, HashSlot, NodeId, Relation, SetSlot,
     SlotRange,
@@ -125,12 +125,13 @@ fn named(name: &str, addresses: &AddressBook) -> Result<NodeId, String> {
 fn meet(host: &str, port: &str, addresses: &AddressBook) -> Result<Command, String> {
     let node = named(host, addresses)?;
     let own = addresses.entry(AddressBook::of(node)).port;
-    match integer(port) == Some(own.into()) {
-        true => Ok(Command::ClusterPeer(Relation::Meet, node)),
-        false => Err(format!(
+    if integer(port) == Some(own.into()) {
+        Ok(Command::ClusterPeer(Relation::Meet, node))
+    } else {
+        Err(format!(
             "CLUSTER MEET with port {}: expected {own}, where {host} listens",
             quoted(port)
-        )),
+        ))
     }
 }
 

@@ -19,9 +19,10 @@ pub(super) enum Process {
 impl Process {
     /// That of this name.
     pub(super) fn named(path: String, name: &str, names: &Names<'_>) -> Result<Process> {
-        let which = match names.has_sentinels() && name == LEADER {
-            true => Some(WhichSentinel::Leader),
-            false => names.sentinel(name).map(WhichSentinel::This),
+        let which = if names.has_sentinels() && name == LEADER {
+            Some(WhichSentinel::Leader)
+        } else {
+            names.sentinel(name).map(WhichSentinel::This)
         };
         match which {
             Some(sentinel) => Ok(Process::Sentinel(sentinel)),

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use super::super::{load, parse, schema};
 use super::{base, parse_value, set};
+use crate::scenario::{load, parse, schema};
 
 #[test]
 fn texts_that_are_no_scenario() {

@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use super::super::*;
 use super::A;
+use crate::sentinel::*;
 use crate::valkey::{
     Addr, AddressBook, Belief, Command, CommandKind, ErrorKind, FailoverState, LinkState,
     MessageId, NodeSet, Particulars, ParticularsLog, Reply, Role, Tag,
@@ -148,9 +148,10 @@ impl Bench {
                     Party::Node(node) => self.node(node).alive,
                     Party::Sentinel(other) => self.watcher(other).alive,
                 };
-                let result = match alive {
-                    true => Input::Connected(slot),
-                    false => Input::Disconnected(slot),
+                let result = if alive {
+                    Input::Connected(slot)
+                } else {
+                    Input::Disconnected(slot)
                 };
                 self.inputs.push_back(then(result));
             }

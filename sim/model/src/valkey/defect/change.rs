@@ -3,11 +3,11 @@
 
 use std::sync::{Mutex, PoisonError};
 
-use super::super::behaviour::{
+use super::Defect;
+use crate::valkey::behaviour::{
     Behaviour, BlockedClients, Demotion, Promotion, RedirectInMulti, WhileInProgress,
 };
-use super::super::gate::Gate;
-use super::Defect;
+use crate::valkey::gate::Gate;
 
 impl Defect {
     fn apply(self, to: &mut Behaviour) {

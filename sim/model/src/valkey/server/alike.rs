@@ -1,7 +1,7 @@
 //! What of a server's past is of no consequence any more.
 
-use super::super::config::Config;
 use super::Server;
+use crate::valkey::config::Config;
 use rebound_engine::{Duration, Time};
 
 impl Server {

@@ -1,17 +1,17 @@
 //! Blocked clients: `BLPOP`, `XREAD` and `WAIT`, postponed commands, and what a change of role does to
 //! them (`blocked.c`).
 
-use super::super::address::Addr;
-use super::super::behaviour::{BlockedClients, Wording};
-use super::super::command_table::{CommandKind, Flags};
-use super::super::data::{Execution, Value};
-use super::super::defect::Defect;
-use super::super::error::ErrorKind;
-use super::super::message::{Reply, Tag, WriteId};
-use super::super::replication::ReplOp;
 use super::client::Blocked;
 use super::execute::deadline;
 use super::{ConnSlot, Server, Turn};
+use crate::valkey::address::Addr;
+use crate::valkey::behaviour::{BlockedClients, Wording};
+use crate::valkey::command_table::{CommandKind, Flags};
+use crate::valkey::data::{Execution, Value};
+use crate::valkey::defect::Defect;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{Reply, Tag, WriteId};
+use crate::valkey::replication::ReplOp;
 
 /// A moment at which blocked clients may be dealt with.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

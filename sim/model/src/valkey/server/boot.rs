@@ -1,19 +1,19 @@
 //! How a server starts and dies, and what its disk keeps in between.
 
-use super::super::address::{Addr, AddressBook, NodeId};
-use super::super::config::{Config, Persistence};
-use super::super::data::Data;
-use super::super::defect::Defect;
-use super::super::dropped::Replaced;
-use super::super::epoch::Epoch;
-use super::super::note::LoadedFrom;
-use super::super::pause::PauseTable;
-use super::super::replication::ReplId;
 use super::failover::Failover;
 use super::handshake::ReplState;
 use super::hold::Hold;
 use super::info::RunId;
 use super::{Clock, LinkNo, Server, Turn};
+use crate::valkey::address::{Addr, AddressBook, NodeId};
+use crate::valkey::config::{Config, Persistence};
+use crate::valkey::data::Data;
+use crate::valkey::defect::Defect;
+use crate::valkey::dropped::Replaced;
+use crate::valkey::epoch::Epoch;
+use crate::valkey::note::LoadedFrom;
+use crate::valkey::pause::PauseTable;
+use crate::valkey::replication::ReplId;
 use rebound_engine::Duration;
 use rebound_net::HostId;
 
@@ -221,10 +221,11 @@ impl Server {
         } else {
             self.replid = self.disk.replid;
         }
-        match restarted && (primary.is_some() || !turn.behaviour.redis.history_is_loaded) {
+        if restarted && (primary.is_some() || !turn.behaviour.redis.history_is_loaded) {
             // `loadDataFromDisk` (8.0.1, server.c) creates one only for a primary, in 6.2 for nobody.
-            true => self.backlog.forget(),
-            false => self.backlog.start_at(self.offset),
+            self.backlog.forget()
+        } else {
+            self.backlog.start_at(self.offset)
         }
         // `loadDataFromDisk` makes one only from what a file says: without one, PSYNC asks for nothing.
         let without_file = restarted && turn.config.persistence == Persistence::None;

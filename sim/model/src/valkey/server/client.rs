@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
-use super::super::address::Addr;
-use super::super::command::{CallId, Command};
-use super::super::message::{Request, Tag, WriteId};
 use super::waiting::Place;
+use crate::valkey::address::Addr;
+use crate::valkey::command::{CallId, Command};
+use crate::valkey::message::{Request, Tag, WriteId};
 use rebound_engine::Time;
 use rebound_net::HostId;
 

@@ -1,8 +1,8 @@
 //! `serverCron` and `replicationCron`: what happens by the clock.
 
-use super::super::message::{FailoverState, LinkState};
 use super::handshake::ReplState;
 use super::{Effect, Server, Turn};
+use crate::valkey::message::{FailoverState, LinkState};
 use rebound_engine::Duration;
 
 impl Server {

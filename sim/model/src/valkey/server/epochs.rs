@@ -1,4 +1,4 @@
-//! The epoch that redirects carry ([`Remedy::EpochRedirect`](super::super::Remedy)): a count of
+//! The epoch that redirects carry ([`Remedy::EpochRedirect`](crate::valkey::Remedy)): a count of
 //! changes of primary that nodes hand on to each other.
 //!
 //! A node counts on when it demotes itself and when it promotes itself, which an abort does too.
@@ -8,12 +8,12 @@
 //! the new primary knows of once they have met; a target that is not promoted yet has the one
 //! before, and what it says is recognized as old.
 
-use super::super::address::Addr;
-use super::super::behaviour::RedirectEpoch;
-use super::super::epoch::Epoch;
-use super::super::message::Reply;
-use super::super::redirect::{Redirect, RedirectKind};
 use super::{Server, Turn};
+use crate::valkey::address::Addr;
+use crate::valkey::behaviour::RedirectEpoch;
+use crate::valkey::epoch::Epoch;
+use crate::valkey::message::Reply;
+use crate::valkey::redirect::{Redirect, RedirectKind};
 
 impl Server {
     /// The redirect to `to`.

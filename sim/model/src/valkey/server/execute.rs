@@ -1,19 +1,19 @@
 //! What commands do once every gate has let them pass.
 
-use super::super::behaviour::Wording;
-use super::super::command::Command;
-use super::super::command_table::CommandKind;
-use super::super::data::{Execution, Value, WrongType};
-use super::super::defect::Defect;
-use super::super::error::ErrorKind;
-use super::super::message::{Message, Reply, Tag, WriteId};
-use super::super::note::Note;
-use super::super::pause::{Actions, Purpose};
-use super::super::replication::{MessageId, ReplOp};
 use super::client::Blocked;
 use super::keys::milliseconds;
 use super::{ConnSlot, Effect, Server, Turn};
 use crate::sentinel::{EVENTS, HELLO};
+use crate::valkey::behaviour::Wording;
+use crate::valkey::command::Command;
+use crate::valkey::command_table::CommandKind;
+use crate::valkey::data::{Execution, Value, WrongType};
+use crate::valkey::defect::Defect;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{Message, Reply, Tag, WriteId};
+use crate::valkey::note::Note;
+use crate::valkey::pause::{Actions, Purpose};
+use crate::valkey::replication::{MessageId, ReplOp};
 use rebound_engine::Duration;
 
 impl Server {

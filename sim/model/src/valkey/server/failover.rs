@@ -1,17 +1,17 @@
 //! `FAILOVER`: from `waiting-for-sync` over `failover-in-progress` to its end
 //! (8.0.1, replication.c:4739–4990; the same in 7.2.7 and 8.0.0-rc1).
 
-use super::super::address::Addr;
-use super::super::behaviour::{Demotion, FailoverTarget};
-use super::super::defect::Defect;
-use super::super::error::ErrorKind;
-use super::super::message::{FailoverState, Reply};
-use super::super::note::FailoverEnd;
-use super::super::pause::{Actions, Purpose};
 use super::blocked::RoleChange;
 use super::handshake::ReplState;
 use super::replicas::Replica;
 use super::{Server, Turn};
+use crate::valkey::address::Addr;
+use crate::valkey::behaviour::{Demotion, FailoverTarget};
+use crate::valkey::defect::Defect;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{FailoverState, Reply};
+use crate::valkey::note::FailoverEnd;
+use crate::valkey::pause::{Actions, Purpose};
 use rebound_engine::{Duration, Time};
 
 /// `failover_state` and what belongs to it.
@@ -206,9 +206,10 @@ impl Server {
         self.failover.state = FailoverState::InProgress;
         let replica = self.find_replica(target);
         let caught_up = replica.is_some_and(|replica| replica.acked == self.offset);
-        let how = match caught_up {
-            true => FailoverEnd::Underway,
-            false => FailoverEnd::Forced,
+        let how = if caught_up {
+            FailoverEnd::Underway
+        } else {
+            FailoverEnd::Forced
         };
         self.trace_failover(how, turn);
         if turn.has(Defect::PauseLiftedEarly) {

@@ -1,16 +1,16 @@
 //! The replica's side of replication: whom a node follows, and how it gets there
 //! (`replicationSetPrimary`, `syncWithPrimary`, `replicaTryPartialResynchronization`).
 
-use super::super::address::{Addr, AddressBook};
-use super::super::behaviour::{DualChannelReply, Promotion, SnapshotReader};
-use super::super::command::Command;
-use super::super::defect::Defect;
-use super::super::error::ErrorKind;
-use super::super::message::{FailoverState, LinkState, Message, Reply};
-use super::super::note::FailoverEnd;
-use super::super::replication::{Offset, ReplId, SnapshotId};
 use super::blocked::RoleChange;
 use super::{Effect, LinkNo, Server, Turn};
+use crate::valkey::address::{Addr, AddressBook};
+use crate::valkey::behaviour::{DualChannelReply, Promotion, SnapshotReader};
+use crate::valkey::command::Command;
+use crate::valkey::defect::Defect;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{FailoverState, LinkState, Message, Reply};
+use crate::valkey::note::FailoverEnd;
+use crate::valkey::replication::{Offset, ReplId, SnapshotId};
 use rebound_engine::Time;
 use rebound_net::ConnectFailure;
 
@@ -379,9 +379,10 @@ impl Server {
                 let mut awaited = 1;
                 let dual =
                     turn.behaviour.dual_channel && turn.config.dual_channel_replication_enabled;
-                let capa = match dual {
-                    true => Command::ReplConfCapaDualChannel,
-                    false => Command::ReplConfCapa,
+                let capa = if dual {
+                    Command::ReplConfCapaDualChannel
+                } else {
+                    Command::ReplConfCapa
                 };
                 self.send_primary(capa, turn);
                 if turn.behaviour.replconf_version {

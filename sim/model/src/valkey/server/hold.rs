@@ -1,4 +1,4 @@
-//! The target of a failover holds clients ([`Remedy::TargetHolds`](super::super::Remedy)): how it
+//! The target of a failover holds clients ([`Remedy::TargetHolds`](crate::valkey::Remedy)): how it
 //! learns of the failover, and when it releases them.
 //!
 //! The old primary tells it by an entry of the replication stream. `PAUSE_ACTION_REPLICA`, which
@@ -13,12 +13,12 @@
 //! round trip and not at its next acknowledgement, which is due once a second. That is a side
 //! effect that shortens every healthy failover.
 
-use super::super::address::{Addr, AddressBook};
-use super::super::behaviour::FailoverTarget;
-use super::super::message::FailoverState;
-use super::super::pause::Release;
-use super::super::replication::ReplOp;
 use super::{Server, Turn};
+use crate::valkey::address::{Addr, AddressBook};
+use crate::valkey::behaviour::FailoverTarget;
+use crate::valkey::message::FailoverState;
+use crate::valkey::pause::Release;
+use crate::valkey::replication::ReplOp;
 
 /// Whether a replica holds clients whom it would redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,10 +1,10 @@
 //! What a server says in `INFO` (8.0.1, server.c `genValkeyInfoString`).
 
-use super::super::address::Addr;
-use super::super::message::{Belief, LinkState, Reply};
-use super::super::particulars::{NodeSet, Particulars};
 use super::handshake::ReplState;
 use super::{Server, Turn};
+use crate::valkey::address::Addr;
+use crate::valkey::message::{Belief, LinkState, Reply};
+use crate::valkey::particulars::{NodeSet, Particulars};
 use rebound_engine::Calm;
 
 /// `run_id`. Real ones are 40 random digits; these begin at random, and each of a node's processes

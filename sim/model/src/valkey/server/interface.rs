@@ -1,15 +1,15 @@
 //! What goes into a server and what comes out: it does no I/O, reads no clock and holds no random
 //! generator.
 
-use super::super::address::{Addr, AddressBook, NodeId};
-use super::super::behaviour::Behaviour;
-use super::super::config::Config;
-use super::super::data::ElementLog;
-use super::super::message::{BusMessage, Message, Request};
-use super::super::note::Note;
-use super::super::particulars::ParticularsLog;
-use super::super::topology::Topologies;
 use super::{BusInput, Module, Packets, Snapshots, Way};
+use crate::valkey::address::{Addr, AddressBook, NodeId};
+use crate::valkey::behaviour::Behaviour;
+use crate::valkey::config::Config;
+use crate::valkey::data::ElementLog;
+use crate::valkey::message::{BusMessage, Message, Request};
+use crate::valkey::note::Note;
+use crate::valkey::particulars::ParticularsLog;
+use crate::valkey::topology::Topologies;
 use rebound_engine::{Calm, Time};
 use rebound_net::{Closing, ConnectFailure};
 
@@ -116,9 +116,10 @@ pub struct Turn<'a> {
 impl Turn<'_> {
     /// Where clients are told to find a node of the cluster.
     pub(super) fn endpoint(&self, node: NodeId) -> Addr {
-        match self.behaviour.redis.cluster_hostnames {
-            true => self.addresses.endpoint(node),
-            false => AddressBook::of(node),
+        if self.behaviour.redis.cluster_hostnames {
+            self.addresses.endpoint(node)
+        } else {
+            AddressBook::of(node)
         }
     }
 }

@@ -1,10 +1,10 @@
 //! What holds of every server between its turns, in release builds too. A broken one is a defect
 //! of the model, and ends the program instead of making up findings.
 
-use super::super::message::FailoverState;
-use super::super::replication::ReplId;
 use super::Server;
 use super::handshake::ReplState;
+use crate::valkey::message::FailoverState;
+use crate::valkey::replication::ReplId;
 use rebound_engine::Time;
 
 /// What a turn may not run back from: the offset, within a replication history.

@@ -1,11 +1,11 @@
 //! What the data looks like to commands: expiry, `WATCH`, and commands about what there is.
 
-use super::super::data::{Data, Value};
-use super::super::dropped::Dropped;
-use super::super::error::ErrorKind;
-use super::super::message::{Encoding, Reply, WriteId};
-use super::super::replication::ReplOp;
 use super::{ConnSlot, Server, Turn};
+use crate::valkey::data::{Data, Value};
+use crate::valkey::dropped::Dropped;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{Encoding, Reply, WriteId};
+use crate::valkey::replication::ReplOp;
 use rebound_engine::Time;
 
 /// The present in milliseconds, as deadlines of keys are kept; past 49 days nothing expires.
@@ -101,9 +101,12 @@ impl Server {
         }
         let now = milliseconds(turn.now);
         let data = &self.data;
-        let values = keys.map(|key| match data.is_expired(key, now) {
-            true => Value::Absent,
-            false => data.get(key),
+        let values = keys.map(|key| {
+            if data.is_expired(key, now) {
+                Value::Absent
+            } else {
+                data.get(key)
+            }
         });
         Reply::Elements(turn.elements.keep(values))
     }

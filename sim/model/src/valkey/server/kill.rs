@@ -1,8 +1,8 @@
 //! `CLIENT KILL TYPE`: connections ended by an administrator's command.
 
-use super::super::command::ClientType;
 use super::client::Client;
 use super::{ConnSlot, Server};
+use crate::valkey::command::ClientType;
 
 impl Client {
     /// `getClientType` (8.0.1, networking.c).

@@ -5,11 +5,11 @@
 //! `serverCron`, and of `beforeSleep` only what writes replies and frees connections
 //! (8.0.1, server.c:1595).
 
-use super::super::behaviour::Wording;
-use super::super::error::ErrorKind;
-use super::super::note::{LoadedFrom, Note, ProcessEvent};
 use super::handshake::ReplState;
 use super::{Effect, Server, Turn};
+use crate::valkey::behaviour::Wording;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::note::{LoadedFrom, Note, ProcessEvent};
 use rebound_engine::{Duration, Time};
 
 /// How long a server loads before it looks for events: it does so after each 2 MB

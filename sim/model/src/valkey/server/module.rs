@@ -5,22 +5,22 @@
 //! transactions, blocking, expiry and replication. To the server, a module's value is a string that
 //! is known by the write that made it.
 
-use super::super::address::NodeId;
-use super::super::behaviour::Behaviour;
-use super::super::command::{CallId, Command};
-use super::super::config::Config;
-use super::super::data::Value;
-use super::super::error::ErrorKind;
-use super::super::gate::Gate;
-use super::super::message::{Reply, Request, Tag, TopologyId, WriteId};
-use super::super::note::GateVerdict;
-use super::super::replication::{MessageId, ReplOp};
-use super::super::topology::TopologyRange;
 use super::client::Blocked;
 use super::execute::deadline;
 use super::keys::milliseconds;
 use super::{ClusterSurvey, ConnSlot, ReplicationSurvey, Server, Turn};
 use crate::sentinel::EVENTS;
+use crate::valkey::address::NodeId;
+use crate::valkey::behaviour::Behaviour;
+use crate::valkey::command::{CallId, Command};
+use crate::valkey::config::Config;
+use crate::valkey::data::Value;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::gate::Gate;
+use crate::valkey::message::{Reply, Request, Tag, TopologyId, WriteId};
+use crate::valkey::note::GateVerdict;
+use crate::valkey::replication::{MessageId, ReplOp};
+use crate::valkey::topology::TopologyRange;
 
 /// Knows the commands of real clients.
 pub trait Module {
@@ -212,9 +212,10 @@ impl Server {
             module.refuses(call, node)
         });
         let Some(error) = error else { return false };
-        let gate = match error == ErrorKind::NoAuth {
-            true => Gate::Authentication,
-            false => Gate::UnknownCommand,
+        let gate = if error == ErrorKind::NoAuth {
+            Gate::Authentication
+        } else {
+            Gate::UnknownCommand
         };
         let (kind, verdict) = (request.command.kind(), GateVerdict::Rejected(gate, error));
         self.trace_gate(slot, (request.tag, kind), verdict, turn);

@@ -1,18 +1,18 @@
 //! `processCommand`: a command passes the gates of the node's behaviour, in their order.
 
-use super::super::address::AddressBook;
-use super::super::behaviour::{RedirectInMulti, WhileInProgress, Wording};
-use super::super::command::Command;
-use super::super::command_table::{CommandKind, Flags};
-use super::super::defect::Defect;
-use super::super::error::ErrorKind;
-use super::super::gate::Gate;
-use super::super::message::{FailoverState, LinkState, Reply, Request, Tag};
-use super::super::note::{GateVerdict, Note};
 use super::client::Blocked;
 use super::hold::Hold;
 use super::loading::loading_error;
 use super::{ConnSlot, Effect, Server, Turn};
+use crate::valkey::address::AddressBook;
+use crate::valkey::behaviour::{RedirectInMulti, WhileInProgress, Wording};
+use crate::valkey::command::Command;
+use crate::valkey::command_table::{CommandKind, Flags};
+use crate::valkey::defect::Defect;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::gate::Gate;
+use crate::valkey::message::{FailoverState, LinkState, Reply, Request, Tag};
+use crate::valkey::note::{GateVerdict, Note};
 
 /// What a gate says to a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -56,7 +56,7 @@ impl Server {
     }
 
     /// `processCommand` (8.0.1, server.c:3808). Each behaviour's gates are in
-    /// [`Behaviour`](super::super::Behaviour).
+    /// [`Behaviour`](crate::valkey::Behaviour).
     pub(super) fn process_command(
         &mut self,
         slot: ConnSlot,
@@ -299,9 +299,10 @@ impl Server {
         if self.cluster.is_some() {
             // Commands with keys have been sent on by the cluster's gate.
             let by_data = flags.any(Flags::WRITE.with(Flags::READ));
-            return match turn.behaviour.cluster.keyless_redirect && by_data && !readonly {
-                true => Answer::Redirect,
-                false => Answer::Pass,
+            return if turn.behaviour.cluster.keyless_redirect && by_data && !readonly {
+                Answer::Redirect
+            } else {
+                Answer::Pass
             };
         }
         let served = readonly && !turn.has(Defect::ReadersRedirected);

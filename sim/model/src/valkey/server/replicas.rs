@@ -2,11 +2,11 @@
 
 use std::collections::VecDeque;
 
-use super::super::address::Addr;
-use super::super::behaviour::{Demotion, EmptyStream};
-use super::super::message::{FailoverState, Message, Reply, Tag};
-use super::super::replication::{ReplOp, SnapshotId, StreamEntry};
 use super::{ConnSlot, Effect, Server, Turn};
+use crate::valkey::address::Addr;
+use crate::valkey::behaviour::{Demotion, EmptyStream};
+use crate::valkey::message::{FailoverState, Message, Reply, Tag};
+use crate::valkey::replication::{ReplOp, SnapshotId, StreamEntry};
 use rebound_engine::Time;
 
 /// A replica's state at its primary.
@@ -286,8 +286,8 @@ impl Server {
 
 #[cfg(test)]
 mod tests {
-    use super::super::execute::stream_bytes;
     use super::*;
+    use crate::valkey::server::execute::stream_bytes;
 
     /// Bytes that a PING adds to the stream, as recorded.
     const PING_BYTES: u64 = 14;

@@ -1,11 +1,11 @@
 //! What scripts do once the gates have let their command pass.
 
-use super::super::behaviour::Wording;
-use super::super::error::ErrorKind;
-use super::super::message::{Reply, WriteId};
-use super::super::replication::ReplOp;
-use super::super::script::Script;
 use super::{ConnSlot, Server, Turn};
+use crate::valkey::behaviour::Wording;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{Reply, WriteId};
+use crate::valkey::replication::ReplOp;
+use crate::valkey::script::Script;
 
 impl Server {
     /// `EVAL`, `FCALL` and the like.

@@ -2,17 +2,17 @@
 //! (`prepareForShutdown`, `isReadyToShutdown`, `finishShutdown`, 8.0.1, server.c:4236–4400; the same
 //! from 7.0 on). It takes no notice of a failover. In 6.2 it waits for nobody.
 
-use super::super::address::NodeId;
-use super::super::base::Base;
-use super::super::command::{ClusterFailover, Shutdown};
-use super::super::config::{Config, Persistence};
-use super::super::error::ErrorKind;
-use super::super::message::{Reply, Tag};
-use super::super::note::{Note, ProcessEvent};
-use super::super::pause::{Actions, Purpose};
-use super::super::replication::ReplOp;
 use super::replicas::Replica;
 use super::{ConnSlot, Effect, Server, Turn};
+use crate::valkey::address::NodeId;
+use crate::valkey::base::Base;
+use crate::valkey::command::{ClusterFailover, Shutdown};
+use crate::valkey::config::{Config, Persistence};
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{Reply, Tag};
+use crate::valkey::note::{Note, ProcessEvent};
+use crate::valkey::pause::{Actions, Purpose};
+use crate::valkey::replication::ReplOp;
 use rebound_engine::Time;
 
 /// A `SHUTDOWN` that waits for replicas.

@@ -1,7 +1,7 @@
 //! What full resynchronizations send, while it is on its way.
 
-use super::super::data::Data;
-use super::super::replication::SnapshotId;
+use crate::valkey::data::Data;
+use crate::valkey::replication::SnapshotId;
 
 /// The data of full resynchronizations, by [`SnapshotId`].
 #[derive(Clone, Debug, Default, Hash)]

@@ -1,10 +1,10 @@
 //! The replication stream as a replica reads it.
 
-use super::super::command::Command;
-use super::super::defect::Defect;
-use super::super::replication::{ReplOp, StreamEntry};
 use super::handshake::ReplState;
 use super::{Server, Turn};
+use crate::valkey::command::Command;
+use crate::valkey::defect::Defect;
+use crate::valkey::replication::{ReplOp, StreamEntry};
 
 impl Server {
     /// Stream from the primary, unless a pause of this node holds it back.

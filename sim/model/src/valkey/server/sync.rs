@@ -1,16 +1,16 @@
 //! Synchronization: `PSYNC` at the node that is asked, and full resynchronizations.
 
-use super::super::behaviour::{Promotion, PromotionCheck, SnapshotReader};
-use super::super::defect::Defect;
-use super::super::dropped::Replaced;
-use super::super::epoch::Epoch;
-use super::super::error::ErrorKind;
-use super::super::message::{FailoverState, LinkState, Message, Reply, Tag};
-use super::super::note::{LoadedFrom, Note, Resync};
-use super::super::replication::{ReplId, SnapshotId};
 use super::handshake::ReplState;
 use super::replicas::{Replica, ReplicaState};
 use super::{ConnSlot, Effect, Server, Turn};
+use crate::valkey::behaviour::{Promotion, PromotionCheck, SnapshotReader};
+use crate::valkey::defect::Defect;
+use crate::valkey::dropped::Replaced;
+use crate::valkey::epoch::Epoch;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{FailoverState, LinkState, Message, Reply, Tag};
+use crate::valkey::note::{LoadedFrom, Note, Resync};
+use crate::valkey::replication::{ReplId, SnapshotId};
 
 impl Server {
     /// `syncCommand` (8.0.1, replication.c:1034). `None` where the reply comes later or has been

@@ -1,8 +1,8 @@
 //! What the node says of itself, in notes and with redirects.
 
-use super::super::message::{Belief, LinkState, Role};
-use super::super::note::{Claim, FailoverEnd, Note};
 use super::{Effect, Server, Turn};
+use crate::valkey::message::{Belief, LinkState, Role};
+use crate::valkey::note::{Claim, FailoverEnd, Note};
 
 impl Server {
     /// What the node believes of itself.

@@ -1,11 +1,11 @@
 //! `CLIENT UNBLOCK`.
 
-use super::super::behaviour::PostponedUnblock;
-use super::super::command::UnblockReason;
-use super::super::error::ErrorKind;
-use super::super::message::Reply;
 use super::client::Blocked;
 use super::{ConnSlot, Effect, Server, Turn};
+use crate::valkey::behaviour::PostponedUnblock;
+use crate::valkey::command::UnblockReason;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::Reply;
 
 impl Server {
     /// `CLIENT UNBLOCK` (8.0.1, networking.c:3483 `clientCommand`): one for a client that was

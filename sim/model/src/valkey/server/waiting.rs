@@ -193,8 +193,8 @@ fn wants(blocked: Blocked) -> (Wanted, Time) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::message::{Tag, WriteId};
     use super::*;
+    use crate::valkey::message::{Tag, WriteId};
     use proptest::prelude::*;
 
     #[test]

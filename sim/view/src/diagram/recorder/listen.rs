@@ -64,9 +64,10 @@ impl Sink for Recorder {
             } => {
                 if let Some(line) = told {
                     let label = format!("{} {}", what.name(), self.run.names().party(about));
-                    let (kind, label, look) = match what.is_of_process() {
-                        true => (StoryKind::Fault, what.name().to_owned(), NoteLook::Fault),
-                        false => (StoryKind::Operator, label, NoteLook::Operator),
+                    let (kind, label, look) = if what.is_of_process() {
+                        (StoryKind::Fault, what.name().to_owned(), NoteLook::Fault)
+                    } else {
+                        (StoryKind::Operator, label, NoteLook::Operator)
                     };
                     let who = (HostRole::Sentinel(by), look);
                     self.push_note(kind, None, who, (label, line.words));

@@ -1,24 +1,24 @@
 //! Commands of cluster mode: `CLUSTER SLOTS`, `CLUSTER FAILOVER`, `CLUSTER SETSLOT`, `ASKING`
 //! (8.0.1, cluster.c and cluster_legacy.c).
 
-use super::super::super::address::{Addr, NodeId};
-use super::super::super::command::{ClusterFailover, Relation, SetSlot};
-use super::super::super::dropped::Replaced;
-use super::super::super::error::ErrorKind;
-use super::super::super::hash_slot::HashSlot;
-use super::super::super::message::{Reply, TopologyId, WriteId};
-use super::super::super::replication::ReplOp;
-use super::super::super::slot_set::SlotSet;
-use super::super::super::topology::TopologyRange;
-use super::super::{ConnSlot, Server, Turn};
 use super::Cluster;
 use super::owners::set_partner;
 use super::ping::Audience;
+use crate::valkey::address::{Addr, NodeId};
+use crate::valkey::command::{ClusterFailover, Relation, SetSlot};
+use crate::valkey::dropped::Replaced;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::hash_slot::HashSlot;
+use crate::valkey::message::{Reply, TopologyId, WriteId};
+use crate::valkey::replication::ReplOp;
+use crate::valkey::server::{ConnSlot, Server, Turn};
+use crate::valkey::slot_set::SlotSet;
+use crate::valkey::topology::TopologyRange;
 use rebound_engine::Time;
 
 impl Server {
     /// `ASKING`: for the next command.
-    pub(in super::super) fn asking_command(&mut self, slot: ConnSlot) -> Reply {
+    pub(in crate::valkey::server) fn asking_command(&mut self, slot: ConnSlot) -> Reply {
         if self.cluster.is_none() {
             return Reply::Error(ErrorKind::ClusterDisabled);
         }
@@ -27,14 +27,17 @@ impl Server {
     }
 
     /// `CLUSTER SLOTS`
-    pub(in super::super) fn cluster_slots_command(&mut self, turn: &mut Turn<'_>) -> Reply {
+    pub(in crate::valkey::server) fn cluster_slots_command(
+        &mut self,
+        turn: &mut Turn<'_>,
+    ) -> Reply {
         self.cluster_command(turn, |cluster, turn| {
             Ok(Reply::Topology(cluster.topology(turn)))
         })
     }
 
     /// `CLUSTER FAILOVER`
-    pub(in super::super) fn cluster_failover_command(
+    pub(in crate::valkey::server) fn cluster_failover_command(
         &mut self,
         how: ClusterFailover,
         turn: &mut Turn<'_>,
@@ -43,7 +46,7 @@ impl Server {
     }
 
     /// `CLUSTER SETSLOT`
-    pub(in super::super) fn cluster_setslot_command(
+    pub(in crate::valkey::server) fn cluster_setslot_command(
         &mut self,
         slot: HashSlot,
         what: SetSlot,
@@ -59,7 +62,10 @@ impl Server {
     }
 
     /// `CLUSTER BUMPEPOCH`
-    pub(in super::super) fn cluster_bumpepoch_command(&mut self, turn: &mut Turn<'_>) -> Reply {
+    pub(in crate::valkey::server) fn cluster_bumpepoch_command(
+        &mut self,
+        turn: &mut Turn<'_>,
+    ) -> Reply {
         self.cluster_command(turn, |cluster, turn| {
             let bumped = cluster.bump_config_epoch(turn);
             let epoch = u32::try_from(cluster.myself().config_epoch).unwrap_or(u32::MAX);
@@ -68,7 +74,7 @@ impl Server {
     }
 
     /// `CLUSTER MEET`, `CLUSTER FORGET` and `CLUSTER REPLICATE`
-    pub(in super::super) fn cluster_peer_command(
+    pub(in crate::valkey::server) fn cluster_peer_command(
         &mut self,
         how: Relation,
         peer: NodeId,

@@ -1,13 +1,13 @@
 //! `clusterCron`, ten times a second, and `clusterBeforeSleep`, in every turn (8.0.1,
 //! cluster_legacy.c:4917 and 5107).
 
-use super::super::super::address::NodeId;
-use super::super::super::message::BusKind;
-use super::super::super::note::{ClusterEvent, ClusterHealth};
-use super::super::Turn;
 use super::node::Health;
 use super::ping::Audience;
 use super::{Cluster, Todo, Way};
+use crate::valkey::address::NodeId;
+use crate::valkey::message::BusKind;
+use crate::valkey::note::{ClusterEvent, ClusterHealth};
+use crate::valkey::server::Turn;
 use rebound_engine::{Calm, Duration};
 
 /// Nodes among which the one is looked for that is to be pinged by chance.

@@ -1,16 +1,16 @@
 //! A replica gets itself elected (`clusterHandleReplicaFailover`,
 //! `clusterFailoverReplaceYourPrimary`, 8.0.1, cluster_legacy.c).
 
-use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::{CountedRefusals, LostElection, News};
-use super::super::super::defect::Defect;
-use super::super::super::message::BusKind;
-use super::super::super::note::{CannotFailOver, ClusterEvent, ElectionReset, VoteRefusal};
-use super::super::{Effect, Turn};
 use super::packet::{Body, Packet};
 use super::ping::Audience;
 use super::rank::{Rank, Wait};
 use super::{Cluster, Want};
+use crate::valkey::address::NodeId;
+use crate::valkey::cluster_rules::{CountedRefusals, LostElection, News};
+use crate::valkey::defect::Defect;
+use crate::valkey::message::BusKind;
+use crate::valkey::note::{CannotFailOver, ClusterEvent, ElectionReset, VoteRefusal};
+use crate::valkey::server::{Effect, Turn};
 use rebound_engine::{Duration, Time};
 
 /// A replica's election (`failover_auth_…`).
@@ -87,9 +87,10 @@ impl Cluster {
     }
 
     fn votes_to_win(&self, turn: &Turn<'_>) -> u32 {
-        match turn.has(Defect::OneVoteWins) {
-            true => 1,
-            false => self.quorum(),
+        if turn.has(Defect::OneVoteWins) {
+            1
+        } else {
+            self.quorum()
         }
     }
 

@@ -1,13 +1,13 @@
 //! Epochs that a node gives itself (`clusterBumpConfigEpochWithoutConsensus`,
 //! `clusterHandleConfigEpochCollision`, 8.0.1, cluster_legacy.c).
 
-use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::News;
-use super::super::super::defect::Defect;
-use super::super::super::note::ClusterEvent;
-use super::super::Turn;
 use super::Cluster;
 use super::packet::Packet;
+use crate::valkey::address::NodeId;
+use crate::valkey::cluster_rules::News;
+use crate::valkey::defect::Defect;
+use crate::valkey::note::ClusterEvent;
+use crate::valkey::server::Turn;
 
 impl Cluster {
     /// `clusterBumpConfigEpochWithoutConsensus`: a new epoch, unless the node has the greatest

@@ -1,14 +1,14 @@
 //! How nodes agree that one of them is failed (`clusterProcessGossipSection`,
 //! `markNodeAsFailingIfNeeded`, `clearNodeFailureIfNeeded`, 8.0.1, cluster_legacy.c).
 
-use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::FailureReports;
-use super::super::super::defect::Defect;
-use super::super::super::note::ClusterEvent;
-use super::super::Turn;
 use super::Cluster;
 use super::node::Health;
 use super::packet::{Body, Gossip, Packet};
+use crate::valkey::address::NodeId;
+use crate::valkey::cluster_rules::FailureReports;
+use crate::valkey::defect::Defect;
+use crate::valkey::note::ClusterEvent;
+use crate::valkey::server::Turn;
 use rebound_engine::{Duration, Time};
 
 impl Cluster {

@@ -3,17 +3,17 @@
 
 use std::sync::Arc;
 
-use super::super::super::address::NodeId;
-use super::super::super::hash_slot::{HashSlot, SlotRange};
-use super::super::super::note::ClusterHealth;
-use super::super::Turn;
-use super::super::boot::{INITIAL_OFFSET, Start};
 use super::election::Election;
 use super::manual::ManualFailover;
 use super::membership::Acquaintance;
 use super::node::{ClusterNode, Health};
 use super::owners::Owners;
 use super::{Cluster, Outside, Todo};
+use crate::valkey::address::NodeId;
+use crate::valkey::hash_slot::{HashSlot, SlotRange};
+use crate::valkey::note::ClusterHealth;
+use crate::valkey::server::Turn;
+use crate::valkey::server::boot::{INITIAL_OFFSET, Start};
 use rebound_engine::{Calm, Duration};
 
 /// What the nodes of a cluster agree on at the start, as if `valkey-cli --cluster create` had
@@ -58,7 +58,7 @@ pub(super) struct NodesConf {
 }
 
 impl Cluster {
-    pub(in super::super) fn new(me: NodeId, spec: Arc<ClusterSpec>) -> Cluster {
+    pub(in crate::valkey::server) fn new(me: NodeId, spec: Arc<ClusterSpec>) -> Cluster {
         let mut cluster = Cluster {
             me,
             spec,
@@ -94,7 +94,7 @@ impl Cluster {
 
     /// The cluster as `valkey-cli --cluster create` leaves it: every node knows all, and has had
     /// an epoch of its own, primaries first (`CLUSTER SET-CONFIG-EPOCH` while all were alone).
-    pub(in super::super) fn form(&mut self) {
+    pub(in crate::valkey::server) fn form(&mut self) {
         let spec = self.spec.clone();
         self.forget_process();
         self.nodes.clear();
@@ -146,7 +146,7 @@ impl Cluster {
 
     /// Forgets what a process has in memory. Each field is named, so that a new one does not
     /// compile until it is decided whether it outlives the process, and the run.
-    pub(in super::super) fn forget_process(&mut self) {
+    pub(in crate::valkey::server) fn forget_process(&mut self) {
         let Cluster {
             me: _,
             spec: _,
@@ -200,7 +200,11 @@ impl Cluster {
     /// At the run's start the cluster is up. The last command was `CLUSTER REPLICATE`, and replicas
     /// have yet to tell the others (`clusterCommand`, 8.0.1, cluster_legacy.c:6666). To a node that
     /// is started again the cluster is down until it has looked (`clusterInit`).
-    pub(in super::super) fn boot(&mut self, start: Start, turn: &mut Turn<'_>) -> Option<NodeId> {
+    pub(in crate::valkey::server) fn boot(
+        &mut self,
+        start: Start,
+        turn: &mut Turn<'_>,
+    ) -> Option<NodeId> {
         let now = turn.now;
         let loaded = start == Start::Now || self.spec.loaded;
         self.load_config(loaded, turn);
@@ -214,9 +218,10 @@ impl Cluster {
                 }
             }
             Start::Earlier { in_turn, .. } => {
-                self.state = match self.spec.alone[usize::from(self.me.0)] {
-                    true => ClusterHealth::NotCovered,
-                    false => ClusterHealth::Ok,
+                self.state = if self.spec.alone[usize::from(self.me.0)] {
+                    ClusterHealth::NotCovered
+                } else {
+                    ClusterHealth::Ok
                 };
                 self.writable_from = Some(now);
                 self.announces = !self.myself().is_primary();
@@ -259,9 +264,10 @@ impl Cluster {
             let offset = node.offset;
             *node = ClusterNode::new(line.shard);
             node.offset = offset;
-            node.acquaintance = match line.known {
-                true => Acquaintance::Known,
-                false => Acquaintance::Stranger,
+            node.acquaintance = if line.known {
+                Acquaintance::Known
+            } else {
+                Acquaintance::Stranger
             };
             node.replicaof = line.replicaof;
             node.health = line.health;

@@ -2,11 +2,11 @@
 //!
 //! Those that others open to it are the driver's business: the node only answers on them.
 
-use super::super::super::address::NodeId;
-use super::super::super::message::{BusKind, BusMessage};
-use super::super::{Effect, Turn};
 use super::node::LinkState;
 use super::{Cluster, Way};
+use crate::valkey::address::NodeId;
+use crate::valkey::message::{BusKind, BusMessage};
+use crate::valkey::server::{Effect, Turn};
 use rebound_engine::Duration;
 
 /// The time from one `clusterCron` to the next.
@@ -55,9 +55,10 @@ impl Cluster {
         }
         self.written |= waiting;
         let unanswered = self.node(peer).ping_sent;
-        let kind = match self.node(peer).greets {
-            true => BusKind::Meet,
-            false => BusKind::Ping,
+        let kind = if self.node(peer).greets {
+            BusKind::Meet
+        } else {
+            BusKind::Ping
         };
         self.send_ping(peer, Way::Out, kind, turn);
         if unanswered.is_some() {

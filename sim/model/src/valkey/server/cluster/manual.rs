@@ -2,15 +2,15 @@
 //! (`clusterHandleManualFailover`, `manualFailoverCheckTimeout`, `resetManualFailover`, 8.0.1,
 //! cluster_legacy.c:4776–4855).
 
-use super::super::super::address::NodeId;
-use super::super::super::command::ClusterFailover;
-use super::super::super::defect::Defect;
-use super::super::super::error::ErrorKind;
-use super::super::super::message::{BusKind, Reply};
-use super::super::super::note::{ClusterEvent, ElectionReset, ManualEnd};
-use super::super::Turn;
 use super::packet::Packet;
 use super::{Cluster, Want, Way};
+use crate::valkey::address::NodeId;
+use crate::valkey::command::ClusterFailover;
+use crate::valkey::defect::Defect;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{BusKind, Reply};
+use crate::valkey::note::{ClusterEvent, ElectionReset, ManualEnd};
+use crate::valkey::server::Turn;
 use rebound_engine::{Duration, Time};
 
 /// A manual failover (`mf_…`).

@@ -1,15 +1,15 @@
 //! Which other nodes a node knows: `CLUSTER MEET`, `CLUSTER FORGET`, and what it hears of them
 //! (8.0.1, cluster_legacy.c: `clusterStartHandshake`, `clusterDelNode`, `nodes_black_list`).
 
-use super::super::super::address::NodeId;
-use super::super::super::error::ErrorKind;
-use super::super::super::message::{BusKind, Reply};
-use super::super::super::note::ClusterEvent;
-use super::super::{Effect, Turn};
 use super::node::{ClusterNode, Health};
 use super::packet::Packet;
 use super::ping::{Audience, seconds};
 use super::{Cluster, Way};
+use crate::valkey::address::NodeId;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::message::{BusKind, Reply};
+use crate::valkey::note::ClusterEvent;
+use crate::valkey::server::{Effect, Turn};
 use rebound_engine::{Duration, Time};
 
 /// How well a node knows another.
@@ -161,9 +161,10 @@ impl Cluster {
         }
         if !self.knows(peer) {
             let banned = self.bans.iter().any(|ban| ban.node == peer);
-            return match banned && turn.behaviour.cluster.forgotten_by_all {
-                true => Ok(Reply::Ok),
-                false => Err(ErrorKind::UnknownNode),
+            return if banned && turn.behaviour.cluster.forgotten_by_all {
+                Ok(Reply::Ok)
+            } else {
+                Err(ErrorKind::UnknownNode)
             };
         }
         if self.myself().replicaof == Some(peer) {

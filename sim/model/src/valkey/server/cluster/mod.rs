@@ -41,15 +41,15 @@ use self::manual::ManualFailover;
 use self::membership::Ban;
 use self::node::ClusterNode;
 use self::owners::Owners;
-use super::super::address::{AddressBook, NodeId};
-use super::super::hash_slot::{HashSlot, SlotRange};
-use super::super::message::{BusMessage, LinkState};
-use super::super::note::{Claim, ClusterEvent, ClusterHealth, Note};
-use super::super::pause::{Actions, Purpose};
-use super::super::slot_set::SlotSet;
 use super::blocked::RoleChange;
 use super::handshake::ReplState;
 use super::{Effect, Server, Turn};
+use crate::valkey::address::{AddressBook, NodeId};
+use crate::valkey::hash_slot::{HashSlot, SlotRange};
+use crate::valkey::message::{BusMessage, LinkState};
+use crate::valkey::note::{Claim, ClusterEvent, ClusterHealth, Note};
+use crate::valkey::pause::{Actions, Purpose};
+use crate::valkey::slot_set::SlotSet;
 use rebound_engine::{Duration, Time};
 
 /// Which of the two connections between a node and another: each opens one.

@@ -1,10 +1,10 @@
 //! A node as another node knows it (`clusterNode`, 8.0.1, cluster_legacy.h).
 
-use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::FailureReports;
-use super::super::super::message::BusMessage;
 use super::membership::Acquaintance;
 use super::packet::SlotsId;
+use crate::valkey::address::NodeId;
+use crate::valkey::cluster_rules::FailureReports;
+use crate::valkey::message::BusMessage;
 use rebound_engine::{Duration, Time};
 
 /// Whether a node is taken for reachable (`CLUSTER_NODE_PFAIL` and `CLUSTER_NODE_FAIL`, of which

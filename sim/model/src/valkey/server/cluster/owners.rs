@@ -1,11 +1,11 @@
 //! Which node serves each slot (`slots` of `clusterState`, and each node's bitmap of them, which
 //! says the same).
 
-use super::super::super::address::NodeId;
-use super::super::super::hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
-use super::super::super::slot_set::SlotSet;
 use super::Cluster;
 use super::packet::{Packets, SlotsId};
+use crate::valkey::address::NodeId;
+use crate::valkey::hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
+use crate::valkey::slot_set::SlotSet;
 
 /// The owners of all slots, as runs of slots that have the same one. There are few: an update of a
 /// third of the slots costs no more than one of a single slot.

@@ -5,11 +5,11 @@
 
 use std::ops::Range;
 
-use super::super::super::address::NodeId;
-use super::super::super::message::{BusKind, BusMessage, PacketId};
-use super::super::super::note::VoteRefusal;
-use super::super::super::slot_set::SlotSet;
 use super::node::Health;
+use crate::valkey::address::NodeId;
+use crate::valkey::message::{BusKind, BusMessage, PacketId};
+use crate::valkey::note::VoteRefusal;
+use crate::valkey::slot_set::SlotSet;
 use rebound_engine::memory;
 
 /// A set of slots, by its place in [`Packets`].
@@ -196,8 +196,8 @@ impl Sum {
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::super::hash_slot::HashSlot;
     use super::*;
+    use crate::valkey::hash_slot::HashSlot;
 
     fn packet(slots: SlotsId) -> Packet {
         Packet {

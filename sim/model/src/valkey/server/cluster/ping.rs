@@ -2,14 +2,14 @@
 //! (`clusterBuildMessageHdr`, `clusterSendPing`, `clusterBroadcastPong`, 8.0.1,
 //! cluster_legacy.c).
 
-use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::GossipChoice;
-use super::super::super::message::BusKind;
-use super::super::super::note::ClusterHealth;
-use super::super::Turn;
 use super::node::Health;
 use super::packet::{Body, Gossip, Packet};
 use super::{Cluster, Way};
+use crate::valkey::address::NodeId;
+use crate::valkey::cluster_rules::GossipChoice;
+use crate::valkey::message::BusKind;
+use crate::valkey::note::ClusterHealth;
+use crate::valkey::server::Turn;
 use rebound_engine::{Calm, Time};
 
 /// Whom `clusterBroadcastPong` means.

@@ -1,13 +1,13 @@
 //! `clusterProcessPacket` (8.0.1, cluster_legacy.c:3069): what a node makes of a packet.
 
-use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::{News, StalePackets};
-use super::super::super::message::{BusKind, BusMessage};
-use super::super::super::note::ClusterEvent;
-use super::super::Turn;
 use super::node::{Health, LinkState};
 use super::packet::{Body, Packet};
 use super::{Cluster, Way};
+use crate::valkey::address::NodeId;
+use crate::valkey::cluster_rules::{News, StalePackets};
+use crate::valkey::message::{BusKind, BusMessage};
+use crate::valkey::note::ClusterEvent;
+use crate::valkey::server::Turn;
 use rebound_engine::{Duration, Time};
 
 impl Cluster {

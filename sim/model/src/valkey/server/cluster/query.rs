@@ -1,20 +1,20 @@
 //! Who serves a command (`getNodeByQuery`, `clusterRedirectClient`,
 //! `clusterRedirectBlockedClientIfNeeded`, 8.0.1, cluster.c:978–1290).
 
-use super::super::super::address::NodeId;
-use super::super::super::command::Command;
-use super::super::super::command_table::{CommandKind, Flags};
-use super::super::super::data::Value;
-use super::super::super::defect::Defect;
-use super::super::super::error::ErrorKind;
-use super::super::super::gate::Gate;
-use super::super::super::hash_slot::HashSlot;
-use super::super::super::message::{Reply, Request, Tag};
-use super::super::super::note::{ClusterHealth, GateVerdict};
-use super::super::super::redirect::{Redirect, RedirectKind};
-use super::super::client::Blocked;
-use super::super::{ConnSlot, Server, Turn};
 use super::Cluster;
+use crate::valkey::address::NodeId;
+use crate::valkey::command::Command;
+use crate::valkey::command_table::{CommandKind, Flags};
+use crate::valkey::data::Value;
+use crate::valkey::defect::Defect;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::gate::Gate;
+use crate::valkey::hash_slot::HashSlot;
+use crate::valkey::message::{Reply, Request, Tag};
+use crate::valkey::note::{ClusterHealth, GateVerdict};
+use crate::valkey::redirect::{Redirect, RedirectKind};
+use crate::valkey::server::client::Blocked;
+use crate::valkey::server::{ConnSlot, Server, Turn};
 
 /// Who serves a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl Server {
     /// [`Gate::ClusterRedirect`]: whether a command is answered by where to go instead. A
     /// transaction is spoilt by that in every version.
     #[inline(never)]
-    pub(in super::super) fn sent_elsewhere(
+    pub(in crate::valkey::server) fn sent_elsewhere(
         &mut self,
         slot: ConnSlot,
         request: Request,
@@ -199,7 +199,7 @@ impl Server {
     /// Sends a client that waits for a key on, if this node no longer serves the key. Its
     /// connection stays. After `READONLY` a replica of the slot's owner serves a command that
     /// only reads.
-    pub(in super::super) fn redirect_blocked_client_if_needed(
+    pub(in crate::valkey::server) fn redirect_blocked_client_if_needed(
         &mut self,
         slot: ConnSlot,
         turn: &mut Turn<'_>,

@@ -1,11 +1,11 @@
 //! How long a replica waits before it stands for election, and who goes first
 //! (`clusterGetReplicaRank`, 8.0.1, cluster_legacy.c:4391; `clusterGetFailedPrimaryRank`, 8.1).
 
-use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::{ClusterRules, ElectionDelay};
-use super::super::super::defect::Defect;
-use super::super::{Chance, Turn};
 use super::Cluster;
+use crate::valkey::address::NodeId;
+use crate::valkey::cluster_rules::{ClusterRules, ElectionDelay};
+use crate::valkey::defect::Defect;
+use crate::valkey::server::{Chance, Turn};
 use rebound_engine::{Calm, Duration};
 
 /// How many go first.

@@ -1,11 +1,11 @@
 //! Replicas move to a primary that has lost all of its own (`clusterHandleReplicaMigration`,
 //! `clusterCron`, 8.0.1, cluster_legacy.c:4694 and 4995).
 
-use super::super::super::address::NodeId;
-use super::super::super::note::ClusterHealth;
-use super::super::Turn;
 use super::Cluster;
 use super::node::Health;
+use crate::valkey::address::NodeId;
+use crate::valkey::note::ClusterHealth;
+use crate::valkey::server::Turn;
 use rebound_engine::Duration;
 
 /// `CLUSTER_REPLICA_MIGRATION_DELAY`: for how long a primary must have been without replicas.

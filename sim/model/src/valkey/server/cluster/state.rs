@@ -1,10 +1,10 @@
 //! `clusterUpdateState` (8.0.1, cluster_legacy.c): whether the node takes the cluster for
 //! healthy.
 
-use super::super::super::note::{ClusterEvent, ClusterHealth};
-use super::super::Turn;
 use super::Cluster;
 use super::node::Health;
+use crate::valkey::note::{ClusterEvent, ClusterHealth};
+use crate::valkey::server::Turn;
 use rebound_engine::Duration;
 
 /// `CLUSTER_WRITABLE_DELAY`: how long a primary that was started waits, so that others can tell it

@@ -1,12 +1,12 @@
 //! What a node knows of its cluster, for `CLUSTER NODES`, `SHARDS` and `INFO` to real clients
 //! (`clusterGenNodeDescription`, 8.0.1, cluster_legacy.c).
 
-use super::super::super::address::{Addr, NodeId};
-use super::super::super::hash_slot::{HashSlot, SlotRange};
-use super::super::super::note::ClusterHealth;
-use super::super::{Server, Turn};
 use super::membership::Acquaintance;
 use super::node::{Health, LinkState};
+use crate::valkey::address::{Addr, NodeId};
+use crate::valkey::hash_slot::{HashSlot, SlotRange};
+use crate::valkey::note::ClusterHealth;
+use crate::valkey::server::{Server, Turn};
 
 /// A cluster as one of its nodes sees it.
 #[derive(Clone, Debug)]
@@ -49,7 +49,10 @@ pub struct ClusterMember {
 }
 
 impl Server {
-    pub(in super::super) fn cluster_survey(&self, turn: &Turn<'_>) -> Option<ClusterSurvey> {
+    pub(in crate::valkey::server) fn cluster_survey(
+        &self,
+        turn: &Turn<'_>,
+    ) -> Option<ClusterSurvey> {
         let cluster = self.cluster.as_ref()?;
         let owned = cluster.owners.ranges();
         let nodes = (0..).map(NodeId).zip(&cluster.nodes);

@@ -1,16 +1,16 @@
 //! Rules in which versions differ and that show within a node: one node alone, which is told what
 //! others say.
 
-use super::super::super::behaviour::Behaviour;
-use super::super::super::config::Config;
-use super::super::super::data::ElementLog;
-use super::super::super::message::BusKind;
-use super::super::super::particulars::ParticularsLog;
-use super::super::super::topology::Topologies;
-use super::super::{Chance, Snapshots};
 use super::node::{Health, LinkState};
 use super::packet::{Body, Gossip, Packet};
 use super::*;
+use crate::valkey::behaviour::Behaviour;
+use crate::valkey::config::Config;
+use crate::valkey::data::ElementLog;
+use crate::valkey::message::BusKind;
+use crate::valkey::particulars::ParticularsLog;
+use crate::valkey::server::{Chance, Snapshots};
+use crate::valkey::topology::Topologies;
 use rebound_engine::{Calm, Chooser, StreamId};
 
 mod answers;

@@ -1,15 +1,15 @@
 //! Slots change their owner (`clusterUpdateSlotsConfigWith`, `clusterSetPrimary`, 8.0.1,
 //! cluster_legacy.c).
 
-use super::super::super::address::NodeId;
-use super::super::super::cluster_rules::News;
-use super::super::super::defect::Defect;
-use super::super::super::hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
-use super::super::super::note::ClusterEvent;
-use super::super::Turn;
 use super::owners::{SlotOwner, set_partner};
 use super::packet::SlotsId;
 use super::{Cluster, Want};
+use crate::valkey::address::NodeId;
+use crate::valkey::cluster_rules::News;
+use crate::valkey::defect::Defect;
+use crate::valkey::hash_slot::{HASH_SLOTS, HashSlot, SlotRange};
+use crate::valkey::note::ClusterEvent;
+use crate::valkey::server::Turn;
 
 impl Cluster {
     /// An UPDATE: somebody tells what a third claims.

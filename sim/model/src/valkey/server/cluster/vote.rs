@@ -1,14 +1,14 @@
 //! A primary votes, or does not (`clusterSendFailoverAuthIfNeeded`, 8.0.1,
 //! cluster_legacy.c:4286).
 
-use super::super::super::address::NodeId;
-use super::super::super::defect::Defect;
-use super::super::super::message::BusKind;
-use super::super::super::note::{ClusterEvent, ClusterHealth, VoteRefusal};
-use super::super::Turn;
 use super::owners::SlotOwner;
 use super::packet::{Body, Packet};
 use super::{Cluster, Way};
+use crate::valkey::address::NodeId;
+use crate::valkey::defect::Defect;
+use crate::valkey::message::BusKind;
+use crate::valkey::note::{ClusterEvent, ClusterHealth, VoteRefusal};
+use crate::valkey::server::Turn;
 
 impl Cluster {
     /// A replica asks for a vote.

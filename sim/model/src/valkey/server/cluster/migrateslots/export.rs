@@ -1,20 +1,20 @@
 //! The source's end of a slot migration: from `CLUSTER MIGRATESLOTS` to the news that the target
 //! has the slots.
 
-use super::super::super::super::address::{AddressBook, NodeId};
-use super::super::super::super::behaviour::Wording;
-use super::super::super::super::command::Command;
-use super::super::super::super::error::ErrorKind;
-use super::super::super::super::hash_slot::SlotRange;
-use super::super::super::super::message::{Message, Reply, Request};
-use super::super::super::super::pause::{Actions, Purpose};
-use super::super::super::super::replication::{ReplOp, SnapshotId};
-use super::super::super::super::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
-use super::super::super::execute::stream_bytes;
-use super::super::super::replicas::{Replica, ReplicaState};
-use super::super::super::{Effect, Input, LinkNo, Server, Turn};
-use super::super::manual;
 use super::{End, Job, Owner};
+use crate::valkey::address::{AddressBook, NodeId};
+use crate::valkey::behaviour::Wording;
+use crate::valkey::command::Command;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::hash_slot::SlotRange;
+use crate::valkey::message::{Message, Reply, Request};
+use crate::valkey::pause::{Actions, Purpose};
+use crate::valkey::replication::{ReplOp, SnapshotId};
+use crate::valkey::server::cluster::manual;
+use crate::valkey::server::execute::stream_bytes;
+use crate::valkey::server::replicas::{Replica, ReplicaState};
+use crate::valkey::server::{Effect, Input, LinkNo, Server, Turn};
+use crate::valkey::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
 use rebound_engine::{Duration, Time};
 
 /// How far it has got (`SLOT_EXPORT_…`).
@@ -133,7 +133,7 @@ impl Export {
 
 impl Server {
     /// `CLUSTER MIGRATESLOTS SLOTSRANGE first last NODE target` (`clusterCommandMigrateSlots`)
-    pub(in super::super::super) fn migrate_slots_command(
+    pub(in crate::valkey::server) fn migrate_slots_command(
         &mut self,
         slots: SlotRange,
         target: NodeId,
@@ -194,7 +194,7 @@ impl Server {
     }
 
     /// Something happened on the connection to a target.
-    pub(in super::super::super) fn export_input(&mut self, input: Input, turn: &mut Turn<'_>) {
+    pub(in crate::valkey::server) fn export_input(&mut self, input: Input, turn: &mut Turn<'_>) {
         let (Input::LinkConnected(link)
         | Input::LinkFailed(link, _)
         | Input::LinkMessage(link, _)
@@ -229,9 +229,10 @@ impl Server {
                 | Input::Bus(..) => {
                     export.is_cut = true;
                     // The target may have the slots already: writes stay paused until that is known.
-                    match export.is_granted() {
-                        true => Ok(()),
-                        false => Err(MigrationStep::Fails(MigrationFailure::Disconnected)),
+                    if export.is_granted() {
+                        Ok(())
+                    } else {
+                        Err(MigrationStep::Fails(MigrationFailure::Disconnected))
                     }
                 }
             }

@@ -1,19 +1,19 @@
 //! The target's end of a slot migration: from `CLUSTER SYNCSLOTS ESTABLISH` until the slots are its
 //! own, or the keys that have come are deleted again.
 
-use super::super::super::super::address::NodeId;
-use super::super::super::super::command::Command;
-use super::super::super::super::error::ErrorKind;
-use super::super::super::super::hash_slot::{HashSlot, SlotRange};
-use super::super::super::super::message::{Message, Reply};
-use super::super::super::super::note::ClusterEvent;
-use super::super::super::super::replication::ReplOp;
-use super::super::super::super::slot_set::SlotSet;
-use super::super::super::super::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
-use super::super::super::{ConnSlot, Effect, Server, Turn};
-use super::super::Cluster;
-use super::super::ping::Audience;
 use super::{End, Job, Owner};
+use crate::valkey::address::NodeId;
+use crate::valkey::command::Command;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::hash_slot::{HashSlot, SlotRange};
+use crate::valkey::message::{Message, Reply};
+use crate::valkey::note::ClusterEvent;
+use crate::valkey::replication::ReplOp;
+use crate::valkey::server::cluster::Cluster;
+use crate::valkey::server::cluster::ping::Audience;
+use crate::valkey::server::{ConnSlot, Effect, Server, Turn};
+use crate::valkey::slot_set::SlotSet;
+use crate::valkey::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
 
 /// How far it has got (`SLOT_IMPORT_…`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
@@ -45,7 +45,7 @@ impl Import {
 impl Server {
     /// `CLUSTER SYNCSLOTS …`, from a source (`clusterCommandSyncSlots`). Only `ESTABLISH` is
     /// answered.
-    pub(in super::super::super) fn sync_slots_command(
+    pub(in crate::valkey::server) fn sync_slots_command(
         &mut self,
         conn: ConnSlot,
         said: SyncSlots,
@@ -134,7 +134,7 @@ impl Server {
     }
 
     /// The same, on a replica too.
-    pub(in super::super::super) fn carry_out_import(&mut self, op: ReplOp, turn: &Turn<'_>) {
+    pub(in crate::valkey::server) fn carry_out_import(&mut self, op: ReplOp, turn: &Turn<'_>) {
         if let (ReplOp::Import(snapshot, slots), Some(cluster)) = (op, &self.cluster) {
             let keys_per_tag = cluster.spec.keys_per_tag;
             let is_one = |key| slots.contains(HashSlot::of_key(key, keys_per_tag));
@@ -194,7 +194,11 @@ impl Cluster {
     /// The node has lost slots to `taker`, perhaps some that a migration had brought. If it was
     /// giving them away itself, nothing is undone.
     #[cold]
-    pub(in super::super) fn note_undone_migrations(&mut self, taker: NodeId, turn: &mut Turn<'_>) {
+    pub(in crate::valkey::server::cluster) fn note_undone_migrations(
+        &mut self,
+        taker: NodeId,
+        turn: &mut Turn<'_>,
+    ) {
         let mut migrated = std::mem::take(&mut self.migrated);
         migrated.retain(|slots| {
             let is_lost = slots.iter().any(|slot| self.scratch.contains(slot));

@@ -7,17 +7,17 @@
 mod export;
 mod import;
 
-use super::super::super::address::NodeId;
-use super::super::super::behaviour::Wording;
-use super::super::super::error::ErrorKind;
-use super::super::super::hash_slot::{HashSlot, SlotRange};
-use super::super::super::message::Reply;
-use super::super::super::note::ClusterEvent;
-use super::super::super::pause::Purpose;
-use super::super::super::replication::ReplOp;
-use super::super::super::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
-use super::super::{ConnSlot, Server, Turn};
 use super::Cluster;
+use crate::valkey::address::NodeId;
+use crate::valkey::behaviour::Wording;
+use crate::valkey::error::ErrorKind;
+use crate::valkey::hash_slot::{HashSlot, SlotRange};
+use crate::valkey::message::Reply;
+use crate::valkey::note::ClusterEvent;
+use crate::valkey::pause::Purpose;
+use crate::valkey::replication::ReplOp;
+use crate::valkey::server::{ConnSlot, Server, Turn};
+use crate::valkey::sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
 use export::Export;
 use import::Import;
 use rebound_engine::Time;
@@ -78,7 +78,7 @@ impl Cluster {
     }
 
     /// When a job does something without input.
-    pub(in super::super) fn next_migration_step(&self) -> Time {
+    pub(in crate::valkey::server) fn next_migration_step(&self) -> Time {
         let steps = self.jobs.iter().map(|job| match &job.end {
             End::Export(export) => export.next_step(),
             End::Import(_) => Time::NEVER,
@@ -88,7 +88,7 @@ impl Cluster {
 
     /// `clusterFeedSlotExportJobs`: a write is handed on to those who get its slot.
     #[inline]
-    pub(in super::super) fn feed_slot_exports(&mut self, op: ReplOp) {
+    pub(in crate::valkey::server) fn feed_slot_exports(&mut self, op: ReplOp) {
         if let (false, Some(key)) = (self.jobs.is_empty(), op.key()) {
             let slot = HashSlot::of_key(key, self.spec.keys_per_tag);
             for job in self.jobs.iter_mut().filter(|job| job.slots.contains(slot)) {
@@ -203,14 +203,17 @@ impl Server {
     }
 
     /// Whether a connection that the node has opened is a migration's.
-    pub(in super::super) fn exports_by(&self, link: super::super::LinkNo) -> bool {
+    pub(in crate::valkey::server) fn exports_by(
+        &self,
+        link: crate::valkey::server::LinkNo,
+    ) -> bool {
         let is = |job: &Job| matches!(&job.end, End::Export(export) if export.link == link);
         let cluster = self.cluster.as_ref();
         cluster.is_some_and(|cluster| cluster.jobs.iter().any(is))
     }
 
     /// An accepted connection is gone, perhaps a migration's.
-    pub(in super::super) fn import_lost(&mut self, conn: ConnSlot, turn: &mut Turn<'_>) {
+    pub(in crate::valkey::server) fn import_lost(&mut self, conn: ConnSlot, turn: &mut Turn<'_>) {
         let Some(cluster) = &self.cluster else { return };
         if !cluster.jobs.is_empty() {
             self.with_jobs(turn, |_, job, _| match &job.end {
@@ -223,14 +226,14 @@ impl Server {
     }
 
     /// `clusterHandleFlushDuringSlotMigration`
-    pub(in super::super) fn flushed_during_migration(&mut self, turn: &mut Turn<'_>) {
+    pub(in crate::valkey::server) fn flushed_during_migration(&mut self, turn: &mut Turn<'_>) {
         self.with_jobs(turn, |_, _, _| {
             Err(MigrationStep::Fails(MigrationFailure::Flushed))
         });
     }
 
     /// `CLUSTER CANCELSLOTMIGRATIONS`: those that this node exports.
-    pub(in super::super) fn cancel_slot_migrations_command(
+    pub(in crate::valkey::server) fn cancel_slot_migrations_command(
         &mut self,
         turn: &mut Turn<'_>,
     ) -> Reply {
@@ -249,9 +252,10 @@ impl Server {
             }
             End::Import(_) => Ok(()),
         });
-        match cancelled {
-            true => Reply::Ok,
-            false => Reply::Error(ErrorKind::NoSlotMigration),
+        if cancelled {
+            Reply::Ok
+        } else {
+            Reply::Error(ErrorKind::NoSlotMigration)
         }
     }
 

@@ -1,7 +1,7 @@
 //! What a replica makes of votes and refusals, and when.
 
-use super::super::super::super::note::VoteRefusal;
 use super::*;
+use crate::valkey::note::VoteRefusal;
 
 /// Who can vote beside A, which has failed.
 const VOTERS: [NodeId; 6] = [C, D, E, NodeId(5), NodeId(6), NodeId(7)];
