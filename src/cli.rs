@@ -7,12 +7,13 @@ use std::process::ExitCode;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::arguments::{Format, Global};
+use crate::commands::{
+    behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, man,
+    merge, mutate, policies, replay, run, scenarios, schema, serve, shrink, sweep,
+};
 use crate::exit::{Exit, Failure};
 use crate::output::{complain, complain_at_length, unless_left};
-use crate::{
-    behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, man,
-    merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep, tui,
-};
+use crate::render::{report, tui};
 
 /// A deterministic simulator of Valkey failovers
 #[derive(Parser)]

@@ -1,45 +1,16 @@
 //! The command line of Rebound, a deterministic simulator of Valkey failovers.
 
 mod arguments;
-mod behaviours;
-mod bisect;
-mod cause;
-mod check;
-mod check_history;
-mod ci;
 mod cli;
-mod compare;
-mod completions;
-mod conform;
-mod diagram;
+mod commands;
 mod exit;
-mod explore;
-mod figures;
 mod help;
-mod html;
 mod internal;
 mod interrupts;
 mod library;
-mod man;
-mod merge;
-mod mutate;
 mod output;
-mod policies;
 mod progress;
-mod replay;
-mod report;
-mod run;
-mod scenarios;
-mod schema;
-mod serve;
-mod service;
-mod shrink;
-mod since;
-mod summary;
-mod sweep;
-mod tui;
-mod visible;
-mod width;
+mod render;
 
 use std::process::ExitCode;
 
@@ -83,27 +54,29 @@ fn main() -> ExitCode {
 
 fn dispatch(command: Command, out: &mut Output) -> Result<Exit, Failure> {
     match command {
-        Command::Run(arguments) => run::run(&arguments, out),
-        Command::Sweep(arguments) => sweep::run(&arguments, out),
-        Command::Replay(arguments) => replay::run(&arguments, out),
-        Command::Cause(arguments) => cause::run(&arguments, out),
-        Command::Shrink(arguments) => shrink::run(&arguments, out),
-        Command::Explore(arguments) => explore::run(&arguments, out),
-        Command::Tui(arguments) => tui::run(&arguments, out),
-        Command::Compare(arguments) => compare::run(&arguments, out),
-        Command::Merge(arguments) => merge::run(&arguments, out),
-        Command::Bisect(arguments) => bisect::run(&arguments, out),
-        Command::Mutate(arguments) => mutate::run(&arguments, out),
-        Command::Man(arguments) => man::run(&arguments, cli::command(), out),
-        Command::Serve(arguments) => serve::run(&arguments, out),
-        Command::Conform(arguments) => conform::run(&arguments, out),
-        Command::Report(arguments) => report::run(&arguments, out),
-        Command::Check(arguments) => check::run(&arguments, out),
-        Command::CheckHistory(arguments) => check_history::run(&arguments, out),
-        Command::Scenarios(arguments) => scenarios::run(&arguments, out),
-        Command::Behaviours(arguments) => behaviours::run(&arguments, out),
-        Command::Policies(arguments) => policies::run(&arguments, out),
-        Command::Schema(arguments) => schema::run(&arguments, out),
-        Command::Completions(arguments) => completions::run(&arguments, cli::command(), out),
+        Command::Run(arguments) => commands::run::run(&arguments, out),
+        Command::Sweep(arguments) => commands::sweep::run(&arguments, out),
+        Command::Replay(arguments) => commands::replay::run(&arguments, out),
+        Command::Cause(arguments) => commands::cause::run(&arguments, out),
+        Command::Shrink(arguments) => commands::shrink::run(&arguments, out),
+        Command::Explore(arguments) => commands::explore::run(&arguments, out),
+        Command::Tui(arguments) => render::tui::run(&arguments, out),
+        Command::Compare(arguments) => commands::compare::run(&arguments, out),
+        Command::Merge(arguments) => commands::merge::run(&arguments, out),
+        Command::Bisect(arguments) => commands::bisect::run(&arguments, out),
+        Command::Mutate(arguments) => commands::mutate::run(&arguments, out),
+        Command::Man(arguments) => commands::man::run(&arguments, cli::command(), out),
+        Command::Serve(arguments) => commands::serve::run(&arguments, out),
+        Command::Conform(arguments) => commands::conform::run(&arguments, out),
+        Command::Report(arguments) => render::report::run(&arguments, out),
+        Command::Check(arguments) => commands::check::run(&arguments, out),
+        Command::CheckHistory(arguments) => commands::check_history::run(&arguments, out),
+        Command::Scenarios(arguments) => commands::scenarios::run(&arguments, out),
+        Command::Behaviours(arguments) => commands::behaviours::run(&arguments, out),
+        Command::Policies(arguments) => commands::policies::run(&arguments, out),
+        Command::Schema(arguments) => commands::schema::run(&arguments, out),
+        Command::Completions(arguments) => {
+            commands::completions::run(&arguments, cli::command(), out)
+        }
     }
 }

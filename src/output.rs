@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::arguments::{Color, Format, Global};
 use crate::exit::Failure;
-use crate::visible;
+use crate::render::visible;
 
 /// Where a command prints its results.
 ///

@@ -21,9 +21,9 @@ use rebound_sim::scenario::{Plan, plain};
 use rebound_sim::valkey::Behaviour;
 
 use crate::exit::Failure;
-use crate::figures::{count, rate};
 use crate::interrupts;
 use crate::output::{Output, complain};
+use crate::render::figures::{count, rate};
 
 mod title_bar;
 

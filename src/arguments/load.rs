@@ -44,7 +44,7 @@ pub fn load_plan(scenario: &Path) -> Result<Arc<Plan>, Failure> {
 /// A message that names the step.
 pub fn check_runnable(plan: &Plan, behaviour: &Behaviour) -> Result<(), Failure> {
     match plan.needs_real_servers() {
-        Some(place) if behaviour.launcher().is_none() => Err(Failure::usage(format!(
+        Some(place) if behaviour.binaries().is_none() => Err(Failure::usage(format!(
             "{}: {place}: the model has no logs, files or wall clock; run this scenario with --server PATH",
             plan.path
         ))),

@@ -126,7 +126,7 @@ impl ServerArguments {
     fn warn_of_other_builds(&self, behaviours: &[&Behaviour]) {
         let launchers = behaviours
             .iter()
-            .filter_map(|behaviour| behaviour.launcher());
+            .filter_map(|behaviour| behaviour.binaries());
         for (build, expected) in launchers
             .flat_map(|launcher| launcher.builds())
             .zip(&self.build)
@@ -197,7 +197,7 @@ impl TargetArguments {
 /// Returns the options that select the behaviour which a report names.
 pub fn options_for(name: &str) -> String {
     match Behaviour::of_results(name) {
-        Ok(real) if real.launcher().is_some() => real.options(),
+        Ok(real) if real.binaries().is_some() => real.options(),
         Ok(_) | Err(_) => format!("--behaviour {}", shell_word(name)),
     }
 }
@@ -205,6 +205,6 @@ pub fn options_for(name: &str) -> String {
 /// Returns the options, with a leading space, that a scenario written under this behaviour still
 /// needs. It names a modelled version itself, but never a program.
 pub fn server_options(name: &str) -> String {
-    let launcher = Behaviour::named(name).and_then(Behaviour::launcher);
+    let launcher = Behaviour::named(name).and_then(Behaviour::binaries);
     launcher.map_or_else(String::new, |launcher| format!(" {}", launcher.options()))
 }

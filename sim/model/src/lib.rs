@@ -1,14 +1,11 @@
 //! The model of Rebound, a deterministic simulator of Valkey failovers.
 
 pub mod check;
-pub mod client;
-pub mod guests;
 pub mod real;
-pub mod results;
-pub mod scenario;
-pub mod sentinel;
 pub mod trace;
-pub mod valkey;
 pub mod world;
 
+pub use rebound_client as client;
+pub use rebound_scenario::{guests, results, scenario};
+pub use rebound_server::{sentinel, text, valkey};
 pub use world::Runner;

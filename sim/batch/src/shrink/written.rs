@@ -40,7 +40,7 @@ pub(super) fn scenario(run: &Candidate, same: &Same, case: &Case) -> Value {
     scenario["choices"] = json!(*run.choices);
     scenario["behaviour"] = json!(case.behaviour.name_in_scenarios());
     // An expectation would also apply to the model, which may not have a real server's defect.
-    if case.behaviour.launcher().is_none() {
+    if case.behaviour.binaries().is_none() {
         scenario["expect"] = json!([{
             "behaviours": [behaviour],
             "verdict": "flagged",

@@ -237,7 +237,7 @@ impl Binaries {
     }
 }
 
-impl Launcher for Binaries {
+impl rebound_sim::valkey::Binaries for Binaries {
     fn builds(&self) -> Vec<ServerBuild> {
         let overrides = self.overrides.iter().map(|(name, binary)| {
             let mut build = binary.build.clone();
@@ -276,7 +276,9 @@ impl Launcher for Binaries {
             hashes.join(",")
         )
     }
+}
 
+impl Launcher for Binaries {
     fn prepare(&self, plan: &Arc<Plan>, chooser: &mut Chooser) -> Box<dyn Servers> {
         Box::new(Fleet::new(self.clone(), plan, chooser))
     }

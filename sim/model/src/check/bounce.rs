@@ -6,11 +6,11 @@ use super::chains::{Chain, Hop};
 use super::redirects::Redirects;
 use super::topic::{Topic, Topics};
 use super::{Check, Ending, Findings, Found, Known};
-use crate::client::{ClientId, Note as ClientNote};
-use crate::results::{ChainHop, Redirection};
-use crate::scenario::Plan;
 use crate::trace::Event;
+use rebound_client::{ClientId, Note as ClientNote};
 use rebound_engine::Time;
+use rebound_scenario::results::{ChainHop, Redirection};
+use rebound_scenario::scenario::Plan;
 
 /// The check.
 pub(super) struct Bounce {

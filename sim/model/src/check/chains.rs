@@ -2,11 +2,11 @@
 
 use std::collections::VecDeque;
 
-use crate::client::{ClientId, Depth, Note as ClientNote};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{Addr, Belief, CommandKind, NodeId, RedirectKind};
+use rebound_client::{ClientId, Depth, Note as ClientNote};
 use rebound_engine::{Time, memory, prefetch};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, Belief, CommandKind, NodeId, RedirectKind};
 
 /// A redirect that was met.
 #[derive(Copy, Clone, Debug)]

@@ -3,8 +3,8 @@
 
 use super::primaries::Standing;
 use crate::trace::Event;
-use crate::valkey::{ClusterEvent, FailoverEnd, NodeId, Note as NodeNote};
 use rebound_engine::{Time, memory};
+use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, Note as NodeNote};
 
 /// What a node became.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

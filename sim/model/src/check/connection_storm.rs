@@ -5,10 +5,10 @@ use std::sync::Arc;
 use super::rush::Rush;
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Findings, Found, Known};
-use crate::scenario::Plan;
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_net::{HostId, Note as NetNote};
+use rebound_scenario::scenario::Plan;
 
 /// The check.
 pub(super) struct ConnectionStorm {

@@ -9,11 +9,11 @@ use std::sync::Arc;
 
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::client::{ClientId, Note as ClientNote, WriteRange};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{CommandKind, NodeId, Note as NodeNote, WriteId};
+use rebound_client::{ClientId, Note as ClientNote, WriteRange};
 use rebound_engine::{Time, memory};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{CommandKind, NodeId, Note as NodeNote, WriteId};
 
 /// A write that was carried out again.
 #[derive(Copy, Clone, Debug)]

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Findings, Found, Known};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{ErrorKind, Message, NodeId, Reply};
 use rebound_engine::Time;
 use rebound_net::{HostId, Note as NetNote};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{ErrorKind, Message, NodeId, Reply};
 
 /// A node's time as a primary.
 #[derive(Copy, Clone, Debug)]
@@ -126,10 +126,10 @@ mod tests {
     use super::*;
     use crate::check::testing::{plan, role};
     use crate::check::{CheckId, Checks};
-    use crate::client::ClientId;
-    use crate::valkey::{Role, Tag};
+    use rebound_client::ClientId;
     use rebound_engine::Duration;
     use rebound_net::ConnId;
+    use rebound_server::valkey::{Role, Tag};
 
     const OLD: u16 = 0;
     const NEW: u16 = 1;

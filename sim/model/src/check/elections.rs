@@ -3,9 +3,9 @@
 use super::Known;
 use super::chronicle::Became;
 use super::listed::listed;
-use crate::scenario::Plan;
-use crate::valkey::{ClusterEvent, NodeId};
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{ClusterEvent, NodeId};
 
 /// A shard, and when it had no primary.
 pub(super) struct Elections<'a> {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::client::{ClientId, CommandOutcome, Note as ClientNote};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{Addr, CommandKind, ErrorKind, NodeId};
+use rebound_client::{ClientId, CommandOutcome, Note as ClientNote};
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};
 
 /// One kind of error: how often, and where first.
 #[derive(Clone, Debug)]

@@ -9,11 +9,13 @@ use rebound_engine::{Duration, Time, memory};
 use crate::check::Found;
 use crate::check::primaries::{Primaries, Standing};
 use crate::check::shards::Shard;
-use crate::results::{Cause, CheckId, FailoverEvent, FailoverEventKind as Kind};
-use crate::scenario::Plan;
-use crate::sentinel::{Note as SentinelNote, Party};
 use crate::trace::Event;
-use crate::valkey::{ClusterEvent, CommandKind, FailoverEnd, ManualEnd, NodeId, Note, Reply, Role};
+use rebound_scenario::results::{Cause, CheckId, FailoverEvent, FailoverEventKind as Kind};
+use rebound_scenario::scenario::Plan;
+use rebound_server::sentinel::{Note as SentinelNote, Party};
+use rebound_server::valkey::{
+    ClusterEvent, CommandKind, FailoverEnd, ManualEnd, NodeId, Note, Reply, Role,
+};
 
 /// The most events that one finding names.
 const MAX_EVENTS: usize = 7;
@@ -119,7 +121,7 @@ impl FailoverLog {
         let is_trigger = is_trigger(kind)
             && !(matches!(kind, Kind::Sentinel(..)) && primaries.of(node) == Standing::Replica);
         let shard = primaries.shards().of(node);
-        let event = FailoverEvent { at, node, kind };
+        let event = FailoverEvent::new(at, node, kind);
         match self.episodes.iter_mut().rfind(|last| last.shard == shard) {
             Some(last) if !(is_trigger && last.promoted_before(at)) => last.add(event),
             // A late report of a failure that has been handled explains nothing.

@@ -7,11 +7,11 @@
 //! explain.
 
 use super::history::{CommandRef, Scope, Step};
-use crate::client::{WriteRange, WrittenKeys};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{Addr, Value, WriteId, Writes};
+use rebound_client::{WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, Value, WriteId, Writes};
 
 /// A write, by its place among all of the run.
 #[derive(Copy, Clone, Debug)]
@@ -255,8 +255,8 @@ impl Freshness {
 mod tests {
     use super::*;
     use crate::check::testing::{plan, read, write};
-    use crate::valkey::CommandKind;
     use rebound_engine::Duration;
+    use rebound_server::valkey::CommandKind;
 
     fn freshness() -> Freshness {
         Freshness::new(&plan("{}"))
@@ -371,7 +371,7 @@ mod tests {
                     "checks": {checks}
                 }}"#
             );
-            crate::scenario::parse(&text, "test.json").expect("right")
+            rebound_scenario::scenario::parse(&text, "test.json").expect("right")
         };
         let stale = |plan: Plan, key| {
             let mut freshness = Freshness::new(&plan);

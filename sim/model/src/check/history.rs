@@ -1,11 +1,11 @@
 //! What the checks over the history of reads and writes have in common: which events are steps of
 //! it, whose reads count, and which keys.
 
-use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{Addr, CommandKind, Value};
+use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, CommandKind, Value};
 
 /// A command: whose it is, its number with its client, and what it is.
 pub(crate) type CommandRef = (ClientId, u32, CommandKind);

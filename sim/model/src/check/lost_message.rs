@@ -10,11 +10,11 @@ use std::sync::Arc;
 
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::client::{ClientId, CommandOutcome, Note as ClientNote};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{Addr, CommandKind, MessageId, NodeId, Note as NodeNote};
+use rebound_client::{ClientId, CommandOutcome, Note as ClientNote};
 use rebound_engine::{Duration, Time, memory};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, CommandKind, MessageId, NodeId, Note as NodeNote};
 
 /// A message that a node has taken.
 #[derive(Copy, Clone, Debug)]
@@ -238,7 +238,7 @@ mod tests {
     use super::*;
     use crate::check::testing::served;
     use crate::check::{CheckId, Checks};
-    use crate::client::{Saw, WriteRange};
+    use rebound_client::{Saw, WriteRange};
 
     fn at(millis: u64) -> Time {
         Time::ZERO + Duration::millis(millis)
@@ -276,7 +276,7 @@ mod tests {
     /// What is found in a run of ten seconds.
     fn found(records: &[(Time, Event)]) -> Vec<Found> {
         let text = r#"{"name": "test", "nodes": [{"name": "old"}], "clients": [{"name": "app", "workload": {"mix": {"subscribe": 1}}}]}"#;
-        let plan = crate::scenario::parse(text, "test.json").expect("right");
+        let plan = rebound_scenario::scenario::parse(text, "test.json").expect("right");
         let mut checks = Checks::new(&Arc::new(plan), |check| check == CheckId::LostMessage);
         for (at, event) in records {
             checks.observe(*at, event);

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use super::topic::{Topic, Topics};
 use super::whereabouts::Whereabouts;
 use super::{Cause, Check, Ending, Findings, Found, Known, NodeAtEnd};
-use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{Addr, CommandKind, NodeId, Value, WriteId};
+use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange};
 use rebound_engine::{Time, memory};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, CommandKind, NodeId, Value, WriteId};
 
 /// Writes that were acknowledged to an application.
 #[derive(Copy, Clone, Debug)]

@@ -68,12 +68,14 @@ use self::two_in_one_epoch::TwoInOneEpoch;
 use self::two_primaries::TwoPrimaries;
 use self::undone_migration::UndoneMigration;
 use self::unvoted_election::UnvotedElection;
-use crate::client::{ClientId, Depth, Waits};
-use crate::results::{Cause, CauseCount, Causes, ChainHop, CheckId, FailoverEvent, Finding};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{CommandKind, Data, Dropped, NodeId};
+use rebound_client::{ClientId, Depth, Waits};
 use rebound_engine::Time;
+use rebound_scenario::results::{
+    Cause, CauseCount, Causes, ChainHop, CheckId, FailoverEvent, Finding,
+};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{CommandKind, Data, Dropped, NodeId};
 
 /// Something that a check found, before it is put into words for a report.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -7,10 +7,10 @@ use super::elections::Elections;
 use super::listed::listed;
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::NodeId;
 use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::NodeId;
 
 /// A time in which nobody serves a shard.
 #[derive(Clone, Debug)]

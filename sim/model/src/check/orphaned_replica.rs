@@ -8,10 +8,10 @@ use rebound_engine::{Duration, Time};
 use crate::check::primaries::Standing;
 use crate::check::topic::{Topic, Topics};
 use crate::check::{Check, Ending, Findings, Found, Known};
-use crate::results::Cause;
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{Addr, LinkState, NodeId, Note};
+use rebound_scenario::results::Cause;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, LinkState, NodeId, Note};
 
 /// A replica's link to its primary.
 #[derive(Copy, Clone, Debug)]

@@ -2,10 +2,10 @@
 //! cluster each shard has its own.
 
 use super::shards::{Shard, Shards};
-use crate::scenario::Plan;
 use crate::trace::{Event, FaultKind};
-use crate::valkey::{ClusterEvent, ClusterHealth, NodeId, Note as NodeNote, Role};
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Note as NodeNote, Role};
 
 /// What a node is, to those who would use it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -5,9 +5,11 @@ use super::chains::Hop;
 use super::chronicle::{Became, Moment};
 use super::listed::listed;
 use super::{Cause, Known};
-use crate::scenario::Plan;
-use crate::valkey::{ClusterEvent, Command, FailoverState, HashSlot, NodeId, RedirectKind, Role};
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{
+    ClusterEvent, Command, FailoverState, HashSlot, NodeId, RedirectKind, Role,
+};
 
 /// A command's redirects.
 pub(super) struct Redirects<'a> {

@@ -1,9 +1,9 @@
 //! Which shard each node belongs to: at first the scenario's, then the one that it has joined.
 
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 use rebound_engine::{Time, memory};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 
 /// A shard's number: that of the primary with which it was formed. All standalone servers are one.
 pub type Shard = usize;

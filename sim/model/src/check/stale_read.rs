@@ -5,10 +5,12 @@ use std::sync::Arc;
 use super::freshness::{Freshness, Stale};
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Findings, Found, Known};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{Belief, CommandKind, GateVerdict, NodeId, Note as NodeNote, Role, Value};
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{
+    Belief, CommandKind, GateVerdict, NodeId, Note as NodeNote, Role, Value,
+};
 
 /// The check.
 pub(super) struct StaleRead {
@@ -130,9 +132,9 @@ mod tests {
     use super::*;
     use crate::check::Checks;
     use crate::check::testing::{gate, plan, read, write};
-    use crate::client::ClientId;
-    use crate::valkey::WriteId;
+    use rebound_client::ClientId;
     use rebound_engine::Duration;
+    use rebound_server::valkey::WriteId;
 
     fn at(millis: u64) -> Time {
         Time::ZERO + Duration::millis(millis)

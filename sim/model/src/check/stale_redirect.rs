@@ -5,10 +5,10 @@ use std::sync::Arc;
 use super::primaries::Standing;
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Findings, Found, Known};
-use crate::client::Note as ClientNote;
-use crate::scenario::Plan;
 use crate::trace::Event;
+use rebound_client::Note as ClientNote;
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
 
 /// The check.
 pub(super) struct StaleRedirect {
@@ -98,12 +98,12 @@ mod tests {
     use super::*;
     use crate::check::testing::{crashed, plan, role};
     use crate::check::{CheckId, Checks};
-    use crate::client::ClientId;
     use crate::trace::Record;
-    use crate::valkey::{
+    use rebound_client::ClientId;
+    use rebound_engine::Duration;
+    use rebound_server::valkey::{
         Addr, Belief, CommandKind, FailoverState, LinkState, NodeId, RedirectKind, Role,
     };
-    use rebound_engine::Duration;
 
     fn hop(to: Addr) -> Record {
         Record {

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use super::chronicle::Became;
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::client::{ClientId, Note as ClientNote, Waits};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::CommandKind;
-use crate::valkey::NodeId;
+use rebound_client::{ClientId, Note as ClientNote, Waits};
 use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::CommandKind;
+use rebound_server::valkey::NodeId;
 
 /// The check.
 pub(super) struct StuckClient {

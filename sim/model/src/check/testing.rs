@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
-use crate::scenario::{Plan, parse};
 use crate::trace::{Event, FaultKind, Record};
-use crate::valkey::{
+use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
+use rebound_engine::Time;
+use rebound_net::HostId;
+use rebound_scenario::scenario::{Plan, parse};
+use rebound_server::valkey::{
     Addr, Belief, ClusterEvent, CommandKind, FailoverState, GateVerdict, LinkState, NodeId,
     Note as NodeNote, ReplId, Role, Value, WriteId,
 };
-use rebound_engine::Time;
-use rebound_net::HostId;
 
 /// A plan with the nodes `old` and `new` (a replica), one client and these checks.
 pub(super) fn plan(checks: &str) -> Arc<Plan> {

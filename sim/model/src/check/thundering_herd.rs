@@ -5,10 +5,10 @@ use std::sync::Arc;
 use super::rush::Rush;
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Findings, Found, Known};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{NodeId, Note as NodeNote};
 use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{NodeId, Note as NodeNote};
 
 /// The check.
 pub(super) struct ThunderingHerd {
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
     use crate::check::Checks;
     use crate::check::testing::{gate, plan};
-    use crate::valkey::GateVerdict;
+    use rebound_server::valkey::GateVerdict;
 
     /// What the check finds if requests reach nodes at these times, in microseconds.
     fn found(requests: &[(u64, u16)]) -> Vec<Found> {

@@ -1,9 +1,9 @@
 //! What checks listen to.
 
-use crate::client::Note as ClientNote;
 use crate::trace::Event;
-use crate::valkey::{Message, Note as NodeNote};
+use rebound_client::Note as ClientNote;
 use rebound_net::Note as NetNote;
+use rebound_server::valkey::{Message, Note as NodeNote};
 
 /// Kinds of records, as far as checks tell them apart. Most records are of the first two, and few
 /// checks want those.

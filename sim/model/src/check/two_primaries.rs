@@ -6,11 +6,11 @@ use super::listed::listed;
 use super::primaries::Standing;
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::client::{CommandOutcome, Note as ClientNote};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::NodeId;
+use rebound_client::{CommandOutcome, Note as ClientNote};
 use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::NodeId;
 
 /// A time in which a shard has several primaries.
 #[derive(Clone, Debug)]

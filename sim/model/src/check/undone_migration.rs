@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Findings, Found, Known};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{
+use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{
     ClusterEvent, Command, MigrationStep, NodeId, Note as NodeNote, SetSlot, SlotRange,
 };
-use rebound_engine::Time;
 
 /// A target has taken slots.
 #[derive(Copy, Clone, Debug)]
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
     use crate::check::testing::{happens, shards};
     use crate::check::{CheckId, Checks};
-    use crate::valkey::HashSlot;
+    use rebound_server::valkey::HashSlot;
 
     #[test]
     fn slots_that_go_back_are_told_with_who_had_them() {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Findings, Found, Known};
-use crate::scenario::Plan;
 use crate::trace::Event;
-use crate::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 
 /// The check.
 pub(super) struct UnvotedElection {

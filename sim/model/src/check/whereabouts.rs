@@ -3,9 +3,9 @@
 
 use super::chronicle::Became;
 use super::{Cause, Ending, Known, NodeAtEnd};
-use crate::scenario::Plan;
-use crate::valkey::{Dropped, NodeId, Replaced, WriteId};
 use rebound_engine::Time;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Dropped, NodeId, Replaced, WriteId};
 
 /// The nodes of one shard, and a write that was acknowledged and is lost.
 pub(super) struct Whereabouts<'a> {

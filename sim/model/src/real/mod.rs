@@ -4,29 +4,28 @@
 //! process its [`Input`]s and carries out its [`Effect`]s, as it does for the model. This crate does
 //! no I/O, so `rebound-host` implements the traits.
 //!
-//! A [`Launcher`] becomes a [`Behaviour`](crate::valkey::Behaviour) through
-//! [`Behaviour::of_real_servers`](crate::valkey::Behaviour::of_real_servers). Everything that runs a
-//! scenario under a behaviour can therefore run it on real servers.
+//! [`register`] turns a [`Launcher`] into a [`Behaviour`]. Everything that runs a scenario under a
+//! behaviour can therefore run it on real servers.
 
-mod behaviour;
-mod report;
+pub use rebound_scenario::results::RealServersReport;
+pub use rebound_server::valkey::ServerBuild;
 
-pub(crate) use behaviour::{binaries_missing, registered};
-pub(crate) use report::can_judge;
-pub use report::{RealServersReport, ServerBuild};
-
+use std::any::Any;
 use std::fmt;
 use std::net::Ipv4Addr;
+use std::panic::resume_unwind;
 use std::sync::Arc;
+
+use rebound_server::valkey::{Behaviour, Binaries, binaries_missing};
 
 use rebound_engine::{Chooser, Duration, Time};
 use rebound_net::{Closing, ConnectFailure, HostId};
 
-use crate::guests::Guests;
-use crate::scenario::{Plan, Trigger};
-use crate::sentinel::{Party, SentinelCommand};
 use crate::trace::Event;
-use crate::valkey::{Addr, Command, Data, Dropped, ElementLog, Message, Topologies};
+use rebound_scenario::guests::Guests;
+use rebound_scenario::scenario::{Plan, Trigger};
+use rebound_server::sentinel::{Party, SentinelCommand};
+use rebound_server::valkey::{Addr, Command, Data, Dropped, ElementLog, Message, Topologies};
 
 /// Returns the IP address by which real servers know an entry of the plan's address book.
 ///
@@ -39,16 +38,40 @@ pub fn simulated_ip(addr: Addr) -> Ipv4Addr {
     }
 }
 
-/// A choice of server binaries.
-pub trait Launcher: fmt::Debug + Send + Sync {
-    /// Returns the binaries, the default one first.
-    fn builds(&self) -> Vec<ServerBuild>;
-
-    /// Returns the shell-quoted command-line options that select the same binaries.
-    fn options(&self) -> String;
-
+/// Server binaries that can be started.
+pub trait Launcher: Binaries {
     /// Prepares the runs of `plan` and registers their random streams. Starts no process.
     fn prepare(&self, plan: &Arc<Plan>, chooser: &mut Chooser) -> Box<dyn Servers>;
+}
+
+/// The concrete type by which [`launcher`] recognizes binaries that can be started.
+#[derive(Debug)]
+struct Launchable(Box<dyn Launcher>);
+
+impl Binaries for Launchable {
+    fn builds(&self) -> Vec<ServerBuild> {
+        self.0.builds()
+    }
+
+    fn options(&self) -> String {
+        self.0.options()
+    }
+}
+
+/// Returns a behaviour under which `launcher` starts all nodes and Sentinels.
+pub fn register(launcher: impl Launcher) -> &'static Behaviour {
+    Behaviour::of_real_servers(Launchable(Box::new(launcher)))
+}
+
+/// Returns the launcher of `behaviour`, or `None` for a modelled version.
+///
+/// Unwinds with a [`ServerError`] if only stored results name the binaries.
+pub(crate) fn launcher(behaviour: &Behaviour) -> Option<&'static dyn Launcher> {
+    let binaries: &dyn Any = behaviour.binaries()?;
+    match binaries.downcast_ref::<Launchable>() {
+        Some(Launchable(launcher)) => Some(launcher.as_ref()),
+        None => resume_unwind(Box::new(ServerError::new(binaries_missing(behaviour.name)))),
+    }
 }
 
 /// The real processes of one run after another. Dropping the value kills them.

@@ -1,10 +1,10 @@
 //! What is traced.
 
-use crate::client::{self, ClientId};
-use crate::sentinel::{self, SentinelId};
-use crate::valkey::{self, Message, NodeId};
+use rebound_client::{self as client, ClientId};
 use rebound_engine::{Time, hashed};
 use rebound_net::HostId;
+use rebound_server::sentinel::{self, SentinelId};
+use rebound_server::valkey::{self, Message, NodeId};
 use strum::VariantArray;
 
 /// Something that happened, and when.

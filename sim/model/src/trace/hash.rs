@@ -5,8 +5,8 @@ use rebound_net::{ConnId, HostId};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 use super::event::Event;
-use crate::client::{self, ClientId};
-use crate::valkey::{self, Message, NodeId};
+use rebound_client::{self as client, ClientId};
+use rebound_server::valkey::{self, Message, NodeId};
 
 /// Bytes gathered before they are hashed: longer input hashes faster per byte, and eight blocks of
 /// the hash (256 bytes each) leave nothing over.
@@ -124,10 +124,10 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     use super::*;
-    use crate::client::{ClientId, Note as ClientNote, WriteRange, WrittenKeys};
     use crate::trace::Record;
-    use crate::valkey::CommandKind;
+    use rebound_client::{ClientId, Note as ClientNote, WriteRange, WrittenKeys};
     use rebound_engine::Chooser;
+    use rebound_server::valkey::CommandKind;
 
     fn issued(at: u64, command: u32) -> Record {
         let event = Event::Client(

@@ -3,10 +3,10 @@
 mod event;
 mod hash;
 
-use crate::results::Finding;
-use crate::valkey::Message;
 use rebound_engine::Time;
 use rebound_net::HostId;
+use rebound_scenario::results::Finding;
+use rebound_server::valkey::Message;
 
 pub use event::{Event, FaultKind, Record};
 pub use hash::TraceHash;

@@ -14,13 +14,13 @@ use std::sync::Arc;
 use super::Time;
 use super::outages::{Outages, Target};
 use super::pops::Pops;
-use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Pending};
-use crate::results::{GroupTally, ServiceKind};
-use crate::scenario::Plan;
 use crate::trace::FaultKind;
-use crate::valkey::{CommandKind, GateVerdict, Message, NodeId, Note as NodeNote};
+use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Pending};
 use rebound_engine::{Duration, prefetch};
 use rebound_net::{HostId, Note as NetNote};
+use rebound_scenario::results::{GroupTally, ServiceKind};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, Note as NodeNote};
 
 /// Round trips of a healthy client's first command: to connect, to say who it is, to learn who
 /// serves it, and the command.
@@ -61,12 +61,12 @@ struct Application {
 
 impl Applications {
     pub(super) fn new(plan: &Arc<Plan>) -> Applications {
-        let tally = |group: &crate::scenario::ClientGroup| GroupTally {
+        let tally = |group: &rebound_scenario::scenario::ClientGroup| GroupTally {
             name: group.name.clone(),
             clients: u64::from(group.count),
             ..GroupTally::default()
         };
-        let group_of = |(group, plan): (u16, &crate::scenario::ClientGroup)| {
+        let group_of = |(group, plan): (u16, &rebound_scenario::scenario::ClientGroup)| {
             (0..plan.count).map(move |_| Brief {
                 group,
                 is_untroubled: true,
@@ -400,7 +400,7 @@ mod tests {
         ) {
             let text = r#"{"name": "one", "nodes": [{"name": "a"}],
                            "clients": [{"name": "app", "count": 1, "policy": "warm"}]}"#;
-            let plan = Arc::new(crate::scenario::parse(text, "one").unwrap());
+            let plan = Arc::new(rebound_scenario::scenario::parse(text, "one").unwrap());
             let [with, without] = [true, false].map(|short| {
                 let (mut felt, client, mut now) = (Applications::new(&plan), ClientId(0), Time(1_000));
                 for (number, (kind, fate, sixteenths)) in (0..).zip(commands.iter().copied()) {

@@ -8,9 +8,9 @@
 use super::nodes::Node;
 use super::{Pending, Session};
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{BusInput, BusMessage, Chance, Input, Message, NodeId, Way};
 use rebound_engine::{Calm, Chooser, StreamId, Time};
 use rebound_net::{ConnId, HostId, Note as NetNote, Side};
+use rebound_server::valkey::{BusInput, BusMessage, Chance, Input, Message, NodeId, Way};
 
 /// A node's connections on the bus.
 pub(super) struct Bus {

@@ -1,11 +1,11 @@
 //! The clients in the world: their wake-ups, and where their effects go.
 
 use super::{Event, Pending, Session, transmit};
-use crate::client::{Client, ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{Addr, Message, Reply, Request, Tag};
+use rebound_client::{Client, ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
 use rebound_engine::Time;
 use rebound_net::{ConnId, HostId, Note as NetNote, Side};
+use rebound_server::valkey::{Addr, Message, Reply, Request, Tag};
 
 /// A client and what connects it with the world.
 #[repr(C, align(64))] // What each input needs comes first.

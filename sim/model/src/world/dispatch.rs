@@ -3,14 +3,15 @@
 
 use super::bus::BusNews;
 use super::{Party, Pending, Session};
-use crate::scenario::Trigger;
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{ConnSlot, ErrorKind, Input, LinkNo, Message, Reply, Tag};
-use crate::{client, sentinel};
+use rebound_client as client;
 use rebound_net::{
     Arrival, Closing, ConnId, ConnectFailure, HostId, More, NetEvent, Note as NetNote, Notice,
     Parcel, Side,
 };
+use rebound_scenario::scenario::Trigger;
+use rebound_server::sentinel;
+use rebound_server::valkey::{ConnSlot, ErrorKind, Input, LinkNo, Message, Reply, Tag};
 
 impl Session<'_> {
     /// Something happened in the network.

@@ -3,10 +3,10 @@
 //! An enumeration of this size is moved about in memory in pieces, and read again in others: a
 //! stall of the processor for each event. Two words travel in registers.
 
-use crate::client::ClientId;
-use crate::sentinel::SentinelId;
-use crate::valkey::NodeId;
+use rebound_client::ClientId;
 use rebound_net::{ConnId, HostId, NetEvent, Side};
+use rebound_server::sentinel::SentinelId;
+use rebound_server::valkey::NodeId;
 
 /// What is pending in a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -3,12 +3,12 @@
 
 use super::{Event, Pending, Session};
 use crate::real;
-use crate::scenario::{Action, PathFault, Paths, Plan, fault_names};
-use crate::sentinel::{Party, SentinelId};
 use crate::trace::{Event as TraceEvent, FaultKind};
-use crate::valkey::{NodeId, Way};
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
 use rebound_net::{Direction, HostId, Side};
+use rebound_scenario::scenario::{Action, PathFault, Paths, Plan, fault_names};
+use rebound_server::sentinel::{Party, SentinelId};
+use rebound_server::valkey::{NodeId, Way};
 
 /// A fault that has begun, and what undoes it.
 #[derive(Clone, Debug)]

@@ -1,11 +1,11 @@
 //! Guests in the world: real clients' connections, and where their effects go.
 
 use super::{Pending, Session};
-use crate::client::{ClientId, ConnSlot, Effect, Input};
-use crate::guests::{Effects, Guests};
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{Addr, Message, Module};
+use rebound_client::{ClientId, ConnSlot, Effect, Input};
 use rebound_net::{ConnId, ConnectFailure, Note as NetNote, Side};
+use rebound_scenario::guests::{Effects, Guests};
+use rebound_server::valkey::{Addr, Message, Module};
 
 /// The guests of a run, and what connects them with the world.
 pub(super) struct GuestPort<'a> {

@@ -1,7 +1,7 @@
 //! What a run takes in memory so far, counted by what is there.
 
 use super::State;
-use crate::scenario::Plan;
+use rebound_scenario::scenario::Plan;
 
 impl State {
     /// Bytes that the run takes. What earlier runs have left to be used again does not count: a

@@ -41,17 +41,17 @@ use self::real::RealServers;
 use self::recorder::Recorder;
 use self::sentinel::SentinelPort;
 use self::timeline::Waiting;
-use crate::client::{self, ClientId, ClientSpec};
-use crate::scenario::Plan;
-use crate::sentinel::{self as sentinel_model, Hellos, SentinelId};
 use crate::trace::{Event as TraceEvent, Listener, Sending};
-use crate::valkey::{
-    self, Behaviour, ElementLog, Message, NodeId, Packets, ParticularsLog, Snapshots, Topologies,
-    WriteId,
-};
+use rebound_client::{self as client, ClientId, ClientSpec};
 use rebound_engine::prefetch::Stage;
 use rebound_engine::{Agenda, Chooser, Phase, StreamId, Time};
 use rebound_net::{ConnId, HostId, NetEvent, Network, Side};
+use rebound_scenario::scenario::Plan;
+use rebound_server::sentinel::{self as sentinel_model, Hellos, SentinelId};
+use rebound_server::valkey::{
+    self, Behaviour, ElementLog, Message, NodeId, Packets, ParticularsLog, Snapshots, Topologies,
+    WriteId,
+};
 
 /// The agenda of a run.
 pub(crate) type Pending = Agenda<Packed>;

@@ -3,7 +3,7 @@
 
 use super::{Pending, Session};
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{Addr, NodeId, Note, ProcessEvent};
+use rebound_server::valkey::{Addr, NodeId, Note, ProcessEvent};
 
 /// Where a name leads.
 #[derive(Clone, Debug, Default)]

@@ -5,15 +5,15 @@ use super::guests::GuestPort;
 use super::prefetch::EFFECTS_AHEAD;
 use super::{Event, Pending, Session, State, transmit};
 use crate::real;
-use crate::scenario::{Trigger, TriggerMessage};
-use crate::sentinel::Party;
 use crate::trace::{Event as TraceEvent, FaultKind};
-use crate::valkey::{
+use rebound_engine::{Duration, StreamId, Time};
+use rebound_net::{ConnId, ConnectFailure, HostId, Note as NetNote, Side};
+use rebound_scenario::scenario::{Trigger, TriggerMessage};
+use rebound_server::sentinel::Party;
+use rebound_server::valkey::{
     Behaviour, Clock, Command, CommandKind, Config, ConnSlot, Effect, FailoverState, Input, LinkNo,
     Message, NodeId, Note as NodeNote, Reply, Request, Role, Server, Start, Tag, Turn,
 };
-use rebound_engine::{Duration, StreamId, Time};
-use rebound_net::{ConnId, ConnectFailure, HostId, Note as NetNote, Side};
 
 /// A server and its process.
 pub(super) struct Node {
@@ -189,7 +189,7 @@ impl Session<'_> {
         };
         let primary = self.state.plan.nodes[usize::from(id.0)]
             .replica_of
-            .map(crate::valkey::AddressBook::of);
+            .map(rebound_server::valkey::AddressBook::of);
         let now = agenda.now();
         let host = HostId(u32::from(id.0));
         if restarted {
@@ -504,7 +504,7 @@ impl Session<'_> {
         &mut self,
         id: NodeId,
         link: LinkNo,
-        address: crate::valkey::Addr,
+        address: rebound_server::valkey::Addr,
         at: Time,
         agenda: &mut Pending,
     ) {

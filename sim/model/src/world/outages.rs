@@ -2,8 +2,8 @@
 
 use rebound_engine::{Duration, Time};
 
-use crate::scenario::Plan;
-use crate::valkey::{CommandKind, HashSlot, NodeId};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
 
 /// The part of the data that a command needs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::valkey::NodeId;
 use rebound_engine::Time;
 use rebound_net::HostId;
+use rebound_server::valkey::NodeId;
 
 /// A blocking pop.
 #[derive(Copy, Clone, Debug)]

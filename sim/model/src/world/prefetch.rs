@@ -6,11 +6,11 @@ use super::State;
 use super::clients::ClientPort;
 use super::event::Event;
 use super::nodes::Node;
-use crate::client::{Client, ClientId, Depth};
-use crate::valkey::{ConnSlot, Effect, Message};
+use rebound_client::{Client, ClientId, Depth};
 use rebound_engine::Chooser;
 use rebound_engine::prefetch::{self, Stage};
 use rebound_net::{ConnId, NetEvent, Network, Side};
+use rebound_server::valkey::{ConnSlot, Effect, Message};
 
 /// A command touches about a kilobyte, so this many clients fill a core's own cache.
 pub(super) const MANY_CLIENTS: usize = 1_000;

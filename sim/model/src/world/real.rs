@@ -10,14 +10,14 @@ use rebound_net::{
 
 use super::{Event, Party as Endpoint, Pending, Session};
 use crate::check::Found;
-use crate::guests::Guests;
 use crate::real::{
     Context, Destination, Effect, FinalState, Input, Launcher, ServerError, Servers, SocketId,
 };
-use crate::results::Cause;
-use crate::scenario::{Plan, Trigger};
-use crate::sentinel::{Note as SentinelNote, Party};
 use crate::trace::Event as TraceEvent;
+use rebound_scenario::guests::Guests;
+use rebound_scenario::results::Cause;
+use rebound_scenario::scenario::{Plan, Trigger};
+use rebound_server::sentinel::{Note as SentinelNote, Party};
 
 /// When a process can run.
 #[derive(Copy, Clone)]

@@ -12,12 +12,12 @@ use super::steps::StepTracker;
 use super::tally::Tally;
 use super::warm_up::WarmUp;
 use crate::check::{Checks, Topic};
-use crate::client::{ClientId, CommandOutcome, Note as ClientNote, Saw};
-use crate::scenario::Plan;
 use crate::trace::{Event, Listener, TraceHash};
-use crate::valkey::{ElementLog, Message, NodeId, Note as NodeNote};
+use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw};
 use rebound_engine::Time;
 use rebound_net::{ConnId, HostId, Note as NetNote};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{ElementLog, Message, NodeId, Note as NodeNote};
 
 /// A run's recorder.
 pub(super) struct Recorder {

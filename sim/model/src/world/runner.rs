@@ -6,18 +6,18 @@ use std::sync::Arc;
 use super::guests::GuestPort;
 use super::{Pending, Session, State};
 use crate::check::{Ending, Found, NodeAtEnd, Unfinished};
-use crate::client::ClientId;
-use crate::guests::{Guests, Visit};
 use crate::real::RealServersReport;
-use crate::results::{
+use crate::trace::{Listener, Sink};
+use rebound_client::ClientId;
+use rebound_engine::{Agenda, Decided, Schedule, Stop, StreamValues, Time, Unnamed};
+use rebound_net::{HostId, Side};
+use rebound_scenario::guests::{Guests, Visit};
+use rebound_scenario::results::{
     BudgetStop, Cause, CheckId, Clients, Finding, FindingData, GroupTally, MODEL, Resyncs,
     RunReport, ServiceKind, StepReport, Verdict, Writes,
 };
-use crate::scenario::{Plan, replay_command};
-use crate::trace::{Listener, Sink};
-use crate::valkey::Behaviour;
-use rebound_engine::{Agenda, Decided, Schedule, Stop, StreamValues, Time, Unnamed};
-use rebound_net::{HostId, Side};
+use rebound_scenario::scenario::{Plan, replay_command};
+use rebound_server::valkey::Behaviour;
 
 /// Runs one scenario under one behaviour, seed after seed.
 pub struct Runner {
@@ -326,12 +326,12 @@ impl Runner {
             Stop::BacklogBudget => ("budget.max_backlog", limits.max_backlog),
             Stop::MemoryBudget => ("budget.max_memory", limits.max_memory),
         };
-        Some(BudgetStop {
-            at_ns: self.agenda.now().nanos(),
-            planned_ns: limits.load_until.nanos(),
-            setting: setting.to_owned(),
+        Some(BudgetStop::new(
+            self.agenda.now(),
+            limits.load_until,
+            setting,
             limit,
-        })
+        ))
     }
 
     fn report(&mut self, seed: u64, stop: Stop) -> RunReport {
@@ -415,13 +415,11 @@ fn resyncs(plan: &Plan, by_host: &BTreeMap<HostId, Resyncs>) -> BTreeMap<String,
 
 /// A finding as reports have it.
 fn in_words(plan: &Plan, behaviour: &Behaviour, seed: u64, found: Found) -> Finding {
-    let data = FindingData {
-        cause: found.cause,
-        node: found.node,
-        client: found.command.map(|(client, _, _)| client).or(found.client),
-        command: found.command.map(|(_, number, kind)| (number, kind)),
-        events: found.events,
-    };
+    let mut data = FindingData::new(found.cause);
+    data.node = found.node;
+    data.client = found.command.map(|(client, _, _)| client).or(found.client);
+    data.command = found.command.map(|(_, number, kind)| (number, kind));
+    data.events = found.events;
     let mut why = found.why;
     for event in &data.events {
         why.push(' ');

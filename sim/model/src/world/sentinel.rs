@@ -7,14 +7,14 @@ use super::faults::Undo;
 use super::{Event, Pending, Session};
 
 use crate::real;
-use crate::scenario::{SENTINEL, SentinelAction, SentinelPlan, Trigger, WhichSentinel};
-use crate::sentinel::{
-    ConnSlot, Context, Effect, Input, Note, Party, PeerSlot, Sentinel, SentinelId,
-};
 use crate::trace::Event as TraceEvent;
-use crate::valkey::{Message, Reply, Request};
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
 use rebound_net::{ConnId, Note as NetNote, Side};
+use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, Trigger, WhichSentinel};
+use rebound_server::sentinel::{
+    ConnSlot, Context, Effect, Input, Note, Party, PeerSlot, Sentinel, SentinelId,
+};
+use rebound_server::valkey::{Message, Reply, Request};
 
 /// A Sentinel, its process, and what connects it with the world.
 pub(super) struct SentinelPort {

@@ -11,16 +11,16 @@ use super::real::RealServers;
 use super::sentinel::SentinelPort;
 use super::{Event, Pending, Recorder, Session, State};
 use crate::check::Checks;
-use crate::client::{Backoff, Client, ClientId, ClientSpec, ClientStreams, Input};
-use crate::real::can_judge;
-use crate::scenario::{PathPlan, Plan};
-use crate::sentinel::{Hellos, Party, SentinelId};
-use crate::valkey::{
+use rebound_client::{Backoff, Client, ClientId, ClientSpec, ClientStreams, Input};
+use rebound_engine::{Chooser, StreamName, Time};
+use rebound_net::{HostId, Network};
+use rebound_scenario::results::can_judge;
+use rebound_scenario::scenario::{PathPlan, Plan};
+use rebound_server::sentinel::{Hellos, Party, SentinelId};
+use rebound_server::valkey::{
     Behaviour, ClientGuard, ClusterSpec, ElementLog, Message, NodeId, Packets, ParticularsLog,
     Server, Snapshots, Topologies, WriteId,
 };
-use rebound_engine::{Chooser, StreamName, Time};
-use rebound_net::{HostId, Network};
 
 /// What the clients of each group of a plan are like, in the plan's order.
 pub fn client_specs(plan: &Plan, guard: ClientGuard) -> Vec<ClientSpec> {
@@ -66,7 +66,7 @@ fn cluster_spec(plan: &Plan) -> Option<Arc<ClusterSpec>> {
 /// A client before its start, with its streams.
 fn client_port(plan: &Plan, client: ClientId, chooser: &mut Chooser) -> ClientPort {
     ClientPort {
-        latest: crate::client::ConnSlot(0),
+        latest: rebound_client::ConnSlot(0),
         client: Client::new(client),
         group: plan.group_of(client.0).0,
         start: plan.start_of(client),
@@ -196,7 +196,7 @@ impl State {
             .map(|client| client_port(&plan, ClientId(client), chooser))
             .collect();
         let fault_streams = fault_streams(&plan, chooser);
-        let launcher = behaviour.launcher();
+        let launcher = crate::real::launcher(behaviour);
         let real = launcher.map(|launcher| Box::new(RealServers::new(launcher, &plan, chooser)));
         let judged = |check| launcher.is_none() || can_judge(&plan, check);
         State {

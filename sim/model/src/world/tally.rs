@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::client::{CommandOutcome, Note as ClientNote};
-use crate::results::{Bounces, Commands, Hops, Resyncs};
-use crate::valkey::{Message, Note as NodeNote};
+use rebound_client::{CommandOutcome, Note as ClientNote};
 use rebound_net::{HostId, Note as NetNote};
+use rebound_scenario::results::{Bounces, Commands, Hops, Resyncs};
+use rebound_server::valkey::{Message, Note as NodeNote};
 
 /// Places of the histogram of redirects per command; the last counts that many and more.
 const HISTOGRAM: usize = 33;

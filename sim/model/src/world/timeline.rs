@@ -2,10 +2,10 @@
 
 use super::steps::{Problem, Process};
 use super::{Event, Pending, Session};
-use crate::scenario::{Action, Occasion, SentinelAction, Trigger, WhichSentinel};
-use crate::sentinel::SentinelId;
-use crate::valkey::NodeId;
 use rebound_engine::Time;
+use rebound_scenario::scenario::{Action, Occasion, SentinelAction, Trigger, WhichSentinel};
+use rebound_server::sentinel::SentinelId;
+use rebound_server::valkey::NodeId;
 
 /// An item that waits for its occasion.
 #[derive(Copy, Clone, Debug)]

@@ -6,9 +6,9 @@
 
 use rebound_engine::{Duration, Time};
 
-use crate::scenario::{NodePlan, Plan};
 use crate::trace::Event;
-use crate::valkey::{LinkState, NodeId, Note, Role};
+use rebound_scenario::scenario::{NodePlan, Plan};
+use rebound_server::valkey::{LinkState, NodeId, Note, Role};
 
 /// The longest wait. A replica that is misconfigured never connects.
 const MAX_WAIT: Duration = Duration::secs(5);

@@ -89,7 +89,7 @@ impl<'a, O: Outside> Bridge<'a, O> {
             transcript: Transcript::default(),
             prepared: BTreeMap::new(),
             relays: BTreeMap::new(),
-            is_real: setting.behaviour.launcher().is_some(),
+            is_real: setting.behaviour.binaries().is_some(),
             size: 0,
             awaited: 0,
             digest: Xxh3::new(),

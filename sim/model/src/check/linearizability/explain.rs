@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use super::counters::{Contradiction, contradiction};
 use super::operation::{Action, Operation};
 use super::operations::{Whose, answered_by};
-use crate::scenario::Plan;
-use crate::valkey::{Value, WriteId};
 use rebound_history::single::{self, judge};
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Value, WriteId};
 
 /// The most operations that are listed.
 const MOST_TOLD: usize = 8;

@@ -18,11 +18,11 @@ use self::operations::Operations;
 pub use self::operations::RunHistory;
 use super::topic::{Topic, Topics};
 use super::{Cause, Check, Ending, Findings, Found, Known};
-use crate::scenario::Plan;
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_history::single::{MOST_STEPS, judge, prepare};
 use rebound_history::{MOST_OPEN, Undecided};
+use rebound_scenario::scenario::Plan;
 
 /// The check, with the history of a run.
 pub(super) struct Linearizability {

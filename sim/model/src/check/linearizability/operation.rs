@@ -1,8 +1,8 @@
 //! Operations on one key.
 
-use crate::valkey::{CommandKind, Value, WriteId, Writes};
 use rebound_engine::Time;
 use rebound_history::single;
+use rebound_server::valkey::{CommandKind, Value, WriteId, Writes};
 
 /// What an operation does.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use super::operation::{Action, Operation};
 use crate::check::history::{CommandRef, Scope, Step};
-use crate::client::{Saw, WriteRange, WrittenKeys};
-use crate::scenario::Plan;
 use crate::trace::{Event, Record, Sink};
-use crate::valkey::{Addr, Value, WriteId};
+use rebound_client::{Saw, WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
 use rebound_history::Recorded;
+use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::{Addr, Value, WriteId};
 
 /// Whose operation it is, and who answered.
 #[derive(Copy, Clone, Debug)]

@@ -5,9 +5,9 @@ use super::operations::Whose;
 use super::*;
 use crate::check::testing::{plan, read, write};
 use crate::check::{CheckId, Checks};
-use crate::client::ClientId;
-use crate::valkey::{CommandKind, Value, WriteId};
+use rebound_client::ClientId;
 use rebound_engine::Duration;
+use rebound_server::valkey::{CommandKind, Value, WriteId};
 
 const ON: &str = r#"{"linearizability": {"enabled": true}}"#;
 

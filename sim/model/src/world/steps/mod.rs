@@ -6,11 +6,11 @@ mod text;
 
 use std::sync::Arc;
 
-use crate::results::{StepOutcome, StepReport};
-use crate::scenario::{Action, Plan, SentinelAction};
-use crate::sentinel::{Note as SentinelNote, SentinelCommand, SentinelId};
 use crate::trace::{Event, FaultKind};
-use crate::valkey::{
+use rebound_scenario::results::{StepOutcome, StepReport};
+use rebound_scenario::scenario::{Action, Plan, SentinelAction};
+use rebound_server::sentinel::{Note as SentinelNote, SentinelCommand, SentinelId};
+use rebound_server::valkey::{
     Addr, ClusterEvent, Command, CommandKind, FailoverEnd, Flags, ManualEnd, MigrationFailure,
     MigrationStep, NodeId, Note, Reply, Role,
 };
@@ -332,12 +332,11 @@ impl StepTracker {
     }
 
     pub(super) fn report(&self) -> Vec<StepReport> {
-        let report = |(index, (outcome, problem)): (usize, &Status)| StepReport {
-            index,
-            action: Arc::clone(&self.actions[index]),
-            may_fail: self.plan.timeline[index].may_fail,
-            outcome: *outcome,
-            reason: problem.map(|problem| text::problem(&self.plan, index, problem)),
+        let report = |(index, (outcome, problem)): (usize, &Status)| {
+            let mut report = StepReport::new(index, Arc::clone(&self.actions[index]), *outcome);
+            report.may_fail = self.plan.timeline[index].may_fail;
+            report.reason = problem.map(|problem| text::problem(&self.plan, index, problem));
+            report
         };
         self.statuses.iter().enumerate().map(report).collect()
     }

@@ -1,13 +1,13 @@
 //! Descriptions of timeline steps and of their problems.
 
-use crate::scenario::request::{cluster_id, request};
-use crate::scenario::{
+use crate::world::steps::{Problem, Process};
+use rebound_scenario::scenario::request::{cluster_id, request};
+use rebound_scenario::scenario::{
     Action, Condition, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage,
     WhichSentinel, nearest, quoted,
 };
-use crate::sentinel::{Party, SentinelCommand, Way};
-use crate::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
-use crate::world::steps::{Problem, Process};
+use rebound_server::sentinel::{Party, SentinelCommand, Way};
+use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
 /// Describes an action in a few words, such as `FAILOVER on old` or `crash new`.
 pub(super) fn action(plan: &Plan, action: &Action) -> String {
@@ -162,13 +162,7 @@ fn never_triggered(plan: &Plan, occasion: Occasion) -> String {
         Trigger::Receives(node, sent) => format!("{} never received {}", name(node), message(sent)),
         Trigger::Real(index) => {
             let (process, condition) = &plan.real.conditions[usize::from(index)];
-            let process = process_name(plan, *process);
-            match condition {
-                Condition::Logs(text) => format!("{process} never logged {}", quoted(text)),
-                Condition::Writes(file) | Condition::Wrote(file) => {
-                    format!("{process} never wrote {}", quoted(file))
-                }
-            }
+            format!("{} never {condition}", process_name(plan, *process))
         }
         Trigger::Says(None, note) => format!("no Sentinel logged {}", note.name()),
         Trigger::Says(Some(sentinel), note) => {

@@ -1,0 +1,138 @@
+//! The typed form of a finding, and the failover events that explain it.
+
+use rebound_engine::Time;
+
+use crate::results::Cause;
+use crate::scenario::Names;
+use rebound_client::ClientId;
+use rebound_server::sentinel::{Note as SentinelNote, SentinelId};
+use rebound_server::valkey::{Addr, CommandKind, NodeId};
+
+/// The cause and subjects of a finding, as identifiers within the run's plan.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FindingData {
+    /// The cause.
+    pub cause: Cause,
+    /// The node that the finding is about.
+    pub node: Option<NodeId>,
+    /// The client that the finding is about.
+    pub client: Option<ClientId>,
+    /// The number and kind of that client's command.
+    pub command: Option<(u32, CommandKind)>,
+    /// The failover events around the finding, in order of time.
+    pub events: Vec<FailoverEvent>,
+}
+
+impl FindingData {
+    /// Creates the data of a finding that is about no particular node, client or event.
+    pub fn new(cause: Cause) -> FindingData {
+        FindingData {
+            cause,
+            node: None,
+            client: None,
+            command: None,
+            events: Vec::new(),
+        }
+    }
+}
+
+/// An event that decides which node is a primary.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FailoverEvent {
+    /// The time of the event.
+    pub at: Time,
+    /// The node that the event is about.
+    pub node: NodeId,
+    /// The kind of event.
+    pub kind: FailoverEventKind,
+}
+
+/// The kind of a [`FailoverEvent`].
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FailoverEventKind {
+    /// The node accepted this command from the operator.
+    Command(CommandKind),
+    /// The node obeyed `FAILOVER ABORT`.
+    FailoverAborted,
+    /// The node was a primary, and its process ended.
+    Died,
+    /// The node was a replica and became a primary.
+    Promoted,
+    /// The node was a primary and became a replica of this address.
+    Demoted(Option<Addr>),
+    /// A Sentinel logged this event about the node.
+    Sentinel(SentinelId, SentinelNote),
+    /// This cluster node was the first to mark the node `FAIL`.
+    MarkedFailed(NodeId),
+    /// The node started a manual failover of its shard.
+    ManualFailover,
+    /// The node's manual failover timed out.
+    ManualFailoverTimedOut,
+    /// The node won the election of this epoch.
+    ElectionWon(u64),
+    /// The node took this epoch without an election (`CLUSTER FAILOVER TAKEOVER`).
+    Takeover(u64),
+}
+
+impl FailoverEvent {
+    /// Creates an event.
+    pub fn new(at: Time, node: NodeId, kind: FailoverEventKind) -> FailoverEvent {
+        FailoverEvent { at, node, kind }
+    }
+
+    /// Describes the event in one sentence.
+    pub fn describe(&self, names: Names<'_>) -> String {
+        use FailoverEventKind as Kind;
+        let (node, at) = (names.node(self.node), self.at);
+        match self.kind {
+            Kind::Command(kind) => format!("The operator ran {} on {node} at {at}.", kind.name()),
+            Kind::FailoverAborted => format!("The failover on {node} was aborted at {at}."),
+            Kind::Died => format!("The primary {node} went down at {at}."),
+            Kind::Promoted => format!("{node} was promoted at {at}."),
+            Kind::Demoted(None) => format!("{node} was demoted at {at}."),
+            Kind::Demoted(Some(primary)) => {
+                let primary = names.listener(primary);
+                format!("{node} was demoted to a replica of {primary} at {at}.")
+            }
+            Kind::Sentinel(by, note) => {
+                let (action, by) = (sentinel_action(note, node), names.sentinel(by));
+                format!("Sentinel {action} at {at} ({} on {by}).", note.name())
+            }
+            Kind::MarkedFailed(by) => format!("{} marked {node} FAIL at {at}.", names.node(by)),
+            Kind::ManualFailover => format!("{node} started a manual failover at {at}."),
+            Kind::ManualFailoverTimedOut => {
+                format!("The manual failover of {node} timed out at {at}.")
+            }
+            Kind::ElectionWon(epoch) => {
+                format!("{node} won the election of epoch {epoch} at {at}.")
+            }
+            Kind::Takeover(epoch) => {
+                format!("{node} took over with epoch {epoch} and no election at {at}.")
+            }
+        }
+    }
+}
+
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the sentence quotes the name of any other event"
+)]
+fn sentinel_action(note: SentinelNote, node: &str) -> String {
+    match note {
+        SentinelNote::Down => format!("considered {node} down, without a quorum,"),
+        SentinelNote::ObjectivelyDown => format!("marked {node} down"),
+        SentinelNote::TryFailover => format!("started a failover of {node}"),
+        SentinelNote::Selected => format!("selected {node} for promotion"),
+        SentinelNote::NoGoodReplica => "found no replica to promote and aborted".to_owned(),
+        SentinelNote::NotElected => "elected no leader and aborted".to_owned(),
+        SentinelNote::PrimaryTimeout | SentinelNote::ReplicaTimeout => {
+            "timed out and aborted the failover".to_owned()
+        }
+        SentinelNote::ConvertToReplica => format!("turned {node} into a replica"),
+        SentinelNote::Reset => "was reset and forgot the replicas".to_owned(),
+        _ => format!("logged an event about {node}"),
+    }
+}

@@ -1,0 +1,45 @@
+//! The part of a report that identifies real servers.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::results::CheckId;
+use crate::scenario::Plan;
+use rebound_server::valkey::{Behaviour, ServerBuild};
+
+/// The real servers of a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct RealServersReport {
+    /// The binaries, the default one first.
+    pub builds: Vec<ServerBuild>,
+    /// The checks that cannot be judged from outside a server.
+    pub not_judged: Vec<CheckId>,
+}
+
+impl RealServersReport {
+    /// Describes the runs of `plan` under `behaviour`. Returns `None` for a modelled version.
+    pub fn of(behaviour: &Behaviour, plan: &Plan) -> Option<RealServersReport> {
+        let checks = CheckId::ALL.into_iter();
+        behaviour.binaries().map(|binaries| RealServersReport {
+            builds: binaries.builds(),
+            not_judged: checks.filter(|check| !can_judge(plan, *check)).collect(),
+        })
+    }
+}
+
+/// Returns whether the replies, logs and `INFO` of real servers are enough to judge a check.
+pub fn can_judge(plan: &Plan, check: CheckId) -> bool {
+    // These recognize a write or a message by contents that only the model's clients send.
+    let needs_marked_values = matches!(
+        check,
+        CheckId::LostWrite
+            | CheckId::DuplicateWrite
+            | CheckId::StaleRead
+            | CheckId::Linearizability
+            | CheckId::LostMessage
+    );
+    // `undone-migration` needs each step of an atomic slot migration, with its slots and both ends.
+    check != CheckId::UndoneMigration && !(needs_marked_values && plan.visit.is_some())
+}

@@ -1,0 +1,46 @@
+//! How replicas synchronized with their primaries.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use rebound_server::valkey::Resync;
+
+/// How often a replica synchronized, and how.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Resyncs {
+    /// It could go on from where it was.
+    pub partial: u64,
+    /// It needed everything, by the reason: `no-history`, `other-history`, `ahead-of-history`,
+    /// `no-backlog` or `not-in-backlog`.
+    pub full: BTreeMap<String, u64>,
+}
+
+impl Resyncs {
+    /// Counts one.
+    pub fn count(&mut self, how: Resync) {
+        match how {
+            Resync::Partial => self.partial += 1,
+            Resync::NoHistory
+            | Resync::OtherHistory
+            | Resync::AheadOfHistory
+            | Resync::NoBacklog
+            | Resync::NotInBacklog => *self.full.entry(how.name().to_owned()).or_default() += 1,
+        }
+    }
+
+    /// Adds others.
+    pub(crate) fn merge(&mut self, others: &Resyncs) {
+        self.partial += others.partial;
+        for (why, count) in &others.full {
+            *self.full.entry(why.clone()).or_default() += count;
+        }
+    }
+
+    /// How often it needed everything.
+    pub fn full(&self) -> u64 {
+        self.full.values().sum()
+    }
+}

@@ -1,0 +1,178 @@
+//! The report of a sweep.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::CheckId;
+use super::cause::{Causes, SweptCause};
+use super::detail::DetailReport;
+use super::resyncs::Resyncs;
+use super::run::{Bounces, Clients, Commands, Hops, Writes};
+use super::service::GroupReport;
+use super::steps::{BudgetStop, StepSummary};
+
+/// The report of a sweep: `rebound sweep --format json`.
+///
+/// It is the same, byte for byte, however many threads or machines shared the work.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SweepReport {
+    /// Always `rebound.sweep/1`.
+    pub schema: String,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The scenario's file, as the command line named it; empty in reports of earlier builds.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub scenario_path: String,
+    /// Hash of the scenario file, 32 hexadecimal digits.
+    pub scenario_hash: String,
+    /// The behaviour that nodes followed.
+    pub behaviour: String,
+    /// What of its rules was read in the source and never compared with a real server, such as
+    /// `clusters of 9.2`; missing if all were.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_compared: Option<String>,
+    /// The server binaries, if the nodes were real.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real_servers: Option<super::RealServersReport>,
+    /// The model's version.
+    pub model: String,
+    /// The seeds.
+    pub seeds: SeedSpan,
+    /// Runs by verdict.
+    pub verdicts: Verdicts,
+    /// In how many runs each timeline step took effect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<StepSummary>,
+    /// The earliest point at which a budget stopped a run. Missing if every run reached its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<BudgetStop>,
+    /// The checks that are on by default and that the scenario turns off.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks_off: Vec<CheckId>,
+    /// Seeds whose run was flagged.
+    pub flagged_seeds: SeedList,
+    /// Seeds whose run was inconclusive.
+    pub inconclusive_seeds: SeedList,
+    /// The seeds with the longest chains of redirects, longest first, then lowest seed; at most
+    /// ten, none without a redirect.
+    pub worst_seeds: Vec<WorstSeed>,
+    /// Runs by their longest chain of redirects, shortest first; lengths that no run has are left
+    /// out.
+    #[serde(default)]
+    pub longest_chains: Vec<ChainLengths>,
+    /// Findings of each check in all runs.
+    pub findings: BTreeMap<String, u64>,
+    /// Runs in which each check has a finding.
+    pub finding_seeds: BTreeMap<String, u64>,
+    /// The lowest seed with a finding of each check, as a decimal string.
+    pub finding_first: BTreeMap<String, String>,
+    /// The causes of the findings, by check.
+    #[serde(default)]
+    pub causes: Causes<SweptCause>,
+    /// Redirects that were followed.
+    pub hops: Hops,
+    /// Redirects that led back to a node which had already redirected the command.
+    pub bounces: Bounces,
+    /// Logical commands.
+    pub commands: Commands,
+    /// Clients of all runs.
+    pub clients: Clients,
+    /// Errors that reached applications, by code.
+    pub errors: BTreeMap<String, u64>,
+    /// What the applications of each group of clients felt in all runs, in the scenario's order.
+    #[serde(default)]
+    pub groups: Vec<GroupReport>,
+    /// How replicas synchronized with their primaries in all runs, by node.
+    #[serde(default)]
+    pub resyncs: BTreeMap<String, Resyncs>,
+    /// Connections that were opened.
+    pub connections_opened: u64,
+    /// Writes that did not go as they should.
+    pub writes: Writes,
+    /// Events that happened.
+    pub events: u64,
+    /// A digest of all runs, 32 hexadecimal digits: equal for equal sweeps, whatever the number
+    /// of threads and the order in which they worked.
+    pub digest: String,
+    /// How things are spread over commands, clients, seeds and time; only with `--detail`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<DetailReport>,
+}
+
+impl SweepReport {
+    /// The value of [`SweepReport::schema`].
+    pub const SCHEMA: &str = "rebound.sweep/1";
+}
+
+/// The seeds of a sweep.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SeedSpan {
+    /// The first, as a decimal string.
+    pub from: String,
+    /// One more than the last, as a decimal string.
+    pub to: String,
+    /// How many of them were run.
+    pub done: u64,
+}
+
+/// Runs by verdict.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Verdicts {
+    /// Every step took effect, and no check has a finding.
+    pub clean: u64,
+    /// At least one finding.
+    pub flagged: u64,
+    /// No finding, but a step did not take effect or a budget ran out.
+    pub inconclusive: u64,
+}
+
+impl Verdicts {
+    /// Adds others.
+    pub fn add(&mut self, others: &Verdicts) {
+        self.clean += others.clean;
+        self.flagged += others.flagged;
+        self.inconclusive += others.inconclusive;
+    }
+
+    /// All of them.
+    pub const fn total(&self) -> u64 {
+        self.clean + self.flagged + self.inconclusive
+    }
+}
+
+/// Some seeds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SeedList {
+    /// How many there are.
+    pub count: u64,
+    /// The lowest of them, at most ten, as decimal strings.
+    pub first: Vec<String>,
+}
+
+/// A seed, and how bad it was.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct WorstSeed {
+    /// The seed, as a decimal string.
+    pub seed: String,
+    /// The longest chain of redirects in its run.
+    pub max_chain: u64,
+}
+
+/// Runs whose longest chains are about as long.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChainLengths {
+    /// The least length.
+    pub from: u64,
+    /// The greatest.
+    pub to: u64,
+    /// How many runs there are.
+    pub seeds: u64,
+}

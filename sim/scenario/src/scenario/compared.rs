@@ -1,0 +1,69 @@
+//! Whether the rules of a run have been compared with real servers.
+
+use super::Plan;
+use rebound_server::valkey::{Base, Behaviour};
+
+impl Plan {
+    /// What no real server has confirmed of a run under this behaviour, in words; none if the rules
+    /// of its versions were compared with servers in this mode. The server model page has it rule by
+    /// rule.
+    pub fn not_compared(&self, behaviour: &Behaviour) -> Option<String> {
+        if behaviour.binaries().is_some() {
+            return None;
+        }
+        let own = self.nodes.iter().map(|node| node.behaviour);
+        let bases = own.map(|own| own.map_or(behaviour.base, |own| own.base));
+        let read_only = |base: &Base| match base {
+            Base::V9_2 => true,
+            Base::V7_2_7 | Base::V8_1_1 => self.cluster.is_some(),
+            Base::V6_2_7
+            | Base::V6_2
+            | Base::V8_0_0Rc1
+            | Base::V8_0_1
+            | Base::V8_0_9
+            | Base::V8_1
+            | Base::V9_0
+            | Base::V9_1 => false,
+        };
+        bases.into_iter().find(read_only).map(|base| {
+            let clusters = match self.cluster {
+                Some(_) => "clusters of ",
+                None => "",
+            };
+            format!("{clusters}{}", base.behaviour().name)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::scenario::parse;
+    use rebound_server::valkey::Behaviour;
+
+    fn told(rest: &str, behaviour: &str) -> Option<String> {
+        let text = format!(r#"{{"name": "one", "nodes": [{{"name": "a"}}] {rest}}}"#);
+        let plan = parse(&text, "one.json").expect("a scenario");
+        plan.not_compared(Behaviour::named(behaviour).expect("a behaviour"))
+    }
+
+    #[test]
+    fn a_version_counts_in_the_mode_in_which_it_was_seen() {
+        assert_eq!(told("", "7.2.7"), None);
+        assert_eq!(told("", "9.1"), None);
+        assert_eq!(told("", "9.2").as_deref(), Some("9.2"));
+        let cluster = r#", "cluster": {}"#;
+        assert_eq!(told(cluster, "9.1"), None);
+        assert_eq!(told(cluster, "6.2"), None);
+        assert_eq!(told(cluster, "7.2.7").as_deref(), Some("clusters of 7.2.7"));
+        assert_eq!(told(r#", "sentinel": {}"#, "9.1"), None);
+    }
+
+    #[test]
+    fn a_single_node_of_another_version_counts() {
+        let text = r#"{"name": "two", "nodes": [{"name": "a"},
+            {"name": "b", "replica_of": "a", "behaviour": "9.2"}]}"#;
+        let plan = parse(text, "two.json").expect("a scenario");
+        let behaviour = Behaviour::named("9.1").expect("a behaviour");
+        assert_eq!(plan.not_compared(behaviour).as_deref(), Some("9.2"));
+    }
+}

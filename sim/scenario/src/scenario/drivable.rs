@@ -1,0 +1,291 @@
+//! Which parts of a scenario can be carried out on real servers, and why the others cannot.
+
+use super::plan::{
+    Action, NodePlan, Occasion, PathFault, Paths, Plan, Selector, SentinelAction, Trigger,
+};
+use super::request::request;
+use super::resolve::is_usual;
+use rebound_engine::{Distribution, Duration, Odds, Unnamed};
+use rebound_net::{HostId, TcpTimers};
+use rebound_server::valkey::{Config, HASH_SLOTS, Persistence};
+
+/// A part of a scenario that cannot be driven on real servers.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Drivability {
+    /// Where it stands in the scenario, such as `timeline[2]`.
+    pub place: String,
+    /// Why it cannot be.
+    pub why: String,
+}
+
+/// What chance decides of the scenario, and not of servers and networks: real runs follow it, too.
+const OF_THE_SCENARIO: [&str; 8] = [
+    "arrival", "kind", "key", "think", "gap", "happens", "begins", "lasts",
+];
+
+/// Who decides on real servers what `choices` does not name: of what happens there, everybody else
+/// does, so a run of the model needs a seed for it.
+pub const AS_DRIVEN: Unnamed = Unnamed::SeededBut(&OF_THE_SCENARIO);
+
+/// More clients than this would measure the machine that they share with the servers.
+const MOST_CLIENTS: u32 = 200;
+/// More servers than this are not started.
+const MOST_NODES: usize = 8;
+
+/// What of a plan cannot be driven on real servers; nothing if all of it can. The behaviour that
+/// the scenario names does not count: real servers have their own.
+pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
+    let mut found = Vec::new();
+    let mut cannot = |place: String, why: &str| {
+        found.push(Drivability {
+            place,
+            why: why.to_owned(),
+        });
+    };
+    if is_never_whole(plan) {
+        let why = "a live run starts when the cluster is healthy, which never happens with \
+                   unassigned slots";
+        cannot("cluster.uncovered".to_owned(), why);
+    }
+    if let Some(sentinel) = &plan.sentinel {
+        let config = &sentinel.config;
+        for (name, span) in [
+            ("down_after", config.down_after),
+            ("failover_timeout", config.failover_timeout),
+        ] {
+            if !is_whole(span, Duration::millis(1)) {
+                let why = "real Sentinels take whole milliseconds";
+                cannot(format!("sentinel.{name}"), why);
+            }
+        }
+    }
+    if !plan.names.is_empty() {
+        cannot("names".to_owned(), "live runs do not support names");
+    }
+    if plan.nodes.len() > MOST_NODES {
+        cannot("nodes".to_owned(), "at most 8 servers are supported");
+    }
+    if plan.clients() > MOST_CLIENTS {
+        let why =
+            "more than 200 clients would measure the machine that they share with the servers";
+        cannot("clients".to_owned(), why);
+    }
+    if plan.network.tcp != TcpTimers::default() {
+        cannot(
+            "network.tcp".to_owned(),
+            "TCP timers belong to the host kernel",
+        );
+    }
+    for (place, profile) in plan.network.profiles.iter().enumerate() {
+        if profile.loss != Odds::per_million(0) {
+            cannot("network".to_owned(), "a TCP proxy cannot drop segments");
+        }
+        // The usual delay is that of hosts side by side, and real servers are as near as that.
+        let drawn = !matches!(profile.latency, Distribution::Constant(_));
+        if drawn && !is_usual(&profile.latency) && in_use(plan, place) {
+            let whose = match place {
+                0 => "network.latency",
+                _ => "network.paths",
+            };
+            let why = "a proxy adds a fixed delay: expected a constant latency";
+            cannot(whose.to_owned(), why);
+        }
+    }
+    for name in plan
+        .choices
+        .iter()
+        .flat_map(|choices| choices.choices.keys())
+    {
+        if !OF_THE_SCENARIO.contains(&name.what.as_str()) {
+            let why = "real servers and networks make their own random choices";
+            cannot(format!("choices.\"{name}\""), why);
+        }
+    }
+    for (place, node) in plan.nodes.iter().enumerate() {
+        for why in node_cannot(node) {
+            cannot(format!("nodes[{place}]"), &why);
+        }
+    }
+    let timeline = plan.timeline.iter().map(|item| &item.action).enumerate();
+    for (place, action) in timeline {
+        if let Some(why) = action_cannot(plan, action) {
+            cannot(format!("timeline[{place}]"), &why);
+        }
+    }
+    for (place, item) in plan.timeline.iter().enumerate() {
+        if let Occasion::When {
+            trigger: Trigger::Real(_),
+            ..
+        } = item.occasion
+        {
+            cannot(
+                format!("timeline[{place}]"),
+                "this trigger fires only in virtual time",
+            );
+        }
+    }
+    for (place, spec) in plan.faults.specs.iter().enumerate() {
+        if let Some(why) = action_cannot(plan, &spec.action) {
+            cannot(format!("faults.may[{place}]"), &why);
+        }
+    }
+    found
+}
+
+/// Whether a cluster lacks slots at the start, and a node requires all of them.
+fn is_never_whole(plan: &Plan) -> bool {
+    let Some(cluster) = &plan.cluster else {
+        return false;
+    };
+    let ranges = cluster.slots.iter().flatten();
+    let served: u32 = ranges
+        .map(|(first, last)| u32::from(last.0 - first.0) + 1)
+        .sum();
+    let mut nodes = plan.nodes.iter();
+    served < u32::from(HASH_SLOTS) && nodes.any(|node| node.config.cluster_require_full_coverage)
+}
+
+fn is_whole(span: Duration, unit: Duration) -> bool {
+    span.as_nanos().is_multiple_of(unit.as_nanos())
+}
+
+fn in_use(plan: &Plan, profile: usize) -> bool {
+    let mut paths = plan.network.paths.iter();
+    paths.any(|path| path.forward == profile || path.backward == profile)
+}
+
+fn node_cannot(node: &NodePlan) -> Vec<String> {
+    let mut found = Vec::new();
+    if let Some(behaviour) = node.behaviour {
+        found.push(format!(
+            "its behaviour is set to {}, but a real server has its own",
+            behaviour.name
+        ));
+    }
+    // Each is named, so that a new one does not compile until it is driven or refused.
+    let Config {
+        // What a server's configuration file gets.
+        hz: _,
+        repl_ping_replica_period: _,
+        repl_backlog_size: _,
+        replica_serve_stale_data: _,
+        replica_read_only: _,
+        replica_priority: _,
+        min_replicas_to_write: _,
+        maxclients: _,
+        repl_timeout,
+        repl_diskless_sync_delay,
+        min_replicas_max_lag,
+        timeout,
+        cluster_node_timeout,
+        cluster_manual_failover_timeout,
+        cluster_replica_validity_factor: _,
+        cluster_replica_no_failover: _,
+        cluster_allow_replica_migration: _,
+        cluster_migration_barrier: _,
+        cluster_require_full_coverage: _,
+        cluster_allow_reads_when_down: _,
+        requirepass,
+        primaryauth,
+        dual_channel_replication_enabled,
+        shutdown_timeout,
+        service_time,
+        turn_time,
+        snapshot_save,
+        snapshot_load,
+        boot,
+        dataset_load,
+        persistence,
+    } = &node.config;
+    for (name, on, why) in [
+        ("requirepass", requirepass, "passwords are not supported"),
+        ("primaryauth", primaryauth, "passwords are not supported"),
+        (
+            "dual-channel-replication-enabled",
+            dual_channel_replication_enabled,
+            "the proxies do not support dual-channel replication",
+        ),
+    ] {
+        if *on {
+            found.push(format!("{name}: {why}"));
+        }
+    }
+    let usual = Config::default();
+    for (name, own, usual) in [
+        ("service-time", service_time, usual.service_time),
+        ("turn-time", turn_time, usual.turn_time),
+        ("snapshot-save", snapshot_save, usual.snapshot_save),
+        ("snapshot-load", snapshot_load, usual.snapshot_load),
+        ("boot", boot, usual.boot),
+        ("dataset-load", dataset_load, usual.dataset_load),
+    ] {
+        if *own != usual {
+            found.push(format!("{name} depends on the machine"));
+        }
+    }
+    if *persistence == Persistence::Everything {
+        found.push("a killed server keeps only what it has saved".to_owned());
+    }
+    for (name, span) in [
+        ("repl-timeout", repl_timeout),
+        ("repl-diskless-sync-delay", repl_diskless_sync_delay),
+        ("min-replicas-max-lag", min_replicas_max_lag),
+        ("timeout", timeout),
+        ("shutdown-timeout", shutdown_timeout),
+    ] {
+        if !is_whole(*span, Duration::secs(1)) {
+            found.push(format!("real servers take {name} in whole seconds"));
+        }
+    }
+    for (name, span) in [
+        ("cluster-node-timeout", cluster_node_timeout),
+        (
+            "cluster-manual-failover-timeout",
+            cluster_manual_failover_timeout,
+        ),
+    ] {
+        if !is_whole(*span, Duration::millis(1)) {
+            found.push(format!("real servers take {name} in whole milliseconds"));
+        }
+    }
+    found
+}
+
+/// Why an action cannot be carried out; none if it can.
+fn action_cannot(plan: &Plan, action: &Action) -> Option<String> {
+    match action {
+        Action::Operator(_, commands) => commands.iter().find_map(|command| {
+            let said = request(*command, plan.cluster.as_ref(), |_| (String::new(), 0));
+            let why = said.err()?.reason();
+            Some(format!("{}: {why}", command.kind().name()))
+        }),
+        Action::Point(..) => Some("live runs do not support names".to_owned()),
+        Action::Sentinel(_, SentinelAction::HostDown(_)) => {
+            Some("Sentinels run on this machine, which cannot be taken down".to_owned())
+        }
+        Action::Sentinel(..) => None,
+        Action::Paths(_, PathFault::Loss(_), _) => {
+            Some("a TCP proxy cannot drop segments".to_owned())
+        }
+        Action::Paths(paths, PathFault::Cut(_) | PathFault::Clog(_) | PathFault::Spike(_), _)
+        | Action::Reset(paths) => paths_cannot(plan, paths),
+        Action::Slow(..) => Some("a real server cannot be made slower".to_owned()),
+        Action::JumpClock(..) => Some("servers share this machine's clock".to_owned()),
+        Action::HostDown(..) => {
+            Some("servers run on this machine, which cannot be taken down".to_owned())
+        }
+        Action::Pause(..) | Action::Refuse(..) | Action::Crash(..) | Action::Restart(_) => None,
+    }
+}
+
+fn paths_cannot(plan: &Plan, paths: &Paths) -> Option<String> {
+    let real = |end: Selector| {
+        let mut hosts = (0..plan.hosts()).map(HostId);
+        hosts.any(|host| plan.selects(end, host))
+    };
+    if (paths.ends.iter()).any(|(from, to)| real(*from) && real(*to)) {
+        None
+    } else {
+        Some("there are no such paths between real servers".to_owned())
+    }
+}

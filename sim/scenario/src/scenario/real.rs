@@ -1,0 +1,68 @@
+//! The parts of a plan that only real servers use.
+
+use super::{Action, Occasion, Plan, Trigger};
+use rebound_server::sentinel::Party;
+
+/// A line of a configuration file: a name and its value as the server will parse it.
+pub type ServerSetting = (String, String);
+
+/// The settings and trigger conditions of real servers.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct RealPlan {
+    /// For each node, the scenario's `server_config` followed by its own.
+    pub node_settings: Vec<Vec<ServerSetting>>,
+    /// The `server_config` of the Sentinels.
+    pub sentinel_settings: Vec<ServerSetting>,
+    /// The conditions that [`Trigger::Real`] refers to, each with its process.
+    pub conditions: Vec<(Party, Condition)>,
+}
+
+/// Something that a step can wait for only on a real server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Condition {
+    /// It has logged a line that contains this text.
+    Logs(String),
+    /// It is about to write a file whose name contains this text.
+    Writes(String),
+    /// It has written such a file.
+    Wrote(String),
+}
+
+/// Formats the condition in the past tense, such as `logged "Ready"`.
+impl std::fmt::Display for Condition {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Condition::Logs(text) => write!(f, "logged {}", super::quoted(text)),
+            Condition::Writes(file) | Condition::Wrote(file) => {
+                write!(f, "wrote {}", super::quoted(file))
+            }
+        }
+    }
+}
+
+impl Plan {
+    /// Returns the place of the first step that the model cannot carry out, such as `timeline[2]`.
+    pub fn needs_real_servers(&self) -> Option<String> {
+        let jumps = |action: &Action| matches!(action, Action::JumpClock(..));
+        let step = self.timeline.iter().position(|item| {
+            let waits = matches!(
+                item.occasion,
+                Occasion::When {
+                    trigger: Trigger::Real(_),
+                    ..
+                }
+            );
+            waits || jumps(&item.action)
+        });
+        let fault = || {
+            self.faults
+                .specs
+                .iter()
+                .position(|spec| jumps(&spec.action))
+        };
+        (step.map(|index| format!("timeline[{index}]")))
+            .or_else(|| fault().map(|index| format!("faults.may[{index}]")))
+    }
+}

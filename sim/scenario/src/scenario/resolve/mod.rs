@@ -1,0 +1,197 @@
+//! From the file as written to the plan: every name looked up, every number checked.
+//!
+//! The first mistake ends it, so that there is one message, about one place.
+
+mod check;
+mod clients;
+mod cluster;
+mod expect;
+mod names;
+mod network;
+mod nodes;
+mod process;
+mod real;
+mod sentinel;
+mod timeline;
+
+pub(super) use self::network::is_usual;
+
+use self::names::Names;
+use super::drivable::undrivable;
+use super::error::Problem;
+use super::format::{Budget, Phases, Scenario, Ties};
+use super::plan::Plan;
+use rebound_engine::{Duration, Limits, TieBreak, Time, Unnamed};
+use rebound_server::valkey::Behaviour;
+use serde_json::Value;
+use std::sync::Arc;
+
+/// The longest run: one hour of virtual time.
+const LONGEST_RUN: Duration = Duration::secs(3600);
+/// Events of a run at most: their insertion numbers have 32 bits.
+const MOST_EVENTS: u64 = 4_000_000_000;
+/// Pending events and the like at most: what fits into memory.
+const MOST_BACKLOG: u64 = 100_000_000;
+
+/// Bytes of a run at most.
+const MOST_MEMORY: u64 = 1 << 40;
+/// Events of a run unless the scenario says otherwise: about a minute of work. Lowering it
+/// would turn stored scenarios inconclusive.
+const USUAL_EVENTS: u64 = 50_000_000;
+/// Bytes of a run unless the scenario says otherwise.
+const USUAL_MEMORY: u64 = 900_000_000;
+
+type Result<T> = std::result::Result<T, Problem>;
+
+/// Resolves a scenario.
+pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> Result<Plan> {
+    check::identifier("name", &scenario.name)?;
+    let behaviour: &'static Behaviour = match &scenario.behaviour {
+        Some(name) => names::behaviour("behaviour", name)?,
+        None => names::behaviour(
+            "behaviour",
+            &super::either::BehaviourName("8.0.0-rc1".into()),
+        )?,
+    };
+    let limits = limits(&scenario.phases, &scenario.budget)?;
+    let names = Names::new(scenario)?;
+    let (nodes, mut addresses) = nodes::nodes(scenario)?;
+    if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
+        let message = "no node requires a password: expected \"requirepass\": true in \"config\"";
+        return Err(Problem::new("password", message));
+    }
+    let led = nodes::named(scenario, &names, &mut addresses)?;
+    let cluster = cluster::cluster(scenario, &nodes)?;
+    cluster::hostnames(scenario, &names, &mut addresses)?;
+    let network = network::network(&scenario.network, &names)?;
+    let groups = clients::groups(&scenario.clients, &nodes, &names, &limits, cluster.as_ref())?;
+    if cluster.is_some() {
+        cluster::check_triggers(&scenario.timeline)?;
+    }
+    let sentinel = match &scenario.sentinel {
+        Some(written) => Some(sentinel::sentinel(written, &nodes, &names)?),
+        None => None,
+    };
+    for name in names.sentinels() {
+        let added = addresses.intern(name, rebound_server::sentinel::PORT);
+        added.map_err(|message| Problem::new("sentinel.count", message))?;
+    }
+    let mut real = real::plan(scenario)?;
+    let mut known = timeline::Known {
+        real: &mut real,
+        names: &names,
+        addresses: &mut addresses,
+        sentinel: sentinel.as_ref(),
+        limits: &limits,
+    };
+    let timeline = timeline::timeline(&scenario.timeline, &mut known)?;
+    let faults = timeline::faults(&scenario.faults, &mut known)?;
+    check::positive(
+        "checks.thundering-herd.within",
+        scenario.checks.thundering_herd.within,
+    )?;
+    let expect = expect::expectations(&scenario.expect, behaviour, &scenario.checks)?;
+    let plan = Plan {
+        name: scenario.name.clone(),
+        path: path.to_owned(),
+        hash,
+        written: Arc::new(written),
+        live: scenario.live,
+        behaviour,
+        nodes,
+        addresses,
+        names: led,
+        network,
+        cluster,
+        groups,
+        visit: None,
+        password: scenario.password.clone(),
+        sentinel,
+        timeline,
+        faults,
+        limits,
+        choices: scenario.choices.clone().map(Arc::new),
+        unnamed: Unnamed::Calm,
+        tie_break: match scenario.tie_break {
+            Ties::Fifo => TieBreak::Fifo,
+            Ties::Seeded => TieBreak::Seeded,
+        },
+        checks: scenario.checks.clone(),
+        expect,
+        real,
+    };
+    fits_memory(&plan)?;
+    if plan.live
+        && let Some(step) = undrivable(&plan).into_iter().next()
+    {
+        let message = format!(
+            "cannot run on real servers ({}), but the scenario says \"live\": true",
+            step.why
+        );
+        return Err(Problem::new(step.place, message));
+    }
+    Ok(plan)
+}
+
+/// What a run may take is known before it runs.
+fn fits_memory(plan: &Plan) -> Result<()> {
+    let (needed, most) = (plan.memory_required(), plan.limits.max_memory);
+    if needed <= most {
+        return Ok(());
+    }
+    const MB: u64 = 1_000_000;
+    Err(Problem::new(
+        "clients",
+        format!(
+            "their commands and keys may take {} MB of memory at once: expected {} MB at most, or \
+             a larger \"max_memory\" in \"budget\"",
+            needed.div_ceil(MB),
+            most / MB
+        ),
+    ))
+}
+
+/// Phases and budget.
+fn limits(phases: &Phases, budget: &Budget) -> Result<Limits> {
+    let faults_until = phases.faults_until.unwrap_or_else(|| {
+        let usual = Duration::secs(5);
+        phases.load_until.map_or(usual, |load| usual.min(load))
+    });
+    let load_until = phases
+        .load_until
+        .unwrap_or(faults_until + Duration::secs(3));
+    let settle_within = phases.settle_within.unwrap_or(Duration::secs(30));
+    check::positive("phases.load_until", load_until)?;
+    check::positive("phases.settle_within", settle_within)?;
+    if load_until < faults_until {
+        return Err(Problem::new(
+            "phases.load_until",
+            format!(
+                "load ends at {load_until}, before faults end at {faults_until}: expected faults_until <= load_until"
+            ),
+        ));
+    }
+    let deadline = load_until + settle_within;
+    if deadline > LONGEST_RUN {
+        return Err(Problem::new(
+            "phases",
+            format!(
+                "load_until and settle_within make {deadline}: a run has an hour (60m) at most"
+            ),
+        ));
+    }
+    let max_events = budget.max_events.unwrap_or(USUAL_EVENTS);
+    let max_backlog = budget.max_backlog.unwrap_or(2_000_000);
+    check::between("budget.max_events", max_events, 1, MOST_EVENTS)?;
+    check::between("budget.max_backlog", max_backlog, 1, MOST_BACKLOG)?;
+    let max_memory = budget.max_memory.unwrap_or(USUAL_MEMORY);
+    check::between("budget.max_memory", max_memory, 1, MOST_MEMORY)?;
+    Ok(Limits {
+        heal_at: Time::ZERO + faults_until,
+        load_until: Time::ZERO + load_until,
+        deadline: Time::ZERO + deadline,
+        max_events,
+        max_backlog,
+        max_memory,
+    })
+}

@@ -1,0 +1,341 @@
+//! Validation of the scenario fields for real servers: `server_config`, triggers and clock jumps.
+
+use serde_json::Value;
+
+use super::names::Names;
+use super::{Problem, Result, check};
+use crate::scenario::format::{Scenario, ServerConfig, When};
+use crate::scenario::plan::{Action, Trigger};
+use crate::scenario::real::{Condition, RealPlan, ServerSetting};
+use rebound_engine::Duration;
+use rebound_server::sentinel::Party;
+
+/// The settings that a scenario may not pass to a server, with the reason. A `*` at either end of
+/// a name stands for any text.
+const REFUSED: [(&[&str], &str); 9] = [
+    (
+        &[
+            "dir",
+            "include",
+            "logfile",
+            "pidfile",
+            "aclfile",
+            "unixsocket*",
+            "syslog-*",
+            "cluster-config-file",
+            "locale-collate",
+        ],
+        "reaches outside the run's private directory",
+    ),
+    (
+        &[
+            "loadmodule",
+            "enable-*",
+            "rename-command",
+            "sentinel *script*",
+        ],
+        "can load or run code",
+    ),
+    (
+        &[
+            "daemonize",
+            "supervised",
+            "watchdog-period",
+            "jemalloc-bg-thread",
+            "crash-memcheck-enabled",
+            "*cpulist",
+            "oom-score-adj*",
+        ],
+        "takes the process out of Rebound's control",
+    ),
+    (
+        &["tls-*", "rdma-*", "*mptcp"],
+        "needs a transport that the simulated network does not have",
+    ),
+    (
+        &[
+            "port",
+            "bind*",
+            "protected-mode",
+            "cluster-port",
+            "cluster-announce-*",
+            "replica-announce-*",
+            "slave-announce-*",
+            "sentinel announce-*",
+        ],
+        "conflicts with the addresses that Rebound assigns",
+    ),
+    (
+        &[
+            "replicaof",
+            "slaveof",
+            "cluster-enabled",
+            "sentinel monitor",
+            "sentinel myid",
+            "sentinel known-*",
+        ],
+        "changes the topology, which \"replica_of\", \"cluster\" and \"sentinel\" describe",
+    ),
+    (
+        &[
+            "requirepass",
+            "masterauth",
+            "primaryauth",
+            "masteruser",
+            "primaryuser",
+            "user",
+        ],
+        "would lock out the clients; \"requirepass\": true in \"config\" turns on authentication",
+    ),
+    (
+        &["log-format", "log-timestamp-format", "crash-log-enabled"],
+        "changes the log, which Rebound reads",
+    ),
+    (
+        &["sentinel"],
+        "needs its subcommand in the name, as in \"sentinel parallel-syncs\"",
+    ),
+];
+
+fn matches_pattern(name: &str, pattern: &str) -> bool {
+    let mut parts = pattern.split('*');
+    let Some(mut rest) = name.strip_prefix(parts.next().unwrap_or_default()) else {
+        return false;
+    };
+    for part in parts {
+        match rest.rfind(part) {
+            Some(start) => rest = &rest[start + part.len()..],
+            None => return false,
+        }
+    }
+    rest.is_empty()
+}
+
+/// Returns why a server may not get this setting, if it may not.
+fn refusal(name: &str, value: &str) -> Option<&'static str> {
+    let value = value.trim().trim_matches(['"', '\'']).to_ascii_lowercase();
+    match name {
+        "io-threads" if value != "1" => {
+            Some("must be 1: I/O threads spin without system calls, so they cannot be scheduled")
+        }
+        "loglevel" if !matches!(value.as_str(), "debug" | "verbose" | "notice") => {
+            Some("must be notice, verbose or debug, because Rebound reads the log")
+        }
+        _ => (REFUSED.iter())
+            .find(|(patterns, _)| {
+                patterns
+                    .iter()
+                    .any(|pattern| matches_pattern(name, pattern))
+            })
+            .map(|(_, reason)| *reason),
+    }
+}
+
+/// Returns the values of a setting, one for each line.
+fn values(value: &Value) -> Option<Vec<String>> {
+    let text = |value: &Value| match value {
+        Value::String(text) if text.is_empty() => Some("\"\"".to_owned()),
+        Value::String(text) => Some(text.clone()).filter(|text| !text.contains(char::is_control)),
+        Value::Number(number) => Some(number.to_string()),
+        Value::Bool(on) => Some(if *on { "yes" } else { "no" }.to_owned()),
+        Value::Null | Value::Array(_) | Value::Object(_) => None,
+    };
+    let lines = value
+        .as_array()
+        .map_or(std::slice::from_ref(value), Vec::as_slice);
+    lines.iter().map(text).collect()
+}
+
+fn settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
+    let mut settings = Vec::new();
+    for (key, value) in written {
+        let problem = |message: &str| Problem::new(format!("{path}.{key}"), message);
+        let name = key.to_ascii_lowercase();
+        // The server unquotes and splits a line, so only a plain name is sure to mean itself.
+        let word = name.strip_prefix("sentinel ").unwrap_or(&name);
+        let plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+        if word.is_empty() || !word.chars().all(plain) {
+            return Err(problem(
+                "expected the name of a setting, such as \"maxmemory\"",
+            ));
+        }
+        let expected = "expected one line of text, a number, true, false, or a list of these";
+        for value in values(value).ok_or_else(|| problem(expected))? {
+            if let Some(reason) = refusal(&name, &value) {
+                return Err(problem(&format!("\"{name}\" {reason}: remove it")));
+            }
+            settings.push((name.clone(), value));
+        }
+    }
+    Ok(settings)
+}
+
+/// Checks every `server_config` of a scenario.
+pub(super) fn plan(scenario: &Scenario) -> Result<RealPlan> {
+    let shared = settings("server_config", &scenario.server_config)?;
+    let mut plan = RealPlan::default();
+    for (index, node) in scenario.nodes.iter().enumerate() {
+        let own = settings(
+            &format!("nodes[{index}].server_config"),
+            &node.server_config,
+        )?;
+        plan.node_settings.push([shared.clone(), own].concat());
+    }
+    if let Some(sentinel) = &scenario.sentinel {
+        plan.sentinel_settings = settings("sentinel.server_config", &sentinel.server_config)?;
+    }
+    Ok(plan)
+}
+
+fn process(path: String, name: &str, names: &Names<'_>) -> Result<Party> {
+    match names.sentinel(name) {
+        Some(sentinel) => Ok(Party::Sentinel(sentinel)),
+        None => names.node(path, name).map(Party::Node),
+    }
+}
+
+/// Resolves a trigger that only real servers fire. Returns `None` for any other trigger.
+pub(super) fn trigger(
+    path: &str,
+    when: &When,
+    names: &Names<'_>,
+    plan: &mut RealPlan,
+) -> Result<Option<Trigger>> {
+    let kinds = [
+        (
+            "logs",
+            &when.logs,
+            Condition::Logs as fn(String) -> Condition,
+        ),
+        ("writes", &when.writes, Condition::Writes),
+        ("wrote", &when.wrote, Condition::Wrote),
+    ];
+    let mut given =
+        (kinds.into_iter()).filter_map(|(field, text, kind)| Some((field, text.clone()?, kind)));
+    let Some((field, text, kind)) = given.next() else {
+        return Ok(None);
+    };
+    let others = [
+        when.failover_state.is_some(),
+        when.becomes.is_some(),
+        when.sends.is_some(),
+        when.receives.is_some(),
+        when.says.is_some(),
+    ];
+    if given.next().is_some() || others.contains(&true) {
+        return Err(Problem::new(
+            path,
+            format!("expected \"node\" and \"{field}\" alone"),
+        ));
+    }
+    if text.is_empty() {
+        return Err(Problem::new(
+            format!("{path}.{field}"),
+            "expected some text to look for",
+        ));
+    }
+    let process = process(format!("{path}.node"), &when.node, names)?;
+    plan.conditions.push((process, kind(text)));
+    Ok(Some(Trigger::Real(plan.conditions.len() as u16 - 1)))
+}
+
+/// Resolves a `jump_clock` action.
+pub(super) fn clock_jump(
+    path: &str,
+    node: &str,
+    [forward, back]: [Option<Duration>; 2],
+    names: &Names<'_>,
+) -> Result<Action> {
+    const WEEK: Duration = Duration::secs(7 * 86_400);
+    let (field, by, sign) = match (forward, back) {
+        (Some(by), None) => ("forward", by, 1),
+        (None, Some(by)) => ("back", by, -1),
+        (None, None) | (Some(_), Some(_)) => {
+            let message = "expected exactly one of \"forward\" and \"back\", such as \"30s\"";
+            return Err(Problem::new(path, message));
+        }
+    };
+    check::positive(format!("{path}.{field}"), by)?;
+    if by > WEEK {
+        return Err(Problem::new(
+            format!("{path}.{field}"),
+            "expected a week at most",
+        ));
+    }
+    let process = process(format!("{path}.node"), node, names)?;
+    Ok(Action::JumpClock(process, sign * by.as_nanos() as i64))
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::scenario::{Plan, parse};
+
+    fn with(fields: &str) -> Result<Plan, String> {
+        let text = format!(r#"{{"name": "one", "nodes": [{{"name": "a"}}], {fields}}}"#);
+        parse(&text, "one.json").map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn settings_become_lines_of_a_configuration_file() {
+        let plan = with(
+            r#""server_config": {"Appendonly": true, "save": ["", "60 1"], "tcp-backlog": 9}"#,
+        )
+        .unwrap();
+        let lines: Vec<String> = (plan.real.node_settings[0].iter())
+            .map(|(name, value)| format!("{name} {value}"))
+            .collect();
+        assert_eq!(
+            lines,
+            ["appendonly yes", "save \"\"", "save 60 1", "tcp-backlog 9"]
+        );
+    }
+
+    #[test]
+    fn settings_that_leave_the_simulation_are_refused() {
+        for (setting, reason) in [
+            (r#""DIR": "/etc""#, "private directory"),
+            (r#""unixsocketperm": 700"#, "private directory"),
+            (r#""loadmodule": "x.so""#, "run code"),
+            (r#""enable-module-command": "yes""#, "run code"),
+            (
+                r#""sentinel notification-script": "mymaster x""#,
+                "run code",
+            ),
+            (r#""sentinel deny-scripts-reconfig": "no""#, "run code"),
+            (
+                r#""sentinel": "notification-script mymaster x""#,
+                "subcommand",
+            ),
+            (r#""bio_cpulist": "1""#, "control"),
+            (r#""io-threads": 4"#, "must be 1"),
+            (r#""loglevel": "warning""#, "reads the log"),
+            (r#""hz": "10\nloadmodule x.so""#, "one line"),
+            (r#""\"dir\"": "/etc""#, "name of a setting"),
+            (r#""dir /etc #": "x""#, "name of a setting"),
+        ] {
+            let error = with(&format!(r#""server_config": {{{setting}}}"#)).unwrap_err();
+            assert!(error.contains(reason), "{setting}: {error}");
+        }
+        with(r#""server_config": {"io-threads": 1, "dirty": 1, "repl-diskless-sync": false}"#)
+            .unwrap();
+    }
+
+    #[test]
+    fn a_plan_names_the_step_that_needs_real_servers() {
+        let step = |step: &str| with(&format!(r#""timeline": [{step}]"#));
+        let crash = r#""do": {"crash": {"node": "a"}}"#;
+        for needs in [
+            format!(r#"{{"when": {{"node": "a", "logs": "Ready"}}, {crash}}}"#),
+            r#"{"at": "1s", "do": {"jump_clock": {"node": "a", "back": "3s"}}}"#.to_owned(),
+        ] {
+            assert_eq!(
+                step(&needs).unwrap().needs_real_servers().as_deref(),
+                Some("timeline[0]")
+            );
+        }
+        let plain = step(&format!(r#"{{"at": "1s", {crash}}}"#)).unwrap();
+        assert_eq!(plain.needs_real_servers(), None);
+        let both = format!(r#"{{"when": {{"node": "a", "logs": "x", "wrote": "y"}}, {crash}}}"#);
+        assert!(step(&both).unwrap_err().contains("alone"));
+    }
+}

@@ -1,0 +1,8 @@
+//! Sans-I/O state machines of Valkey and Sentinel.
+//!
+//! An input changes a server's state and yields effects. A server reads no clock and owns no random
+//! generator, so the simulator, the model checker and the conformance harness share each rule.
+
+pub mod sentinel;
+pub mod text;
+pub mod valkey;

@@ -1,0 +1,100 @@
+//! What Sentinel says about what it sees and does, by the names of its own log and channels.
+
+use rebound_engine::hashed;
+use strum::VariantArray;
+
+/// Makes [`Note`] from its variants and what Sentinel calls them.
+macro_rules! notes {
+    ($($(#[$doc:meta])* $note:ident = $name:literal,)*) => {
+        /// An event of Sentinel (`sentinelEvent`), or its refusal of a command.
+        #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray)]
+        #[repr(u8)]
+        #[allow(missing_docs)] // named after Sentinel's events, which `name` gives
+        pub enum Note {
+            $($(#[$doc])* $note,)*
+        }
+
+        impl Note {
+            const ALL: &[Note] = Note::VARIANTS;
+
+            /// The event's name, or the error.
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(Note::$note => $name,)*
+                }
+            }
+        }
+    };
+}
+
+notes! {
+    Down = "+sdown",
+    Up = "-sdown",
+    TryFailover = "+try-failover",
+    Selected = "+selected-slave",
+    NoGoodReplica = "-failover-abort-no-good-slave",
+    PrimaryTimeout = "-failover-abort-master-timeout",
+    ReplicaTimeout = "-failover-abort-slave-timeout",
+    WaitPromotion = "+failover-state-wait-promotion",
+    Promoted = "+promoted-slave",
+    ReconfSent = "+slave-reconf-sent",
+    ReconfSentBestEffort = "+slave-reconf-sent-be",
+    ReconfSentTimeout = "-slave-reconf-sent-timeout",
+    ReconfInProgress = "+slave-reconf-inprog",
+    ReconfDone = "+slave-reconf-done",
+    FailoverEnd = "+failover-end",
+    FailoverEndTimeout = "+failover-end-for-timeout",
+    SwitchPrimary = "+switch-master",
+    ConvertToReplica = "+convert-to-slave",
+    FixReplica = "+fix-slave-config",
+    RefusedInProgress = "-INPROG Failover already in progress",
+    RefusedNoGoodReplica = "-NOGOODSLAVE No suitable replica to promote",
+    Reboot = "+reboot",
+    ObjectivelyDown = "+odown",
+    ObjectivelyUp = "-odown",
+    NewEpoch = "+new-epoch",
+    VoteForLeader = "+vote-for-leader",
+    ElectedLeader = "+elected-leader",
+    NotElected = "-failover-abort-not-elected",
+    ConfigUpdateFrom = "+config-update-from",
+    MetSentinel = "+sentinel",
+    MetReplica = "+slave",
+    Reset = "+reset-master",
+    TiltBegins = "+tilt",
+    TiltEnds = "-tilt",
+    /// From here on what happens to its process, which no log tells.
+    Stopped = "is stopped",
+    GoesOn = "goes on",
+    Dies = "dies",
+    StartsAgain = "is started again",
+    HostDown = "goes silent with its machine",
+    HostUp = "has its machine back",
+}
+
+hashed!(list Note);
+
+impl Note {
+    /// Whether it refuses a command, which is an answer and no event.
+    pub const fn is_refusal(self) -> bool {
+        matches!(self, Note::RefusedInProgress | Note::RefusedNoGoodReplica)
+    }
+
+    /// Returns whether this is one of the `-failover-abort-*` events.
+    pub const fn aborts_failover(self) -> bool {
+        matches!(
+            self,
+            Note::NoGoodReplica | Note::PrimaryTimeout | Note::ReplicaTimeout | Note::NotElected
+        )
+    }
+
+    /// Whether it is something that happens to Sentinel's process.
+    pub const fn is_of_process(self) -> bool {
+        self as u8 >= Note::Stopped as u8
+    }
+
+    /// The events that Sentinel logs and publishes.
+    pub fn events() -> impl Iterator<Item = Note> {
+        let logged = |note: &Note| !note.is_refusal() && !note.is_of_process();
+        Note::ALL.iter().copied().filter(logged)
+    }
+}

@@ -1,0 +1,84 @@
+//! What Sentinel answers, to other Sentinels and to clients (`sentinelCommand`, 8.0.1).
+
+use super::interface::{Context, Effect, PeerSlot};
+use super::note::Note;
+use super::talk::{Answer, Party, Query};
+use super::{EVENTS, Sentinel};
+use crate::valkey::{Command, ConnSlot, ErrorKind, Reply, Request, Tag};
+
+impl Sentinel {
+    /// A request on a connection that another has opened.
+    pub(super) fn answer(&mut self, peer: PeerSlot, request: Request, ctx: &mut Context<'_>) {
+        let command = request.command;
+        let reply = if command == Command::Ping {
+            Reply::Pong
+        } else if let Command::Hello(hello) = command {
+            // `sentinelPublishCommand`: a hello message without a server between.
+            let hello = ctx.hellos.get(hello);
+            self.hear_hello(hello, ctx);
+            Reply::Int(1)
+        } else if command == Command::Subscribe(EVENTS) {
+            self.set_subscriber(peer, true);
+            Reply::Subscribed
+        } else if let Command::Sentinel(query) = command {
+            Reply::Sentinel(self.answer_query(query, ctx))
+        } else {
+            Reply::Error(ErrorKind::UnknownCommand)
+        };
+        ctx.effects.push(Effect::Answer(peer, request.tag, reply));
+    }
+
+    fn answer_query(&mut self, query: Query, ctx: &mut Context<'_>) -> Answer {
+        let primary = &self.instances[self.primary_place()];
+        match query {
+            Query::IsPrimaryDown {
+                primary: asked,
+                epoch,
+                candidate,
+            } => {
+                let known = asked == self.primary;
+                let down = known && primary.down && self.tilt.is_none();
+                let vote = match candidate.filter(|_| known) {
+                    Some(candidate) => self.vote_for(epoch, candidate, ctx),
+                    None => None,
+                };
+                Answer::PrimaryDown { down, vote }
+            }
+            Query::PrimaryAddress => Answer::Primary {
+                node: self.current_primary(),
+                down: false,
+                failing_over: false,
+            },
+            Query::Primaries => Answer::Primary {
+                node: self.primary,
+                down: primary.down || self.objectively_down,
+                failing_over: self.failover.is_under_way(),
+            },
+        }
+    }
+
+    /// Says whether a connection is sent the events.
+    pub fn set_subscriber(&mut self, peer: PeerSlot, subscriber: bool) {
+        self.subscribers.forget(ConnSlot(peer.0));
+        if subscriber {
+            self.subscribers.add(ConnSlot(peer.0), EVENTS);
+        }
+    }
+
+    /// An event goes to all who have subscribed.
+    pub(super) fn publish(&self, what: Note, about: Party, ctx: &mut Context<'_>) {
+        let event = Reply::Sentinel(Answer::Event {
+            what,
+            primary: self.primary,
+            about,
+            number: if what == Note::ObjectivelyDown {
+                self.finding_down()
+            } else {
+                self.epoch
+            },
+        });
+        let peers = self.subscribers.of(EVENTS).map(|slot| PeerSlot(slot.0));
+        ctx.effects
+            .extend(peers.map(|peer| Effect::Answer(peer, Tag::PUSHED, event)));
+    }
+}

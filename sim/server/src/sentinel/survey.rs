@@ -1,0 +1,105 @@
+//! What a Sentinel knows, for `SENTINEL MASTERS` and its like to real clients
+//! (`addReplySentinelValkeyInstance`, 8.0.1).
+
+use super::instance::{Instance, Reconf};
+use super::talk::{Party, SentinelId};
+use super::{Sentinel, SentinelConfig};
+use crate::valkey::{Addr, NodeId, Role};
+use rebound_engine::{Duration, Time};
+
+/// A Sentinel's table at an instant.
+#[derive(Clone, Debug)]
+pub struct Survey<'a> {
+    /// Whose.
+    pub id: SentinelId,
+    /// Its configuration.
+    pub config: &'a SentinelConfig,
+    /// `config-epoch`
+    pub config_epoch: u32,
+    /// Whether it is in TILT.
+    pub tilt: bool,
+    /// Where it sends clients: late in a failover, that is the promoted replica already.
+    pub address: NodeId,
+    /// The primary.
+    pub primary: Watched,
+    /// Its replicas.
+    pub replicas: Vec<Watched>,
+    /// The other Sentinels.
+    pub sentinels: Vec<Watched>,
+}
+
+/// An entry of the table.
+#[derive(Clone, Debug)]
+pub struct Watched {
+    /// Who.
+    pub who: Party,
+    /// `runid`, once a node has said it.
+    pub run_id: Option<u32>,
+    /// `flags`, in their order.
+    pub flags: Vec<&'static str>,
+    /// `link-pending-commands`
+    pub pending: u32,
+    /// `last-ok-ping-reply`
+    pub silent_for: Duration,
+    /// `role-reported`
+    pub role: Role,
+    /// `master-host` and `master-port`
+    pub follows: Option<Addr>,
+    /// `master-link-down-time`, in seconds.
+    pub link_down_seconds: i16,
+    /// `slave-priority`
+    pub priority: u32,
+    /// `slave-repl-offset`
+    pub offset: u64,
+}
+
+impl Sentinel {
+    /// Returns the state that `SENTINEL` queries report at `now`.
+    pub fn survey(&self, now: Time) -> Survey<'_> {
+        let watched = |instance| self.watched(instance, now);
+        Survey {
+            id: self.id,
+            config: &self.config,
+            config_epoch: self.config_epoch,
+            tilt: self.tilt.is_some(),
+            address: self.current_primary(),
+            primary: watched(&self.instances[self.primary_place()]),
+            replicas: self.replicas().map(watched).collect(),
+            sentinels: self.peers().map(watched).collect(),
+        }
+    }
+
+    fn watched(&self, instance: &Instance, now: Time) -> Watched {
+        let primary = instance.who == Party::Node(self.primary);
+        let flags = [
+            ("s_down", instance.down),
+            ("o_down", primary && self.objectively_down),
+            ("master", primary),
+            ("slave", !primary && !instance.is_sentinel()),
+            ("sentinel", instance.is_sentinel()),
+            ("disconnected", !instance.is_connected()),
+            ("master_down", instance.ballot.finds_down),
+            (
+                "failover_in_progress",
+                primary && self.failover.is_under_way(),
+            ),
+            ("promoted", self.failover.has_chosen(instance.who)),
+            ("reconf_sent", matches!(instance.reconf, Reconf::Sent(_))),
+            ("reconf_inprog", instance.reconf == Reconf::InProgress),
+            ("reconf_done", instance.reconf == Reconf::Done),
+        ];
+        let set = flags.into_iter().filter(|(_, set)| *set);
+        Watched {
+            who: instance.who,
+            run_id: instance.run_id,
+            flags: set.map(|(flag, _)| flag).collect(),
+            pending: instance.pending,
+            silent_for: now.since(instance.available_at),
+            role: instance.role,
+            follows: instance.follows,
+            link_down_seconds: instance.link_down_seconds,
+            priority: instance.priority,
+            offset: instance.offset,
+        }
+    }
+}

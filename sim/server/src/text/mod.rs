@@ -1,0 +1,9 @@
+//! Escaping, quoting and spelling suggestions for user-supplied text in messages.
+
+mod escape;
+mod shell;
+mod suggest;
+
+pub use escape::{cut, is_unseen, plain};
+pub use shell::{shell_path, shell_word};
+pub use suggest::{hint, nearest, no_such, quoted};

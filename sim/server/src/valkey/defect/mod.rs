@@ -1,0 +1,278 @@
+//! Deliberate defects: the rules of a version, each broken on purpose. Recordings of real servers
+//! must give such a model away, and a scenario that notices none of them cannot fail.
+
+mod change;
+
+use strum::{EnumCount, EnumMessage, IntoStaticStr, VariantArray};
+
+use super::server::Turn;
+
+/// A rule that is broken. What is said of it in a line here is what users read; the message names the
+/// function of Valkey that has the rule.
+#[derive(
+    Copy,
+    Clone,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    EnumCount,
+    EnumMessage,
+    IntoStaticStr,
+    VariantArray,
+)]
+#[repr(u8)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Defect {
+    // How commands are refused, redirected or held.
+    /// The pause is checked before the redirect.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    PauseBeforeRedirect,
+    /// Whether a replica may write is checked before the redirect.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    ReadOnlyBeforeRedirect,
+    /// A replica never redirects.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942")]
+    RedirectMissing,
+    /// A replica executes writes.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    ReplicaWrites,
+    /// No pause holds a command.
+    #[strum(message = "processCommand, 8.0.1 server.c:4134")]
+    PauseIgnored,
+    /// A node that is still loading its data answers.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    LoadingIgnored,
+    /// A replica without its primary answers, though `replica-serve-stale-data` is off.
+    #[strum(message = "processCommand, 8.0.1 server.c:3808")]
+    StaleDataServed,
+    /// A primary takes writes with fewer replicas than `min-replicas-to-write`.
+    #[strum(message = "checkGoodReplicasStatus, 8.0.1 replication.c")]
+    MinReplicasIgnored,
+    /// In a hand-over, the old primary redirects.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942 (PR 871)")]
+    HandOverRedirects,
+    /// In a hand-over, the old primary serves what it would redirect.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942 (PR 871)")]
+    HandOverServes,
+    /// A redirect names the node that gives it.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942")]
+    RedirectsToItself,
+    /// A replica redirects the reads of clients that said `READONLY`, too.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942; getNodeByQuery, cluster.c:978")]
+    ReadersRedirected,
+
+    // Transactions.
+    /// A redirect leaves a transaction alone.
+    #[strum(message = "processCommand, 8.0.1 server.c:3942 (PR 895)")]
+    RedirectSparesTransaction,
+    /// `EXEC` runs a transaction although one of its commands was refused.
+    #[strum(message = "execCommand, 8.0.1 multi.c")]
+    IncompleteTransactionRuns,
+
+    // Clients in a blocking command.
+    /// Blocked clients are disconnected when the failover succeeds instead of when it starts.
+    #[strum(message = "replicationSetPrimary, 8.0.1 replication.c:3754")]
+    ThrownOutLate,
+    /// Blocked clients are disconnected when the failover begins, and not redirected at its end.
+    #[strum(message = "disconnectOrRedirectAllBlockedClients, 9.0 blocked.c (PR 2329)")]
+    ThrownOutEarly,
+    /// Blocked clients stay with a node that becomes a replica.
+    #[strum(message = "disconnectAllBlockedClients, 8.0.1 blocked.c:279")]
+    BlockedForgotten,
+    /// `WAIT` returns at once.
+    #[strum(message = "waitCommand, 8.0.1 replication.c:4314")]
+    WaitReturnsAtOnce,
+
+    // Pauses.
+    /// The failover's pause ends when the node demotes itself, and not with the failover.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    PauseLiftedEarly,
+    /// The failover's pause never ends.
+    #[strum(message = "clearFailoverState, 8.0.1 replication.c:4772")]
+    PauseNeverLifted,
+    /// Commands postponed by a failover never run.
+    #[strum(message = "unblockPostponedClients, 8.0.1 networking.c:4508")]
+    PostponedForgotten,
+    /// A failover and `CLIENT PAUSE` share one pause.
+    #[strum(message = "pauseActions, 8.0.1 networking.c:4549 (PR 9872)")]
+    OnePauseForAll,
+
+    // Failovers.
+    /// The old primary hands over before the target has caught up.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    OffsetUnchecked,
+    /// `FAILOVER TO` hands over to the first replica, whichever is named.
+    #[strum(message = "failoverCommand, 8.0.1 replication.c:4825")]
+    TargetIgnored,
+    /// `FORCE` has no effect: the failover is given up after `TIMEOUT`.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    ForceIgnored,
+    /// `TIMEOUT` ends a hand-over, too.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    TimeoutInProgress,
+    /// `FAILOVER ABORT` says OK and does nothing.
+    #[strum(message = "abortFailover, 8.0.1 replication.c:4783")]
+    AbortIgnored,
+    /// A hand-over that fails leaves the old primary a replica.
+    #[strum(message = "abortFailover, 8.0.1 replication.c:4783")]
+    DemotedForGood,
+    /// The old primary demotes itself only when it has reached the target.
+    #[strum(message = "updateFailoverStatus, 8.0.1 replication.c:4931")]
+    DemotedLate,
+    /// A hand-over whose connection fails is given up at once.
+    #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3333")]
+    NothingRetried,
+    /// An old primary retries an unanswered hand-over.
+    #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3564")]
+    AskedAgain,
+    /// The target promotes itself before `PSYNC … FAILOVER` asks for it.
+    #[strum(message = "syncCommand, 8.0.1 replication.c:1034")]
+    PromotedBeforeAsked,
+    /// The target accepts `PSYNC … FAILOVER` and stays a replica.
+    #[strum(message = "syncCommand, 8.0.1 replication.c:1034")]
+    NeverPromoted,
+    /// The reply to `PSYNC … FAILOVER` is lost.
+    #[strum(message = "syncCommand, 8.0.1 replication.c:1034")]
+    PromotionUnanswered,
+
+    // Replication.
+    /// The handshake leaves out the version.
+    #[strum(message = "syncWithPrimary, 8.0.1 replication.c:3333")]
+    VersionUnsaid,
+    /// A promoted node keeps its replication id.
+    #[strum(message = "shiftReplicationId, 8.0.1 replication.c:1836")]
+    ReplidKept,
+    /// A promoted node forgets the replication id that it had.
+    #[strum(message = "shiftReplicationId, 8.0.1 replication.c:1836")]
+    SecondReplidForgotten,
+    /// A replica with writes that the new primary lacks gets a partial resync.
+    #[strum(message = "primaryTryPartialResynchronization, 8.0.1 replication.c:830")]
+    DivergenceAccepted,
+    /// A replica whose link breaks always needs a full resync.
+    #[strum(message = "replicationCachePrimary, 8.0.1 replication.c")]
+    PlaceForgotten,
+    /// A node that gets a primary disconnects its replicas and forgets its replication ID.
+    #[strum(message = "replicationSetPrimary, 8.0.1 replication.c:3754 (PR 9323)")]
+    HistoryDropped,
+    /// Writes are acknowledged and not replicated.
+    #[strum(message = "replicationFeedReplicas, 8.0.1 replication.c:525")]
+    WritesNotReplicated,
+    /// A replica applies each write twice.
+    #[strum(message = "processInputBuffer, 8.0.1 networking.c")]
+    WritesReplicatedTwice,
+    /// A replica loses the writes that come while it is paused.
+    #[strum(message = "unblockPostponedClients, 8.0.1 networking.c:4508")]
+    PausedStreamLost,
+    /// A replica acknowledges whatever it gets at once, and not once a second.
+    #[strum(message = "replicationCron, 8.0.1 replication.c:4496")]
+    AcknowledgedAtOnce,
+
+    // Processes that end and start.
+    /// `SHUTDOWN` waits for no replica.
+    #[strum(message = "prepareForShutdown, 8.0.1 server.c (PR 9872)")]
+    ShutdownHurries,
+    /// A restarted primary forgets the replication ID of its data.
+    #[strum(message = "loadDataFromDisk, 8.0.1 server.c (PR 8015)")]
+    HistoryNotLoaded,
+    /// `CONFIG REWRITE` does not save whose replica the node is.
+    #[strum(message = "rewriteConfigReplicaOfOption, 8.0.1 config.c")]
+    RoleNotSaved,
+
+    // Clusters.
+    /// A primary votes for several replicas in one epoch.
+    #[strum(message = "clusterSendFailoverAuthIfNeeded, 8.0.1 cluster_legacy.c:4286")]
+    SecondVote,
+    /// A primary votes in an election of an epoch that is over.
+    #[strum(message = "clusterSendFailoverAuthIfNeeded, 8.0.1 cluster_legacy.c:4286")]
+    OldEpochVoted,
+    /// One vote wins an election.
+    #[strum(message = "clusterHandleReplicaFailover, 8.0.1 cluster_legacy.c:4511")]
+    OneVoteWins,
+    /// All replicas of a failed primary stand for election at once.
+    #[strum(message = "clusterGetReplicaRank, 8.0.1 cluster_legacy.c:4391")]
+    RankIgnored,
+    /// A node that cannot reach another marks it failed without a majority.
+    #[strum(message = "markNodeAsFailingIfNeeded, 8.0.1 cluster_legacy.c")]
+    FailedByOne,
+    /// A node gives its slots to whoever claims them, under whatever epoch.
+    #[strum(message = "clusterUpdateSlotsConfigWith, 8.0.1 cluster_legacy.c:2443")]
+    OlderClaimWins,
+    /// Two primaries with the same epoch both keep it.
+    #[strum(message = "clusterHandleConfigEpochCollision, 8.0.1 cluster_legacy.c")]
+    EpochShared,
+    /// A replica continues an election whose epoch another node has taken.
+    #[strum(message = "clusterProcessPacket, 8.0.9 cluster_legacy.c (PR 1339)")]
+    TakenEpochIgnored,
+    /// Slots lose their owner when it says that it is a replica now.
+    #[strum(message = "clusterProcessPacket, 8.0.1 cluster_legacy.c:3069")]
+    SlotsFallWithRole,
+    /// `CLUSTER FAILOVER` does not wait for the replica to catch up.
+    #[strum(message = "clusterHandleManualFailover, 8.0.1 cluster_legacy.c")]
+    ManualOffsetUnchecked,
+    /// `MOVED` names the node that had the slot at first.
+    #[strum(message = "clusterRedirectClient, 8.0.1 cluster.c")]
+    MovedToFirstOwner,
+    /// A node that is migrating a slot does not answer `ASK` for missing keys.
+    #[strum(message = "getNodeByQuery, 8.0.1 cluster.c:978")]
+    AskUnsaid,
+    /// A node serves commands although it considers the cluster down.
+    #[strum(message = "getNodeByQuery, 8.0.1 cluster.c:978")]
+    DownClusterServes,
+}
+
+impl Defect {
+    /// Every defect, by what it is about.
+    pub const ALL: [Defect; Defect::COUNT] = *Defect::VARIANTS.first_chunk().unwrap();
+
+    /// What stands between a behaviour's name and that of its defect.
+    pub const BUT: &str = " but ";
+
+    /// The defect of this name, if there is one.
+    pub fn named(name: &str) -> Option<Defect> {
+        let mut all = Defect::ALL.into_iter();
+        all.find(|defect| defect.name() == name)
+    }
+
+    /// Its name, such as `pause-lifted-early`.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// What goes wrong, in a sentence.
+    pub fn what(self) -> &'static str {
+        self.get_documentation().unwrap_or_default()
+    }
+
+    /// The function of Valkey that has the rule, the version, and where that has it.
+    pub fn source(self) -> &'static str {
+        self.get_message().unwrap_or_default()
+    }
+}
+
+impl Turn<'_> {
+    /// Whether the node has this defect.
+    #[inline]
+    pub(super) fn has(&self, defect: Defect) -> bool {
+        self.behaviour.defect == Some(defect)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_is_a_sentence_and_says_where_the_rule_is() {
+        for defect in Defect::ALL {
+            let (what, source) = (defect.what(), defect.source());
+            assert!(
+                what.ends_with('.') && !what.contains('\n'),
+                "{defect:?}: {what}"
+            );
+            assert!(source.contains(".c"), "{defect:?}: {source}");
+            assert_eq!(Defect::named(defect.name()), Some(defect));
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! `rebound bisect`: which version, rule or remedy cures a finding, and which brings it.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rebound_batch::bisect::{RuleTried, Tried, Turned};
+use rebound_batch::{BisectOptions, BisectReport, Seeds};
+use rebound_sim::results::CheckId;
+
+use crate::arguments::{BehaviourArgument, Jobs, SeedRange, checks, load, seed_range};
+use crate::exit::{Exit, Failure};
+use crate::output::{Output, Style};
+use crate::progress;
+use crate::render::figures::{count, grouped, long_row, row, wrapped};
+
+/// Arguments of `rebound bisect`.
+#[derive(Args)]
+pub struct Arguments {
+    /// A scenario file, or the name of a built-in scenario
+    scenario: PathBuf,
+    /// The seeds to run under each version; B is excluded
+    #[arg(long, value_name = "A..B", value_parser = seed_range, default_value = "0..20")]
+    seeds: SeedRange,
+    /// Only this seed
+    #[arg(long, value_name = "N", conflicts_with = "seeds")]
+    seed: Option<u64>,
+    #[command(flatten)]
+    behaviour: BehaviourArgument,
+    /// The check to investigate [default: that of the first finding]
+    #[arg(long, value_name = "CHECK", value_parser = checks())]
+    check: Option<CheckId>,
+    #[command(flatten)]
+    jobs: Jobs,
+}
+
+/// Looks for the finding under other rules.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let (plan, behaviour) = load(
+        &arguments.scenario,
+        arguments.behaviour.behaviour.as_deref(),
+    )?;
+    let title = plan.name.clone();
+    let seeds = match arguments.seed {
+        Some(u64::MAX) => return Err(Failure::usage("--seed: expected a seed below 2^64-1")),
+        Some(seed) => Seeds(seed..seed + 1),
+        None => arguments.seeds.seeds.clone(),
+    };
+    let options = BisectOptions {
+        plan,
+        behaviour,
+        seeds,
+        check: arguments.check,
+        threads: arguments.jobs.threads(),
+    };
+    let report = progress::alone(&title, out, || rebound_batch::bisect(&options))?;
+    if out.json_wanted() {
+        out.json(&report)?;
+    } else {
+        let text = text(out, &report, &options.seeds);
+        out.text(&text)?;
+    }
+    Ok(match (&report.same, report.under.inconclusive) {
+        (Some(_), _) => Exit::Flagged,
+        (None, 0) => Exit::Clean,
+        (None, _) => Exit::Inconclusive,
+    })
+}
+
+fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
+    let under = format!("{} under {}", report.scenario, report.under.behaviour);
+    let Some(same) = &report.same else {
+        return format!("{under}, seeds {seeds}: nothing found\n");
+    };
+    let mut text = format!("{under}, seeds {seeds}: {same}\n");
+    if out.quiet() {
+        return text;
+    }
+    let heading = |words: &str| format!("\n{}\n", out.paint(Style::Bold, words));
+    text.push_str(&heading("Runs with the finding, by version"));
+    text.push_str(&table(&report.versions, report.seeds));
+    for turn in &report.turns {
+        text.push_str(&heading(&format!(
+            "Rules that differ between {} (affected) and {} (not affected)",
+            turn.with, turn.without
+        )));
+        text.push_str(&rules(turn, report.seeds));
+    }
+    let (cures, others): (Vec<&Tried>, Vec<&Tried>) =
+        (report.remedies.iter()).partition(|tried| tried.runs == 0 && tried.inconclusive == 0);
+    text.push_str(&heading(&format!(
+        "Remedies, each added to {}",
+        report.under.behaviour
+    )));
+    text.push_str(&long_row("fix it", &names(&cures)));
+    text.push_str(&long_row("do not", &names(&others)));
+    text
+}
+
+fn names(tried: &[&Tried]) -> String {
+    let remedy = |tried: &&Tried| {
+        let name = tried.behaviour.rsplit('+').next().unwrap_or_default();
+        name.to_owned()
+    };
+    match tried {
+        [] => "none".to_owned(),
+        tried => tried.iter().map(remedy).collect::<Vec<_>>().join(", "),
+    }
+}
+
+fn table(tried: &[Tried], seeds: u64) -> String {
+    let line = |tried: &Tried| {
+        let mut text = format!("{} of {}", grouped(tried.runs), grouped(seeds));
+        if tried.inconclusive > 0 {
+            text.push_str(&format!(", {} inconclusive", grouped(tried.inconclusive)));
+        }
+        row(&tried.behaviour, &text)
+    };
+    tried.iter().map(line).collect()
+}
+
+/// The rules that cure it or bring it; the others make no difference alone.
+fn rules(turn: &Turned, seeds: u64) -> String {
+    let matters = |rule: &&RuleTried| rule.runs_cured == 0 || rule.runs_broken > 0;
+    let (with, without) = (&turn.with, &turn.without);
+    let told = |rule: &RuleTried| {
+        let cures = match rule.runs_cured {
+            0 => format!("this change fixes {with}"),
+            left => format!("with this change, {with} still fails in {left} of {seeds} runs"),
+        };
+        let brings = match rule.runs_broken {
+            0 => format!("reverting it does not break {without}"),
+            runs => format!("reverting it breaks {without} in {runs} of {seeds} runs"),
+        };
+        let change = format!("{}: {} instead of {}", rule.rule, rule.without, rule.with);
+        wrapped(&change, "  ") + &wrapped(&format!("{cures}; {brings}"), "      ")
+    };
+    let mut text: String = turn.rules.iter().filter(matters).map(told).collect();
+    let others = turn.rules.iter().filter(|rule| !matters(rule)).count() as u64;
+    if others > 0 {
+        text.push_str(&format!(
+            "  {} with no effect in isolation\n",
+            count(others, "other rule")
+        ));
+    }
+    text
+}

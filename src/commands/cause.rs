@@ -1,0 +1,183 @@
+//! `rebound cause`: when it became inevitable that a run shows something, and what mattered.
+
+use std::fmt::Write;
+
+use clap::Args;
+use rebound_batch::CauseReport;
+use rebound_batch::cause::{ChoiceTried, Point, Turn, differ};
+use rebound_batch::verify::Case;
+use rebound_sim::results::CheckId;
+
+use crate::arguments::{Jobs, SeededRun, checks, session};
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::progress;
+use crate::render::figures::{instant, row, wrapped};
+
+/// Arguments of `rebound cause`.
+#[derive(Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    run: SeededRun,
+    /// The check to investigate [default: that of the first finding]
+    #[arg(long, value_name = "CHECK", value_parser = checks())]
+    check: Option<CheckId>,
+    #[command(flatten)]
+    jobs: Jobs,
+}
+
+/// Explains the run.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let case = arguments.run.case()?;
+    let report = explained(&case, arguments.check, arguments.jobs.threads(), out)?;
+    if out.json_wanted() {
+        out.json(&report)?;
+    } else {
+        out.text(&text(&report))?;
+    }
+    Ok(Exit::Clean)
+}
+
+/// Explains the first finding of a run that another command shows.
+///
+/// # Errors
+/// If it has none, or the model panics.
+pub fn of(case: &Case, out: &Output) -> Result<CauseReport, Failure> {
+    explained(case, None, rebound_batch::available_threads(), out)
+}
+
+fn explained(
+    case: &Case,
+    check: Option<CheckId>,
+    threads: usize,
+    out: &Output,
+) -> Result<CauseReport, Failure> {
+    session::refuse(case, "root cause analysis")?;
+    Ok(progress::alone(&case.title(), out, || {
+        rebound_batch::cause(case, check, threads)
+    })?)
+}
+
+fn text(report: &CauseReport) -> String {
+    let mut text = format!(
+        "{} under {}, seed {}: root cause of {}\n",
+        report.scenario, report.behaviour, report.seed, report.same
+    );
+    text.push_str(&row("found at", &instant(report.found_ns)));
+    if report.futures > 0 {
+        text.push_str(&row("inevitable", &decided(report)));
+        text.push_str(&curve(report));
+    }
+    for turn in &report.turns {
+        text.push_str(&turned(turn, report.futures));
+    }
+    text.push_str(&tried(
+        "random choices, each reset to its default",
+        &report.choices,
+    ));
+    if !report.steps.is_empty() {
+        text.push_str("\nsteps, each removed in turn\n");
+        for step in &report.steps {
+            text.push_str(&wrapped(
+                &format!("{}: {}", step.words, fate(step.survives)),
+                "  ",
+            ));
+        }
+    }
+    text
+}
+
+/// When it was decided, in a clause.
+fn decided(report: &CauseReport) -> String {
+    let certain = |point: &&Point| point.alike == report.futures;
+    let last_open = report.curve.iter().rposition(|point| !certain(&point));
+    let inevitable = match last_open {
+        None => return "from the start: every other seed reproduces it".to_owned(),
+        Some(last) => report.curve.get(last + 1),
+    };
+    match inevitable.and_then(|point| point.from_ns) {
+        Some(0) => "from the start, given this seed's initial state".to_owned(),
+        Some(from) => format!("from {}: every continuation reproduces it", instant(from)),
+        None => "never: some continuations avoid it until the end".to_owned(),
+    }
+}
+
+/// The share of futures, over the run's time.
+fn curve(report: &CauseReport) -> String {
+    let mut text = format!(
+        "\nrandom continuations that reproduce it, out of {}\n",
+        report.futures
+    );
+    let mut last: Option<u64> = None;
+    for (place, point) in report.curve.iter().enumerate() {
+        // A few futures are a small sample: only what differs much from the last line is another.
+        let next = report.curve.get(place + 1).map(|next| next.alike);
+        let differs = |other: Option<u64>| {
+            other.is_none_or(|other| differ(other, point.alike, report.futures))
+        };
+        if place > 1 && !differs(last) && !differs(next) {
+            continue;
+        }
+        last = Some(point.alike);
+        let from = match point.from_ns {
+            None => "other seeds".to_owned(),
+            Some(from) => format!("from {}", instant(from)),
+        };
+        let bar = "█".repeat(point.alike as usize);
+        // Writing to a string does not fail.
+        let _ = writeln!(text, "  {from:<16}{:>3}  {bar}", point.alike);
+    }
+    text
+}
+
+fn turned(turn: &Turn, futures: u64) -> String {
+    let when = match turn.until_ns {
+        0 => "before the run".to_owned(),
+        _ => format!("at {}", instant(turn.from_ns)),
+    };
+    let heading = format!(
+        "{when}: {} of {futures} continuations, then {}",
+        turn.before, turn.after
+    );
+    let mut text = tried(&heading, &turn.choices);
+    if turn.choices.is_empty() {
+        text = format!("\n{heading}\n");
+    }
+    for line in &turn.story {
+        let told = format!("{}  {} {}", instant(line.at_ns), line.who, line.words);
+        text.push_str(&wrapped(&told, "    "));
+    }
+    text
+}
+
+/// Choices that were made calm. Those that matter by themselves come first; of others a few are named.
+fn tried(heading: &str, choices: &[ChoiceTried]) -> String {
+    const OTHERS: usize = 3;
+    if choices.is_empty() {
+        return String::new();
+    }
+    let (others, decisive): (Vec<_>, Vec<_>) = choices.iter().partition(|choice| choice.survives);
+    let mut text = format!("\n{heading}\n");
+    for choice in decisive.iter().chain(others.iter().take(OTHERS)) {
+        text.push_str(&wrapped(
+            &format!("{}: {}", choice.words, fate(choice.survives)),
+            "  ",
+        ));
+    }
+    if others.len() > OTHERS {
+        let _ = writeln!(
+            text,
+            "  and {} more that are not needed",
+            others.len() - OTHERS
+        );
+    }
+    text
+}
+
+fn fate(survives: bool) -> &'static str {
+    if survives {
+        "not needed"
+    } else {
+        "NEEDED, the finding disappears without it"
+    }
+}

@@ -1,0 +1,67 @@
+//! The report of all checks for people.
+
+use rebound_batch::CheckOptions;
+use rebound_sim::results::{CheckKind, CheckOutcome, CheckReport, CheckTotals};
+use rebound_sim::scenario::plain;
+
+use crate::output::{Output, Style};
+use crate::render::figures::grouped;
+
+/// A line for each item that did not pass, and if wanted for those that did, with what was found where
+/// that differs; the last line counts.
+pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
+    let mut text = String::new();
+    for item in &report.items {
+        let (style, word) = match item.outcome {
+            CheckOutcome::Passed if out.quiet() || !passed => continue,
+            CheckOutcome::Passed => (Style::Good, "passed "),
+            CheckOutcome::Drifted => (Style::Doubtful, "drifted"),
+            CheckOutcome::Failed => (Style::Bad, "FAILED "),
+            CheckOutcome::NotJudged if out.quiet() => continue,
+            CheckOutcome::NotJudged => (Style::Doubtful, "not judged"),
+        };
+        let kind = match item.kind {
+            CheckKind::Regression => "seed",
+            CheckKind::Expectation => "seeds",
+        };
+        text.push_str(&format!(
+            "{}  {} under {}, {kind} {}: {}\n",
+            out.paint(style, word),
+            plain(&item.scenario),
+            item.behaviour,
+            item.seeds,
+            plain(&item.expected)
+        ));
+        if let Some(replay) = &item.replay
+            && item.outcome != CheckOutcome::NotJudged
+        {
+            text.push_str(&format!(
+                "         found   {}\n         replay  {replay}\n",
+                item.found
+            ));
+        }
+    }
+    if report.totals.not_judged > 0 && !out.quiet() {
+        let seeds = CheckOptions::SEEDS_PER_SCENARIO;
+        text.push_str(&format!(
+            "Shares and min_max_chain are judged from --seeds-per-scenario {seeds} on.\n"
+        ));
+    }
+    text.push_str(&totals(&report.totals));
+    text.push('\n');
+    text
+}
+
+/// How many items ended how.
+pub fn totals(totals: &CheckTotals) -> String {
+    let not_judged = match totals.not_judged {
+        0 => String::new(),
+        some => format!(", {} not judged", grouped(some)),
+    };
+    format!(
+        "{} passed, {} drifted, {} failed{not_judged}",
+        grouped(totals.passed),
+        grouped(totals.drifted),
+        grouped(totals.failed)
+    )
+}

@@ -1,0 +1,95 @@
+//! `rebound check-history`: whether recorded histories are linearizable.
+
+mod report;
+mod text;
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use rebound_batch::files;
+use rebound_history::{History, ObjectKind, Reading};
+
+pub use self::report::HistoriesReport;
+use self::report::{HistoryReport, HistoryVerdict};
+use crate::exit::{Exit, Failure};
+use crate::output::{Output, complain};
+use crate::progress;
+use crate::render::figures::count;
+
+/// Arguments of `rebound check-history`.
+#[derive(Args)]
+pub struct Arguments {
+    /// Histories: Jepsen's EDN, or the lines of its log
+    #[arg(required = true, value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// What the operations were carried out on; guessed from their names without it
+    #[arg(long, value_name = "OBJECT", value_parser = object())]
+    model: Option<ObjectKind>,
+    /// What each register held at first, in EDN; nothing without it
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
+    initial: Option<String>,
+}
+
+/// Reads the name of an object.
+fn object() -> impl TypedValueParser<Value = ObjectKind> {
+    let names = PossibleValuesParser::new(ObjectKind::ALL.map(ObjectKind::name));
+    names.try_map(|name| {
+        let named = |object: &ObjectKind| object.name() == name;
+        let found = ObjectKind::ALL.into_iter().find(named);
+        found.ok_or("no such object")
+    })
+}
+
+/// Judges each history, after all have been read.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let reading = Reading {
+        object: arguments.model,
+        initial: arguments.initial.clone(),
+    };
+    let histories: Vec<(&Path, History)> = arguments
+        .files
+        .iter()
+        .map(|path| Ok((path.as_path(), read(path, &reading)?)))
+        .collect::<Result<_, Failure>>()?;
+    let title = count(histories.len() as u64, "history file");
+    let reports = progress::alone(&title, out, || {
+        let judged = histories.iter();
+        let judged = judged.map(|(path, history)| {
+            HistoryReport::new(path, history, arguments.model.is_none(), &reading)
+        });
+        judged.collect()
+    });
+    let report = HistoriesReport::new(reports);
+    if out.json_wanted() {
+        out.json(&report)?;
+    } else {
+        let text = text::text(out, &report);
+        out.text(&text)?;
+    }
+    Ok(exit(&report))
+}
+
+fn read(path: &Path, reading: &Reading) -> Result<History, Failure> {
+    let text = files::read_text(path)?;
+    History::read(&text, reading)
+        .map_err(|mistake| Failure::usage(format!("{}: {mistake}", path.display())))
+}
+
+fn exit(report: &HistoriesReport) -> Exit {
+    let any = |verdict| {
+        let mut all = report.histories.iter();
+        all.any(|history| history.verdict == verdict)
+    };
+    if report.histories.iter().all(HistoryReport::is_empty) {
+        complain("nothing to check: there is no operation that took effect in any history");
+        return Exit::NothingRan;
+    }
+    if any(HistoryVerdict::NotLinearizable) {
+        Exit::Flagged
+    } else if any(HistoryVerdict::Undecided) {
+        Exit::Inconclusive
+    } else {
+        Exit::Clean
+    }
+}

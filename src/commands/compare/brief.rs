@@ -1,0 +1,116 @@
+//! The default text of a comparison: the conclusion, then the figures that matter most.
+
+use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison};
+use rebound_sim::scenario::shell_path;
+
+use crate::arguments::options_for;
+use crate::commands::compare::cells::{Row, spread, sum};
+use crate::commands::compare::decision::{conclusion, sentences};
+use crate::commands::compare::table::aligned;
+use crate::output::{Output, Style};
+use crate::render::figures::{from_source, grouped, short_span};
+use crate::render::summary::{Layout, paragraph, warnings};
+
+/// The most lines for one scenario.
+const LINES: usize = 50;
+
+/// Returns the text for one scenario. `--verbose` keeps every part.
+pub fn text(
+    out: &Output,
+    title: &str,
+    scenario: &ScenarioComparison,
+    warnings: &[String],
+) -> String {
+    let mut layout = Layout::default();
+    layout.required(format!("{}\n", out.paint(Style::Bold, title)));
+    layout.required(paragraph(&conclusion(scenario), ""));
+    layout.required("\n");
+    for (behaviour, words) in sentences(scenario) {
+        let hanging = paragraph(&format!("{behaviour}: {words}"), "    ");
+        layout.optional(2, &hanging[2..]);
+    }
+    if let Some(command) = next_command(scenario) {
+        layout.required(format!("\nNext:\n  {command}\n"));
+    }
+    if !warnings.is_empty() {
+        layout.required("\n");
+    }
+    for warning in warnings {
+        layout.optional(0, warnings::text(out, warning));
+    }
+    layout.optional(1, key_figures(out, scenario));
+    for column in &scenario.behaviours {
+        layout.optional(1, from_source(column.not_compared.as_deref()));
+    }
+    if out.verbose() {
+        return layout.fit(usize::MAX);
+    }
+    layout.required("\n--verbose prints every figure and difference.\n");
+    // A blank line separates scenarios.
+    layout.fit(LINES - 1)
+}
+
+/// Returns the command that shows the first behaviour that is not clean.
+fn next_command(scenario: &ScenarioComparison) -> Option<String> {
+    let mut columns = scenario.behaviours.iter();
+    let flagged = columns
+        .clone()
+        .find_map(|column| Some((column, column.worst_seed.as_ref()?)));
+    let (column, seed) = flagged.or_else(|| {
+        columns.find_map(|column| {
+            let step = column.steps.iter().find(|step| step.failed > 0)?;
+            Some((column, &step.example.as_ref()?.seed))
+        })
+    })?;
+    Some(format!(
+        "rebound run {} --seed {seed} {}",
+        shell_path(&scenario.scenario_path),
+        options_for(&column.behaviour)
+    ))
+}
+
+/// Returns a table with a row for each behaviour. It leaves out columns of zeros.
+fn key_figures(out: &Output, scenario: &ScenarioComparison) -> String {
+    type Figure = (&'static str, fn(&BehaviourColumn) -> u64, fn(u64) -> String);
+    let figures: [Figure; 7] = [
+        ("flagged", |it| it.verdicts.flagged, grouped),
+        ("inconclusive", |it| it.verdicts.inconclusive, grouped),
+        ("lost writes", |it| sum(it, Metric::LostWrites), grouped),
+        ("errors", |it| sum(it, Metric::Failed), grouped),
+        (
+            "max chain",
+            |it| spread(it, Metric::LongestChain).max,
+            grouped,
+        ),
+        (
+            "write outage",
+            |it| spread(it, Metric::WriteOutage).max,
+            short_span,
+        ),
+        (
+            "read outage",
+            |it| spread(it, Metric::ReadOutage).max,
+            short_span,
+        ),
+    ];
+    let columns = &scenario.behaviours;
+    let is_used = |(_, value, _): &Figure| columns.iter().any(|column| value(column) > 0);
+    let figures: Vec<Figure> = figures.into_iter().filter(is_used).collect();
+    if figures.is_empty() {
+        return String::new();
+    }
+    let row = |column: &BehaviourColumn| Row {
+        label: column.behaviour.clone(),
+        cells: (figures.iter())
+            .map(|(_, value, show)| show(value(column)))
+            .collect(),
+        values: Vec::new(),
+    };
+    let rows: Vec<Row> = columns.iter().map(row).collect();
+    let heads: Vec<&str> = figures.iter().map(|(head, ..)| *head).collect();
+    let caption = paragraph(
+        "Totals over all runs; outages are the longest of any run.",
+        "",
+    );
+    format!("\n{caption}{}", aligned(out, "", &heads, &rows))
+}

@@ -1,0 +1,180 @@
+//! What a comparison comes to: which check flags runs under which behaviour, and in a sentence or two for
+//! each behaviour what still goes wrong under it, and what it costs.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison, Unit};
+use rebound_sim::results::Verdicts;
+
+use super::cells::{Row, change, spread, sum};
+use crate::render::figures::{count, counts, grouped};
+use crate::render::summary::step_count;
+
+/// Of a figure's mean, so much makes no difference to anybody.
+pub const NEGLIGIBLE: f64 = 0.01;
+
+/// What somebody pays for a remedy. All else is either what remedies are for, or follows from it.
+const PRICES: [Metric; 7] = [
+    Metric::ReadOutage,
+    Metric::WriteOutage,
+    Metric::Failed,
+    Metric::StaleReads,
+    Metric::FullResyncs,
+    Metric::Connections,
+    Metric::Rush,
+];
+
+/// The checks that found something under any behaviour, those with the most runs first.
+pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
+    let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
+    for (check, found) in scenario.behaviours.iter().flat_map(|one| &one.findings) {
+        *runs.entry(check).or_default() += found.runs;
+    }
+    let mut checks: Vec<(&str, u64)> = runs.into_iter().collect();
+    // Stable: of equally many, the first by name comes first.
+    checks.sort_by_key(|(_, runs)| Reverse(*runs));
+    checks.into_iter().map(|(check, _)| check).collect()
+}
+
+/// In how many runs each check found something under each behaviour.
+pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<Row> {
+    let row = |check: &str| {
+        let found = scenario.behaviours.iter();
+        let found = found.map(|one| one.findings.get(check));
+        let runs = found.map(|found| found.map_or(0, |found| found.runs));
+        Row {
+            label: check.to_owned(),
+            cells: runs.map(grouped).collect(),
+            values: Vec::new(),
+        }
+    };
+    checks(scenario).into_iter().map(row).collect()
+}
+
+/// Says which behaviours are clean, and which checks flag the others.
+pub fn conclusion(scenario: &ScenarioComparison) -> String {
+    let names = |select: fn(&Verdicts) -> bool| {
+        let columns = scenario.behaviours.iter().filter(|it| select(&it.verdicts));
+        columns
+            .map(|it| it.behaviour.as_str())
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let clean = names(|it| it.clean == it.total());
+    let flagged = names(|it| it.flagged > 0);
+    let inconclusive = names(|it| it.flagged == 0 && it.inconclusive > 0);
+    let mut sentences = vec![if clean.is_empty() {
+        "No behaviour is clean in every run.".to_owned()
+    } else {
+        format!("Every run is clean under {clean}.")
+    }];
+    if !flagged.is_empty() {
+        let checks = checks(scenario).join(", ");
+        sentences.push(format!("Runs are flagged under {flagged} (by {checks})."));
+    }
+    if !inconclusive.is_empty() {
+        sentences.push(format!("Runs are inconclusive under {inconclusive}."));
+    }
+    let steps = scenario.behaviours.iter().flat_map(|column| {
+        let failed = column.steps.iter().filter(|step| step.failed > 0);
+        failed.map(move |step| format!("Under {}: {}", column.behaviour, step_count(step)))
+    });
+    sentences.extend(steps.take(1));
+    sentences.join(" ")
+}
+
+/// The sentences on each behaviour, in the order of the comparison.
+pub fn sentences(scenario: &ScenarioComparison) -> Vec<(&str, String)> {
+    let Some((first, others)) = scenario.behaviours.split_first() else {
+        return Vec::new();
+    };
+    let of_first = (first.behaviour.as_str(), format!("{}.", trouble(first)));
+    let others = others.iter().map(|column| {
+        let text = format!("{}. {}.", trouble(column), price(column, first));
+        (column.behaviour.as_str(), text)
+    });
+    [of_first].into_iter().chain(others).collect()
+}
+
+/// What goes wrong.
+fn trouble(column: &BehaviourColumn) -> String {
+    let runs = column.verdicts.total();
+    let most = |metric| spread(column, metric).max;
+    let mut parts = Vec::new();
+    if most(Metric::FlaggedClients) > 0 {
+        parts.push(format!(
+            "clients bounce, up to {} in a run, with {} for one command",
+            grouped(most(Metric::FlaggedClients)),
+            count(most(Metric::LongestChain), "redirect")
+        ));
+    }
+    for (metric, before, thing, after) in [
+        (Metric::LostWriteRuns, "writes are lost in ", "run", ""),
+        (
+            Metric::TwoPrimariesRuns,
+            "two nodes are primaries in ",
+            "run",
+            "",
+        ),
+        (Metric::DuplicateWrites, "", "command", " carried out twice"),
+        (Metric::Unfinished, "", "command", " without an end"),
+    ] {
+        let some = sum(column, metric);
+        if some > 0 {
+            parts.push(format!("{before}{}{after}", count(some, thing)));
+        }
+    }
+    if !column.errors.is_empty() {
+        parts.push(format!(
+            "applications see errors ({})",
+            counts(&column.errors)
+        ));
+    }
+    let all = count(runs, "run");
+    let Verdicts {
+        clean,
+        flagged,
+        inconclusive,
+    } = column.verdicts;
+    let mut flagged = match (flagged, clean) {
+        (0, 0) => format!("{all}, all inconclusive"),
+        (0, clean) if clean == runs => format!("no finding in {all}"),
+        (0, clean) => format!("no finding in {} of {all}", grouped(clean)),
+        (some, _) => format!("flagged in {} of {all}", grouped(some)),
+    };
+    if inconclusive > 0 && inconclusive < runs {
+        flagged.push_str(&format!(", {} inconclusive", grouped(inconclusive)));
+    }
+    if parts.is_empty() {
+        flagged
+    } else {
+        format!("{flagged}: {}", parts.join("; "))
+    }
+}
+
+/// What is surely more than under the first behaviour, by more than nobody notices.
+fn price(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
+    let against = &first.behaviour;
+    let Some(differences) = &column.against_first else {
+        return format!("Its price against {against} is not known");
+    };
+    let dearer = |metric: &Metric| {
+        let difference = differences.get(metric.name())?;
+        let before = spread(first, *metric).mean;
+        let matters = difference.low > 0.0 && difference.mean > before * NEGLIGIBLE;
+        matters.then(|| {
+            let more = change(*metric, difference.mean);
+            match metric.unit() {
+                Unit::Runs | Unit::Nanos => format!("{} {more}", metric.words()),
+                Unit::Count => format!("{} {more} a run", metric.words()),
+            }
+        })
+    };
+    let prices: Vec<String> = PRICES.iter().filter_map(dearer).collect();
+    if prices.is_empty() {
+        format!("Its price against {against}: none measured")
+    } else {
+        format!("Its price against {against}: {}", prices.join(", "))
+    }
+}

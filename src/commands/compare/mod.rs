@@ -1,0 +1,220 @@
+//! `rebound compare`: behaviours side by side on the same seeds.
+
+mod brief;
+pub mod cells;
+pub mod decision;
+mod table;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::builder::ArgPredicate;
+use clap::{Args, ValueEnum};
+use rebound_batch::CompareOptions;
+use rebound_batch::compare::{
+    CompareOutcome, CompareReport, Metric, ScenarioComparison, check_behaviours,
+};
+use rebound_sim::results::Writes;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
+
+use crate::arguments::{
+    Jobs, SeedArguments, ServerArguments, behaviour_named, check_runnable, load_plan,
+};
+use crate::exit::{Exit, Failure};
+use crate::output::{Output, complain};
+use crate::progress;
+use crate::render::ci::SummaryArgument;
+use crate::render::summary::warnings::{self, Versions};
+
+/// The default behaviours of a comparison: the defect, and everything that was proposed.
+pub const COMPARED: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
+
+/// Arguments of `rebound compare`.
+#[derive(Args)]
+pub struct Arguments {
+    /// Scenario files or built-in names
+    #[arg(required = true)]
+    scenarios: Vec<PathBuf>,
+    #[command(flatten)]
+    seeds: SeedArguments,
+    /// The server versions to compare, with any remedies; the first is the baseline
+    #[arg(
+        long,
+        value_name = "NAME,…",
+        alias = "behaviors",
+        value_delimiter = ',',
+        default_value = COMPARED,
+        default_value_if("servers", ArgPredicate::IsPresent, None)
+    )]
+    behaviours: Vec<String>,
+    #[command(flatten)]
+    servers: ServerArguments,
+    #[command(flatten)]
+    jobs: Jobs,
+    #[command(flatten)]
+    table: TableArgument,
+    /// The summary for build servers.
+    #[command(flatten)]
+    summary: SummaryArgument,
+}
+
+/// How a comparison is printed.
+#[derive(Args, Clone, Copy)]
+pub struct TableArgument {
+    /// Layout of a comparison's table: for a terminal, as Markdown, or as CSV with one figure per
+    /// line
+    #[arg(long, value_name = "LAYOUT", default_value = "terminal")]
+    table: Layout,
+}
+
+/// How the tables are laid out.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Layout {
+    /// For a terminal.
+    Terminal,
+    /// For a document.
+    Markdown,
+    /// One figure a line.
+    Csv,
+}
+
+/// Runs the comparison and prints its report.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    arguments.summary.probe()?;
+    arguments.table.check(out)?;
+    let (seeds, part_of) = arguments.seeds.share()?;
+    // Real servers follow the modelled versions that `--behaviours` names, if any.
+    let real = arguments
+        .servers
+        .each()?
+        .into_iter()
+        .map(|real| real.name.to_owned());
+    let names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
+    let behaviours = behaviours(&names)?;
+    let options = CompareOptions {
+        plans: plans(&arguments.scenarios, &behaviours)?,
+        behaviours,
+        seeds,
+        part_of,
+        threads: arguments.jobs.threads(),
+        resume: arguments.seeds.resume.clone(),
+    };
+    let compared = progress::compare(&options, out)?;
+    let report = match compared.outcome {
+        CompareOutcome::Done(report) => report,
+        CompareOutcome::Stopped { runs, of } => {
+            let stopped = format!("stopped after {runs} of {of} runs");
+            complain(&format!("{stopped}: the same command continues from there"));
+            arguments
+                .summary
+                .write(|| format!("## rebound compare: {stopped}\n\n"))?;
+            compared.saved?;
+            return Ok(Exit::Inconclusive);
+        }
+    };
+    let versions = Versions {
+        simulated: &options.behaviours,
+        requested: &arguments.behaviours,
+    };
+    let scenarios = options.plans.iter().zip(&report.scenarios);
+    let warnings: Vec<Vec<String>> = scenarios
+        .map(|(plan, scenario)| warnings_of(plan, versions, scenario))
+        .collect();
+    let exit = arguments
+        .table
+        .print(&report, &warnings, &arguments.summary, out)?;
+    compared.saved?;
+    Ok(exit)
+}
+
+fn warnings_of(plan: &Plan, versions: Versions<'_>, scenario: &ScenarioComparison) -> Vec<String> {
+    let mut all = warnings::of_scenario(plan, versions);
+    for column in &scenario.behaviours {
+        let writes = Writes {
+            lost: cells::sum(column, Metric::LostWrites),
+            duplicated: cells::sum(column, Metric::DuplicateWrites),
+        };
+        for warning in warnings::of_result(plan, &column.groups, &writes) {
+            if !all.contains(&warning) {
+                all.push(warning);
+            }
+        }
+    }
+    all
+}
+
+impl TableArgument {
+    /// Whether it goes with the format that is wanted.
+    ///
+    /// # Errors
+    /// If it does not.
+    pub fn check(self, out: &Output) -> Result<(), Failure> {
+        if out.json_wanted() && self.table != Layout::Terminal {
+            Err(Failure::usage(
+                "--table lays out text: leave it out with --format json",
+            ))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Prints a comparison, and says how the program ends.
+    ///
+    /// # Errors
+    /// If something cannot be written.
+    pub fn print(
+        self,
+        report: &CompareReport,
+        warnings: &[Vec<String>],
+        summary: &SummaryArgument,
+        out: &mut Output,
+    ) -> Result<Exit, Failure> {
+        if out.json_wanted() {
+            out.json(report)?;
+        } else {
+            let text = match self.table {
+                Layout::Terminal if out.quiet() => table::verdicts(report),
+                Layout::Terminal => table::terminal(out, report, warnings),
+                Layout::Markdown => table::markdown(report),
+                Layout::Csv => table::csv(report),
+            };
+            out.text(&text)?;
+        }
+        out.flush()?;
+        summary.write(|| format!("{}\n", table::markdown(report)))?;
+        let scenarios = report.scenarios.iter();
+        let mut columns = scenarios.flat_map(|scenario| &scenario.behaviours);
+        Ok(if columns.any(|column| column.verdicts.inconclusive > 0) {
+            Exit::Inconclusive
+        } else {
+            Exit::Clean
+        })
+    }
+}
+
+/// The behaviours of these names.
+///
+/// # Errors
+/// If there is no such behaviour, or they cannot be compared.
+pub fn behaviours(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> {
+    let behaviours = names.iter().map(|name| behaviour_named(name.trim()));
+    let behaviours = behaviours.collect::<Result<Vec<_>, Failure>>()?;
+    check_behaviours(&behaviours)?;
+    Ok(behaviours)
+}
+
+/// The scenarios in these files.
+///
+/// # Errors
+/// A message that says what is wrong with one.
+pub fn plans(scenarios: &[PathBuf], behaviours: &[&Behaviour]) -> Result<Vec<Arc<Plan>>, Failure> {
+    let plans = scenarios.iter().map(|path| {
+        let plan = load_plan(path)?;
+        behaviours
+            .iter()
+            .try_for_each(|behaviour| check_runnable(&plan, behaviour))?;
+        Ok(plan)
+    });
+    plans.collect()
+}

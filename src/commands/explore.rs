@@ -1,0 +1,236 @@
+//! `rebound explore`: every order in which a scenario's events can come, within bounds.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rebound_batch::files;
+use rebound_explore::{
+    Asked, Bounds, Counterexample, ExploreOptions, ExploreReport, Explored, Limit, Stopped, browse,
+};
+use rebound_sim::results::CheckId;
+use rebound_sim::scenario::shell_path;
+
+use crate::arguments::{BehaviourArgument, Jobs, checks, load};
+use crate::exit::{Exit, Failure};
+use crate::output::{Output, Style};
+use crate::progress;
+use crate::render::figures::{count, grouped, wrapped};
+
+/// Arguments of `rebound explore`.
+#[derive(Args)]
+pub struct Arguments {
+    /// A scenario file, or the name of a built-in scenario
+    scenario: PathBuf,
+    #[command(flatten)]
+    behaviour: BehaviourArgument,
+    /// Number of clients [default: as many as --states allows]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(0..=8))]
+    clients: Option<u8>,
+    /// Commands per client [default: as many as --states allows]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=8))]
+    commands: Option<u8>,
+    /// How many connections may break
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    losses: u8,
+    /// How many processes may crash and restart
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    crashes: u8,
+    /// How many timers may fire while a message is in flight
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    waits: u8,
+    /// Only this check
+    #[arg(long, value_name = "CHECK", value_parser = checks())]
+    check: Option<CheckId>,
+    /// Stop after this many states
+    #[arg(long, value_name = "N", default_value_t = 200_000)]
+    states: u64,
+    /// Stop when the search takes this many megabytes
+    #[arg(long, value_name = "MB", default_value_t = 4_000, value_parser = clap::value_parser!(u32).range(1..))]
+    memory: u32,
+    /// Save each counterexample in this folder, as a scenario
+    #[arg(long, short, value_name = "FOLDER")]
+    out: Option<PathBuf>,
+    /// Serve an interactive state explorer on this local port
+    #[arg(long, value_name = "PORT", conflicts_with_all = ["out", "check"])]
+    browse: Option<u16>,
+    #[command(flatten)]
+    jobs: Jobs,
+}
+
+/// Explores the scenario.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let (plan, behaviour) = load(
+        &arguments.scenario,
+        arguments.behaviour.behaviour.as_deref(),
+    )?;
+    let options = ExploreOptions {
+        plan,
+        behaviour,
+        asked: Asked {
+            clients: arguments.clients,
+            commands: arguments.commands,
+            losses: arguments.losses,
+            crashes: arguments.crashes,
+            waits: arguments.waits,
+        },
+        check: arguments.check,
+        most_states: arguments.states,
+        most_bytes: u64::from(arguments.memory) * 1_000_000,
+        threads: arguments.jobs.threads(),
+    };
+    if let Some(port) = arguments.browse {
+        let ready = || -> Result<(), Failure> {
+            out.text(&format!("http://127.0.0.1:{port}/ until Ctrl-C\n"))?;
+            out.flush()
+        };
+        match browse(&options, port, ready)? {}
+    }
+    if let Some(folder) = &arguments.out {
+        files::prepare_folder(folder)?;
+    }
+    let report = progress::explore(&options, out)?;
+    if let Some(folder) = &arguments.out {
+        for explored in &report.checks {
+            if let Some(text) = explored.broken.as_ref().and_then(Counterexample::text) {
+                let path = folder.join(file_name(&report, explored.check));
+                files::write(&path, text.as_bytes())?;
+            }
+        }
+    }
+    if out.json_wanted() {
+        out.json(&report)?;
+    } else {
+        let text = text(arguments, out, &report);
+        out.text(&text)?;
+    }
+    let broken = report.checks.iter().any(|check| check.broken.is_some());
+    Ok(match (broken, report.complete) {
+        (true, _) => Exit::Flagged,
+        (false, true) => Exit::Clean,
+        (false, false) => Exit::Inconclusive,
+    })
+}
+
+/// What the file with a run that breaks a check is called.
+fn file_name(report: &ExploreReport, check: CheckId) -> String {
+    format!("{}-{}.json", report.scenario, check.name())
+}
+
+fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
+    let mut text = format!(
+        "{} under {}: {}\n",
+        report.scenario,
+        report.behaviour,
+        bounds(&report.bounds)
+    );
+    let (broken, whole): (Vec<&Explored>, Vec<&Explored>) = report
+        .checks
+        .iter()
+        .partition(|check| check.broken.is_some());
+    let size = format!(
+        "{} states, depth {}",
+        grouped(report.states),
+        grouped(report.depth)
+    );
+    if !whole.is_empty() {
+        let said = if report.complete {
+            format!(
+                "no interleaving within these bounds violates {}: {size}",
+                one_of(&whole)
+            )
+        } else {
+            format!(
+                "stopped early, without a counterexample for {}: {size}",
+                one_of(&whole)
+            )
+        };
+        text.push_str(&wrapped(&said, "  "));
+    }
+    if let Some(stopped) = report.stopped {
+        text.push_str(&wrapped(&outlook(arguments, stopped), "  "));
+    }
+    for explored in &broken {
+        if let Some(order) = &explored.broken {
+            text.push_str(&told(arguments, out, (report, explored.check), order));
+        }
+    }
+    if !out.quiet() && !report.left_out.is_empty() {
+        text.push_str(&format!("\n{}\n", out.paint(Style::Bold, "Ignored")));
+        for left in &report.left_out {
+            text.push_str(&wrapped(left, "  "));
+        }
+    }
+    text
+}
+
+/// Why a search stopped, and whether a higher limit would help.
+fn outlook(arguments: &Arguments, stopped: Stopped) -> String {
+    let why = match stopped.by {
+        Limit::States => format!("It reached --states {}.", arguments.states),
+        Limit::Memory => format!("It reached --memory {}.", arguments.memory),
+        Limit::Interrupt => "It was interrupted.".to_owned(),
+    };
+    let states = match stopped.estimate {
+        None => return why,
+        Some(1_000_000_000..) => "more than a billion states: lower the bounds".to_owned(),
+        Some(states) => {
+            let round = 10_u64.pow(states.max(10).ilog10() - 1);
+            format!("about {} states", grouped(states.next_multiple_of(round)))
+        }
+    };
+    format!("{why} At the current growth rate, five more steps would reach {states}.")
+}
+
+/// `bounce, lost-write or stuck-client`
+fn one_of(checks: &[&Explored]) -> String {
+    let names: Vec<&str> = checks.iter().map(|check| check.check.name()).collect();
+    match names.as_slice() {
+        [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
+        names => names.concat(),
+    }
+}
+
+fn bounds(bounds: &Bounds) -> String {
+    let mut parts = vec![
+        count(bounds.clients.into(), "client"),
+        count(bounds.commands.into(), "command") + " each",
+    ];
+    for (most, what) in [
+        (bounds.losses, "broken connection"),
+        (bounds.crashes, "death"),
+        (bounds.waits, "late timer"),
+    ] {
+        if most > 0 {
+            parts.push(count(most.into(), what));
+        }
+    }
+    parts.join(", ")
+}
+
+fn told(
+    arguments: &Arguments,
+    out: &Output,
+    (report, check): (&ExploreReport, CheckId),
+    order: &Counterexample,
+) -> String {
+    let heading = format!(
+        "{} is violated after {}",
+        check.name(),
+        count(order.steps.len() as u64, "step")
+    );
+    let mut text = format!("\n{}\n", out.paint(Style::Bold, &heading));
+    if !out.quiet() {
+        for (number, step) in order.steps.iter().enumerate() {
+            text.push_str(&wrapped(&format!("{}. {step}", number + 1), "  "));
+        }
+    }
+    text.push_str(&match (&order.run, &arguments.out) {
+        (None, _) => "  no timed run was found that reproduces it\n".to_owned(),
+        (Some(_), None) => "  a run reproduces it: save that with --out FOLDER\n".to_owned(),
+        (Some(_), Some(folder)) => {
+            let path = folder.join(file_name(report, check));
+            format!("  rebound run {}\n", shell_path(&path.to_string_lossy()))
+        }
+    });
+    text
+}

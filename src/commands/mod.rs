@@ -1,0 +1,22 @@
+//! The subcommands. Each reads its arguments, calls the libraries and hands the result to a renderer.
+
+pub mod behaviours;
+pub mod bisect;
+pub mod cause;
+pub mod check;
+pub mod check_history;
+pub mod compare;
+pub mod completions;
+pub mod conform;
+pub mod explore;
+pub mod man;
+pub mod merge;
+pub mod mutate;
+pub mod policies;
+pub mod replay;
+pub mod run;
+pub mod scenarios;
+pub mod schema;
+pub mod serve;
+pub mod shrink;
+pub mod sweep;

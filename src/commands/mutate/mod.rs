@@ -1,0 +1,70 @@
+//! `rebound mutate`: which deliberately broken models scenarios notice, and which pass unseen.
+
+mod text;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rebound_batch::{CheckOptions, MutateOptions, MutateReport, Seeds};
+use rebound_sim::scenario::defect_named;
+use rebound_sim::valkey::Defect;
+
+use crate::arguments::{BehaviourArgument, Jobs, SeedRange, seed_range};
+use crate::commands::compare::plans;
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::progress;
+
+/// Arguments of `rebound mutate`.
+#[derive(Args)]
+pub struct Arguments {
+    /// Scenario files or built-in names
+    #[arg(required = true)]
+    scenarios: Vec<PathBuf>,
+    /// The seeds; B is excluded [default: those of `rebound check`]
+    #[arg(long, value_name = "A..B", value_parser = seed_range)]
+    seeds: Option<SeedRange>,
+    #[command(flatten)]
+    behaviour: BehaviourArgument,
+    /// Inject only these defects, such as pause-lifted-early
+    #[arg(long, value_name = "DEFECT,…", value_delimiter = ',', value_parser = defect_named)]
+    broken: Vec<Defect>,
+    #[command(flatten)]
+    jobs: Jobs,
+}
+
+/// Breaks the model in each way, and says who notices.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let usual = Seeds(0..CheckOptions::SEEDS_PER_SCENARIO);
+    let defects = match arguments.broken[..] {
+        [] => Defect::ALL.to_vec(),
+        _ => arguments.broken.clone(),
+    };
+    let options = MutateOptions {
+        plans: plans(&arguments.scenarios, &[])?,
+        behaviour: arguments.behaviour.find()?,
+        seeds: arguments
+            .seeds
+            .as_ref()
+            .map_or(usual, |range| range.seeds.clone()),
+        defects,
+        threads: arguments.jobs.threads(),
+    };
+    let report = progress::mutate(&options, out)?;
+    if out.json_wanted() {
+        out.json(&report)?;
+    } else {
+        let text = text::text(out, &report);
+        out.text(&text)?;
+    }
+    Ok(verdict(&report))
+}
+
+/// A scenario that notices nothing is as good as one whose expectation fails: neither guards anything.
+fn verdict(report: &MutateReport) -> Exit {
+    if report.scenarios.iter().all(|scenario| scenario.can_fail()) {
+        Exit::Clean
+    } else {
+        Exit::Flagged
+    }
+}

@@ -1,0 +1,160 @@
+//! What scenarios make of broken models, for people.
+
+use rebound_batch::MutateReport;
+use rebound_batch::mutate::{Mutated, Outcome, Tried};
+use rebound_sim::valkey::Defect;
+
+use crate::output::{Output, Style};
+use crate::render::figures::{count, wrapped};
+
+/// All that is to be said of one scenario, or who notices what of several.
+pub fn text(out: &Output, report: &MutateReport) -> String {
+    let (sound, others): (Vec<&Mutated>, Vec<&Mutated>) =
+        (report.scenarios.iter()).partition(|scenario| scenario.unexpected.is_none());
+    let mut text: String = others
+        .iter()
+        .map(|scenario| unexpected(out, scenario, &report.seeds))
+        .collect();
+    match (&sound[..], report.scenarios.len()) {
+        ([], _) => {}
+        ([one], 1) => text.push_str(&alone(out, one, &report.seeds)),
+        (all, _) => text.push_str(&together(out, all, &report.seeds)),
+    }
+    text
+}
+
+/// Something is wrong without any defect, so that none can show more.
+fn unexpected(out: &Output, scenario: &Mutated, seeds: &str) -> String {
+    let (expected, found) = (&scenario.expected, &scenario.unexpected);
+    let words = |words: &Option<String>| words.as_deref().unwrap_or_default().to_owned();
+    format!(
+        "{} under {}, seeds {seeds}: {}\n{}{}",
+        scenario.scenario,
+        scenario.behaviour,
+        out.paint(Style::Bad, "fails its expectations without any defect"),
+        wrapped(&format!("expected {}", words(expected)), "  "),
+        wrapped(&format!("found {}", words(found)), "  ")
+    )
+}
+
+fn alone(out: &Output, scenario: &Mutated, seeds: &str) -> String {
+    let number = |outcome| scenario.with(outcome).count();
+    let mut text = format!(
+        "{} under {}, seeds {seeds}: {} detected, {} survived, {} not reached\n",
+        scenario.scenario,
+        scenario.behaviour,
+        number(Outcome::Noticed),
+        number(Outcome::Unseen),
+        number(Outcome::NotReached)
+    );
+    if out.quiet() {
+        return text;
+    }
+    if scenario.expected.is_none() {
+        let how = "The scenario has no expectations, so any finding that only the mutant has counts as \
+             a detection.";
+        text.push_str(&wrapped(how, "  "));
+    }
+    let noticed = |tried: &Tried| {
+        let by = tried.by.as_deref().unwrap_or_default();
+        let seed = tried.seed.as_deref().unwrap_or_default();
+        entry(&tried.defect, &format!("{by}, seed {seed}"))
+    };
+    let noticed: String = scenario.with(Outcome::Noticed).map(noticed).collect();
+    text.push_str(&part(out, "Detected by", &noticed));
+    let names = |outcome| -> Vec<&str> {
+        let with = scenario.with(outcome);
+        with.map(|tried| tried.defect.as_str()).collect()
+    };
+    text.push_str(&not_noticed(
+        out,
+        &names(Outcome::Unseen),
+        &names(Outcome::NotReached),
+    ));
+    let like_that = list(&names(Outcome::NotBroken));
+    text + &part(
+        out,
+        "Not applicable: this version already behaves that way",
+        &like_that,
+    )
+}
+
+/// The defects that pass, with what they are where something could notice them.
+fn not_noticed(out: &Output, unseen: &[&str], not_reached: &[&str]) -> String {
+    let what = |name: &&str| entry(name, Defect::named(name).map_or("", Defect::what));
+    let unseen: String = unseen.iter().map(what).collect();
+    part(
+        out,
+        "Survived: the runs differ, but every expectation holds",
+        &unseen,
+    ) + &part(
+        out,
+        "Not reached: no run exercises the rule",
+        &list(not_reached),
+    )
+}
+
+fn together(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
+    let (mut noticed, mut unseen, mut not_reached) = (String::new(), Vec::new(), Vec::new());
+    let (mut tried, mut number) = (0, 0);
+    for defect in Defect::ALL.map(Defect::name) {
+        let with = |outcome: Outcome| {
+            let has = move |scenario: &&&Mutated| {
+                scenario.with(outcome).any(|tried| tried.defect == defect)
+            };
+            scenarios.iter().filter(has)
+        };
+        let by = with(Outcome::Noticed).count() as u64;
+        if let Some(first) = with(Outcome::Noticed).next() {
+            number += 1;
+            noticed += &entry(defect, &format!("{by}, {}", first.scenario));
+        } else if with(Outcome::Unseen).next().is_some() {
+            unseen.push(defect);
+        } else if with(Outcome::NotReached).next().is_some() {
+            not_reached.push(defect);
+        } else {
+            continue;
+        }
+        tried += 1;
+    }
+    let mut text = format!(
+        "{}, seeds {seeds}: {number} of {} detected\n",
+        count(scenarios.len() as u64, "scenario"),
+        count(tried, "defect")
+    );
+    let blind = scenarios.iter().filter(|scenario| !scenario.can_fail());
+    let blind: Vec<&str> = blind.map(|scenario| scenario.scenario.as_str()).collect();
+    if !out.quiet() {
+        let heading = "Detected: the number of scenarios, and the first one";
+        text.push_str(&part(out, heading, &noticed));
+        text.push_str(&not_noticed(out, &unseen, &not_reached));
+    }
+    text + &part(out, "These scenarios detect nothing", &list(&blind))
+}
+
+/// A heading and what is below it; nothing if that is empty.
+fn part(out: &Output, heading: &str, lines: &str) -> String {
+    if lines.is_empty() {
+        String::new()
+    } else {
+        format!("\n{}\n{lines}", out.paint(Style::Bold, heading))
+    }
+}
+
+/// A defect, and beside it what is said of it.
+fn entry(defect: &str, words: &str) -> String {
+    const BESIDE: usize = 31;
+    let words = wrapped(words, &" ".repeat(BESIDE));
+    format!(
+        "  {defect:<width$}{}",
+        words.trim_start(),
+        width = BESIDE - 2
+    )
+}
+
+fn list(names: &[&str]) -> String {
+    match names {
+        [] => String::new(),
+        names => wrapped(&names.join(", "), "  "),
+    }
+}

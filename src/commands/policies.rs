@@ -1,0 +1,218 @@
+//! `rebound policies`: the client libraries that can be simulated, and where each of their
+//! parameters was read.
+
+use clap::Args;
+use rebound_sim::client::{Origin, PRESETS, Parameter, Preset, preset};
+use rebound_sim::scenario::no_such;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::exit::{Exit, Failure};
+use crate::output::{Output, Style};
+use crate::render::figures::wrapped;
+
+/// Arguments of `rebound policies`.
+#[derive(Args)]
+pub struct Arguments {
+    /// Show one client library, with its parameters and their sources
+    #[arg(value_name = "NAME")]
+    name: Option<String>,
+}
+
+/// The policies: `rebound policies --format json`.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PolicyList {
+    /// Always `rebound.policies/1`.
+    schema: &'static str,
+    /// The policies.
+    policies: Vec<PolicyEntry>,
+}
+
+/// A policy.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PolicyEntry {
+    /// Its name in scenarios.
+    name: &'static str,
+    /// Its aliases.
+    aliases: Vec<&'static str>,
+    /// Its family.
+    id: &'static str,
+    /// What it stands for.
+    represents: &'static str,
+    /// The library's release; null if there is no such library.
+    release: Option<&'static str>,
+    /// Where it was read.
+    source: &'static str,
+    /// Whether it is for clusters; the others are for standalone servers.
+    cluster: bool,
+    /// Its parameters.
+    parameters: Vec<ParameterEntry>,
+}
+
+/// A parameter of a policy.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct ParameterEntry {
+    /// The field in a scenario; one of its part about clusters as `cluster.every`.
+    name: String,
+    /// Its value, as a scenario would say it.
+    value: Value,
+    /// `read` in the library's source or in a document, `not-looked-up`, `chosen` because there is
+    /// no such library, or `without-effect` beside the others.
+    origin: &'static str,
+    /// Where it was read: a file and its lines, or a document.
+    place: Option<&'static str>,
+}
+
+impl From<&'static Preset> for PolicyEntry {
+    fn from(preset: &'static Preset) -> PolicyEntry {
+        PolicyEntry {
+            name: preset.name,
+            aliases: preset.aliases.to_vec(),
+            id: preset.id,
+            represents: preset.represents,
+            release: preset.release,
+            source: preset.source,
+            cluster: preset.policy().cluster.is_some(),
+            parameters: preset.parameters().into_iter().map(Into::into).collect(),
+        }
+    }
+}
+
+impl From<Parameter> for ParameterEntry {
+    fn from(parameter: Parameter) -> ParameterEntry {
+        let (origin, place) = match parameter.origin {
+            Origin::Read(place) => ("read", Some(place)),
+            Origin::NotLookedUp => ("not-looked-up", None),
+            Origin::Chosen => ("chosen", None),
+            Origin::Idle => ("without-effect", None),
+        };
+        ParameterEntry {
+            name: parameter.name,
+            value: parameter.value,
+            origin,
+            place,
+        }
+    }
+}
+
+/// Prints the policies.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let chosen: Vec<&'static Preset> = match &arguments.name {
+        Some(name) => vec![named(name)?],
+        None => PRESETS.iter().collect(),
+    };
+    if out.json_wanted() {
+        out.json(&PolicyList {
+            schema: "rebound.policies/1",
+            policies: chosen.into_iter().map(PolicyEntry::from).collect(),
+        })?;
+        return Ok(Exit::Clean);
+    }
+    let text = match chosen[..] {
+        [one] => detail(out, one),
+        _ => list(out, &chosen),
+    };
+    out.text(&text)?;
+    Ok(Exit::Clean)
+}
+
+fn named(name: &str) -> Result<&'static Preset, Failure> {
+    preset(name).ok_or_else(|| {
+        let aliases = PRESETS.iter().flat_map(|preset| preset.aliases);
+        let names = PRESETS.iter().map(|preset| preset.name);
+        let names: Vec<&str> = names.chain(aliases.copied()).collect();
+        let message = no_such("policy", "policies", name, &names);
+        Failure::usage(format!("{message}: `rebound policies` lists all"))
+    })
+}
+
+fn list(out: &Output, presets: &[&Preset]) -> String {
+    let mut text = String::new();
+    for (heading, cluster) in [("For standalone servers", false), ("For clusters", true)] {
+        text.push_str(&format!("{heading}:\n\n"));
+        for preset in presets {
+            if preset.policy().cluster.is_some() == cluster {
+                text.push_str(&description(out, preset));
+                let missing = preset.not_looked_up();
+                if !missing.is_empty() {
+                    let missing = format!("Not looked up: {}", missing.join(", "));
+                    text.push_str(&faint(out, &missing));
+                }
+                text.push('\n');
+            }
+        }
+    }
+    text + &wrapped(
+        "`rebound policies NAME` shows every parameter, and where it was read.",
+        "",
+    )
+}
+
+fn description(out: &Output, preset: &Preset) -> String {
+    let mut name = out.paint(Style::Bold, preset.name);
+    if !preset.aliases.is_empty() {
+        name.push_str(&format!(" (also {})", preset.aliases.join(", ")));
+    }
+    let source = match preset.release {
+        Some(release) => format!("Source: {release}; {}", preset.source),
+        None => format!("Source: {}", preset.source),
+    };
+    let represents = wrapped(preset.represents, "  ");
+    format!("{}{represents}{}", wrapped(&name, ""), faint(out, &source))
+}
+
+fn faint(out: &Output, text: &str) -> String {
+    out.paint(Style::Faint, wrapped(text, "  ").trim_end()) + "\n"
+}
+
+fn detail(out: &Output, preset: &Preset) -> String {
+    let mut text = description(out, preset);
+    text.push('\n');
+    let parameters = preset.parameters();
+    let width = parameters.iter().map(|parameter| parameter.name.len());
+    let width = width.max().unwrap_or(0);
+    for Parameter {
+        name,
+        value,
+        origin,
+    } in &parameters
+    {
+        let origin = match origin {
+            Origin::Read(place) => place,
+            Origin::NotLookedUp => "not looked up",
+            Origin::Chosen => "chosen",
+            Origin::Idle => "without effect here",
+        };
+        let value = value
+            .as_str()
+            .map_or_else(|| value.to_string(), str::to_owned);
+        text.push_str(&format!("  {name:<width$}  {value}"));
+        text.push_str(&out.paint(Style::Faint, &format!("  ({origin})")));
+        text.push('\n');
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_sim::client::PRESETS;
+
+    /// Sentinel and cluster presets are listed by their library's name, without the suffix.
+    #[test]
+    fn the_manual_names_every_preset() {
+        let page = include_str!("../../docs/reference/clients.md");
+        for preset in PRESETS {
+            let is_listed = |line: &str| {
+                let has = |name: &str| line.contains(&format!("`{name}`"));
+                let by_library =
+                    |suffix: &str| has(suffix) && preset.name.strip_suffix(suffix).is_some_and(has);
+                has(preset.name) || by_library("-sentinel") || by_library("-cluster")
+            };
+            assert!(page.lines().any(is_listed), "{}", preset.name);
+        }
+    }
+}

@@ -1,0 +1,387 @@
+//! `rebound run`: one run, what it found, and the command that tells its story.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use rebound_batch::verify::Case;
+use rebound_engine::Duration;
+use rebound_sim::check::RunHistory;
+use rebound_sim::results::{Alike, CheckId, Finding, RunReport, StepReport, Verdict};
+use rebound_sim::scenario::{ExpectedVerdict, shell_path};
+use rebound_sim::trace::{NoTrace, Sink};
+
+use crate::arguments::{OneRun, session};
+use crate::exit::{Exit, Failure};
+use crate::output::{Output, Style};
+use crate::progress;
+use crate::render::figures::{
+    Figures, about, chain, figure_rows, from_source, grouped, instant, long_row, not_judged_row,
+    row, verdict,
+};
+use crate::render::service;
+use crate::render::summary::warnings::{self, Versions};
+use crate::render::summary::{Answer, Layout, paragraph};
+use rebound_batch::files;
+
+/// Arguments of `rebound run`.
+#[derive(Args)]
+pub struct Arguments {
+    /// Determines every random choice of the run [default: 1]
+    #[arg(long, allow_negative_numbers = true, value_name = "N")]
+    seed: Option<u64>,
+    /// The run.
+    #[command(flatten)]
+    run: OneRun,
+    /// Run twice and compare even if nothing was found
+    #[arg(long)]
+    verify: bool,
+    /// Write the run's random choices to a file
+    #[arg(long, value_name = "FILE", conflicts_with = "schedule")]
+    record: Option<PathBuf>,
+    /// Write the clients' operations to a file, as a Jepsen history in EDN
+    #[arg(long, value_name = "FILE")]
+    history: Option<PathBuf>,
+}
+
+/// Runs the scenario once.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let case = arguments.run.case(arguments.seed)?;
+    let report = progress::alone(&case.title(), out, || made(arguments, &case))?;
+    if out.json_wanted() {
+        out.json(&report)?;
+    } else {
+        let replay = replay_line(&case, arguments.run.schedule.as_deref());
+        let requested = arguments.run.behaviour.behaviour.as_ref();
+        let context = Context {
+            replay: &replay,
+            next: next_command(&case, &report),
+            warnings: &warnings(&case, requested, &report),
+            verified: arguments.verify,
+            ..Context::default()
+        };
+        let text = text(out, &report, &context);
+        out.text(&text)?;
+    }
+    Ok(report.verdict.into())
+}
+
+/// The run, made twice if it matters, with the files that are asked for.
+fn made(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
+    let paths = [&arguments.record, &arguments.history];
+    for path in paths.into_iter().flatten() {
+        files::probe(path)?;
+    }
+    if let [Some(record), Some(history)] = paths
+        && files::are_same(record, history)
+    {
+        let path = record.display();
+        let why = format!("--record and --history both name {path}: expected two files");
+        return Err(Failure::usage(why));
+    }
+    // A second run that nobody needs would slow the first, where cores share a processor.
+    let ahead = (arguments.verify || may_be_flagged(case)).then(|| case.reproduce_ahead());
+    let report = match &arguments.history {
+        Some(path) => {
+            let mut history = RunHistory::new(&case.plan);
+            let report = recorded(arguments, case, &mut history)?;
+            files::write(path, history.edn().as_bytes())?;
+            report
+        }
+        None => recorded(arguments, case, &mut NoTrace)?,
+    };
+    if arguments.verify || report.verdict == Verdict::Flagged {
+        match ahead {
+            Some(compare) => compare(&report)?,
+            None => case.reproduce(&report)?,
+        }
+    }
+    Ok(report)
+}
+
+/// Whether the scenario expects findings under the run's behaviour.
+fn may_be_flagged(case: &Case) -> bool {
+    case.plan.expect.iter().any(|expectation| {
+        expectation.behaviours.contains(&case.behaviour)
+            && !matches!(expectation.verdict, ExpectedVerdict::Clean)
+    })
+}
+
+/// The run, with its random choices in a file if that is asked for.
+fn recorded(arguments: &Arguments, case: &Case, sink: &mut dyn Sink) -> Result<RunReport, Failure> {
+    let Some(path) = &arguments.record else {
+        return Ok(case.run(sink)?);
+    };
+    session::refuse(case, "--record")?;
+    let (report, schedule) = case.record(sink)?;
+    files::write_json(path, &schedule)?;
+    Ok(report)
+}
+
+fn replay_line(case: &Case, schedule: Option<&Path>) -> String {
+    let schedule = schedule.map_or(String::new(), |path| {
+        format!(" --schedule {}", shell_path(&path.to_string_lossy()))
+    });
+    format!("{}{schedule}", case.replay())
+}
+
+/// Returns the warnings about a run. `requested` is the behaviour that the command line named.
+pub fn warnings(case: &Case, requested: Option<&String>, report: &RunReport) -> Vec<String> {
+    let versions = Versions {
+        simulated: &[case.behaviour],
+        requested: requested.map_or(&[], std::slice::from_ref),
+    };
+    let mut all = warnings::of_scenario(&case.plan, versions);
+    all.extend(warnings::of_result(
+        &case.plan,
+        &report.groups,
+        &report.writes,
+    ));
+    all
+}
+
+/// Suggests the command to run after this one.
+fn next_command(case: &Case, report: &RunReport) -> Option<String> {
+    // A schedule or a session fixes the run, and only `replay` can follow it.
+    if case.schedule.is_some() || case.plan.visit.is_some() {
+        return None;
+    }
+    let (path, behaviour) = (shell_path(&case.plan.path), case.behaviour.options());
+    let run = format!("{path} --seed {} {behaviour}", case.seed);
+    match report.verdict {
+        Verdict::Flagged => Some(format!(
+            "Next, see it in a diagram:\n  rebound report {run} --open\n"
+        )),
+        Verdict::Clean => Some(format!(
+            "Next, try other timings:\n  rebound sweep {path} --seeds 0..100 {behaviour}\n"
+        )),
+        Verdict::Inconclusive if report.stopped.is_some() => None,
+        Verdict::Inconclusive => Some(format!("Next, see the events:\n  rebound replay {run}\n")),
+    }
+}
+
+/// The parts of a run's text that its report does not determine.
+#[derive(Default)]
+pub struct Context<'a> {
+    /// The command that replays the run. It is the last line of a flagged run.
+    pub replay: &'a str,
+    /// The command to try next, with its heading.
+    pub next: Option<String>,
+    /// Text that follows the figures.
+    pub more: &'a str,
+    pub warnings: &'a [String],
+    /// Whether the run was repeated with the same result.
+    pub verified: bool,
+}
+
+/// The most lines of a run's text without `--verbose`.
+const LINES: usize = 40;
+
+/// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
+pub fn text(out: &Output, report: &RunReport, context: &Context<'_>) -> String {
+    let mut layout = Layout::default();
+    layout.required(format!(
+        "{} under {}, seed {}: {}\n",
+        report.scenario,
+        report.behaviour,
+        report.seed,
+        verdict(out, report.verdict)
+    ));
+    if !out.quiet() {
+        add_body(&mut layout, out, report, context);
+    } else if report.verdict == Verdict::Inconclusive {
+        let caveats = Answer::of_run(report).caveats;
+        layout.required(
+            caveats
+                .first()
+                .map_or(String::new(), |it| paragraph(it, "")),
+        );
+    }
+    if report.verdict == Verdict::Flagged {
+        let gap = if out.quiet() { "" } else { "\n" };
+        layout.required(format!("{gap}{}\n", context.replay));
+    }
+    layout.fit(if out.verbose() { usize::MAX } else { LINES })
+}
+
+fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Context<'_>) {
+    let answer = Answer::of_run(report);
+    layout.required(
+        answer
+            .paragraphs()
+            .map(|it| paragraph(it, ""))
+            .collect::<String>(),
+    );
+    if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
+        layout.optional(
+            1,
+            paragraph("Fix the step, or allow this with \"may_fail\": true.", ""),
+        );
+    }
+    if out.verbose() {
+        layout.required(findings(out, report));
+    } else {
+        add_causes(layout, out, report);
+    }
+    if let Some(next) = &context.next {
+        layout.required(format!("\n{next}"));
+    }
+    if !context.warnings.is_empty() {
+        layout.required("\n");
+    }
+    for warning in context.warnings {
+        layout.optional(0, warnings::text(out, warning));
+    }
+    layout.required("\n");
+    let figures = Figures {
+        clients: &report.clients,
+        commands: &report.commands,
+        writes: &report.writes,
+        hops: &report.hops,
+        bounces: &report.bounces,
+        errors: &report.errors,
+        resyncs: &report.resyncs,
+    };
+    layout.optional(3, figure_rows(out.verbose(), &figures));
+    layout.required(from_source(report.not_compared.as_deref()));
+    layout.required(not_judged_row(report.real_servers.as_ref()));
+    layout.required(unmet(&report.unmet_choices));
+    if out.verbose() {
+        layout.required(details(report));
+    } else {
+        layout.optional(4, service::outages(&report.groups));
+    }
+    layout.required(context.more);
+    if out.verbose() {
+        layout.required(format!("\n{}", row("scenario", &report.scenario_hash)));
+    } else {
+        layout.optional(
+            1,
+            long_row("more", "--verbose prints all findings and figures"),
+        );
+    }
+    let reproduced = if context.verified || report.verdict == Verdict::Flagged {
+        " (reproduced)"
+    } else {
+        ""
+    };
+    layout.required(row("trace", &format!("{}{reproduced}", report.trace_hash)));
+}
+
+/// Adds the worst finding of the most important cause, and a line for the other checks.
+fn add_causes(layout: &mut Layout, out: &Output, report: &RunReport) {
+    let mut causes = report.by_cause();
+    // The answer has already said that the run is incomplete.
+    causes.retain(|alike| alike.findings[0].check != CheckId::BudgetExceeded);
+    let Some((main, others)) = causes.split_first() else {
+        return;
+    };
+    layout.required(shortened(&explain(out, main.worst_first()[0])));
+    let name = |alike: &Alike<'_>| {
+        let finding = alike.findings[0];
+        format!("{} ({})", finding.check.name(), finding.cause)
+    };
+    if !others.is_empty() {
+        let names: Vec<String> = others.iter().map(name).collect();
+        layout.optional(
+            0,
+            paragraph(&format!("Also found: {}.", names.join(", ")), ""),
+        );
+    }
+    let mut checks = vec![main.findings[0].check];
+    for alike in others {
+        let finding = alike.worst_first()[0];
+        if !checks.contains(&finding.check) {
+            checks.push(finding.check);
+            layout.optional(5, explain(out, finding));
+        }
+    }
+}
+
+/// Cuts an explanation that would crowd out the rest of the text.
+fn shortened(explanation: &str) -> String {
+    const LONGEST: usize = 14;
+    if explanation.lines().count() <= LONGEST {
+        return explanation.to_owned();
+    }
+    let kept: String = explanation
+        .split_inclusive('\n')
+        .take(LONGEST - 1)
+        .collect();
+    kept + "  … (--verbose prints the rest)\n"
+}
+
+/// Returns the figures that only `--verbose` prints.
+fn details(report: &RunReport) -> String {
+    let events = format!(
+        "{} in {} of virtual time",
+        grouped(report.events),
+        Duration(report.virtual_ns)
+    );
+    let mut text = row("events", &events);
+    text += &row(
+        "connections",
+        &format!("{} opened", grouped(report.connections_opened)),
+    );
+    for step in &report.steps {
+        let outcome = step.reason.as_deref().unwrap_or("took effect");
+        text += &long_row(
+            &format!("timeline[{}]", step.index),
+            &format!("{}: {outcome}", step.action),
+        );
+    }
+    text + &service::table(&report.groups)
+}
+
+/// The choices that the run was given and nothing asked for, if there are any.
+fn unmet(choices: &[String]) -> String {
+    const NAMED: usize = 10;
+    if choices.is_empty() {
+        return String::new();
+    }
+    let more = match choices.len().saturating_sub(NAMED) {
+        0 => String::new(),
+        more => format!(" and {} more", grouped(more as u64)),
+    };
+    let named = choices[..choices.len().min(NAMED)].join(", ");
+    let what =
+        format!("nothing asked for {named}{more}: they come from another scenario or version");
+    long_row("choices", &what)
+}
+
+/// Findings of one cause that are printed; JSON has more of them.
+const PRINTED_PER_CAUSE: usize = 2;
+
+/// The findings by cause, the most important check's first.
+fn findings(out: &Output, report: &RunReport) -> String {
+    let mut text = String::new();
+    for alike in report.by_cause() {
+        let printed = alike.findings.len().min(PRINTED_PER_CAUSE);
+        for finding in &alike.findings[..printed] {
+            text.push_str(&explain(out, finding));
+            text.push_str(&chain(out, &finding.chain));
+        }
+        let Some(count) = alike.count else {
+            continue;
+        };
+        let left = count.findings.saturating_sub(printed as u64);
+        let more = (left > 0).then(|| format!("and {} more like it", grouped(left)));
+        let clients = (count.clients > printed as u64)
+            .then(|| format!("{} clients in all", grouped(count.clients)));
+        let more: Vec<String> = more.into_iter().chain(clients).collect();
+        if !more.is_empty() {
+            text.push_str(&format!("{}\n", more.join("; ")));
+        }
+    }
+    text
+}
+
+/// Returns a finding's heading and its explanation, after a blank line.
+pub fn explain(out: &Output, finding: &Finding) -> String {
+    let who: String = about(finding).map(|part| format!(", {part}")).collect();
+    format!(
+        "\n{} at {}{who}\n{}",
+        out.paint(Style::Bold, finding.check.name()),
+        instant(finding.at_ns),
+        paragraph(&finding.why, "  ")
+    )
+}

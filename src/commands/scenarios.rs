@@ -1,0 +1,194 @@
+//! `rebound scenarios`: lists the built-in scenarios by topic, or prints one.
+
+use clap::Args;
+use rebound_sim::scenario::{Action, Plan, cut, nearest, quoted};
+use rebound_sim::valkey::Command;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::exit::{Exit, Failure};
+use crate::library::BuiltIn;
+use crate::output::{Output, Style};
+use crate::render::figures::wrapped;
+use crate::render::width;
+
+/// Arguments of `rebound scenarios`.
+#[derive(Args)]
+pub struct Arguments {
+    /// Print this scenario as JSON, ready to save and edit
+    #[arg(value_name = "NAME")]
+    name: Option<String>,
+}
+
+/// The built-in scenarios: `rebound scenarios --format json`.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ScenarioList {
+    /// Always `rebound.scenarios/1`.
+    schema: &'static str,
+    /// The scenarios, sorted by topic and then by name.
+    scenarios: Vec<ScenarioEntry>,
+}
+
+/// A built-in scenario.
+#[derive(Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct ScenarioEntry {
+    /// The name by which commands accept it.
+    name: &'static str,
+    /// The heading under which it is listed.
+    topic: Topic,
+    /// The scenario's `description` field.
+    description: String,
+}
+
+/// The subject of a scenario, derived from its topology and timeline.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+enum Topic {
+    /// `FAILOVER` with no injected fault.
+    Failover,
+    /// `FAILOVER` with a network fault.
+    FailoverNetworkFault,
+    /// `FAILOVER` with a server that crashes, restarts or stalls.
+    FailoverServerFault,
+    /// `FAILOVER ABORT`.
+    FailoverAbort,
+    /// A manual switchover with `REPLICAOF`.
+    Replicaof,
+    /// Standalone servers with no planned failover.
+    Replication,
+    /// Servers monitored by Sentinel.
+    Sentinel,
+    /// Cluster mode.
+    Cluster,
+}
+
+impl Topic {
+    fn of(plan: &Plan) -> Topic {
+        let actions = || plan.timeline.iter().map(|item| &item.action);
+        let sends = |wanted: fn(&Command) -> bool| actions().flat_map(Action::commands).any(wanted);
+        if plan.cluster.is_some() {
+            Topic::Cluster
+        } else if plan.sentinel.is_some() {
+            Topic::Sentinel
+        } else if sends(|command| matches!(command, Command::FailoverAbort)) {
+            Topic::FailoverAbort
+        } else if sends(|command| matches!(command, Command::Failover { .. })) {
+            let faults = || actions().chain(plan.faults.specs.iter().map(|spec| &spec.action));
+            if faults().any(is_server_fault) {
+                Topic::FailoverServerFault
+            } else if faults().any(is_network_fault) {
+                Topic::FailoverNetworkFault
+            } else {
+                Topic::Failover
+            }
+        } else if sends(|command| matches!(command, Command::ReplicaOf(_))) {
+            Topic::Replicaof
+        } else {
+            Topic::Replication
+        }
+    }
+
+    const fn heading(self) -> &'static str {
+        match self {
+            Topic::Failover => "FAILOVER",
+            Topic::FailoverNetworkFault => "FAILOVER with network faults",
+            Topic::FailoverServerFault => "FAILOVER with server faults",
+            Topic::FailoverAbort => "FAILOVER ABORT",
+            Topic::Replicaof => "Manual switchover with REPLICAOF",
+            Topic::Replication => "Replication and retries",
+            Topic::Sentinel => "Sentinel",
+            Topic::Cluster => "Cluster",
+        }
+    }
+}
+
+fn is_server_fault(action: &Action) -> bool {
+    use Action::{Crash, HostDown, Pause, Restart, Slow};
+    matches!(
+        action,
+        Crash(..) | HostDown(..) | Pause(..) | Restart(_) | Slow(..)
+    )
+}
+
+fn is_network_fault(action: &Action) -> bool {
+    matches!(
+        action,
+        Action::Paths(..) | Action::Reset(_) | Action::Refuse(..)
+    )
+}
+
+/// Prints the list, or the named scenario.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    match &arguments.name {
+        Some(name) => out.text(find(name)?.json)?,
+        None if out.json_wanted() => out.json(&list()?)?,
+        None => {
+            let text = render(&list()?, out);
+            out.text(&text)?;
+        }
+    }
+    Ok(Exit::Clean)
+}
+
+fn find(name: &str) -> Result<BuiltIn, Failure> {
+    let stem = name.strip_suffix(".json").unwrap_or(name);
+    BuiltIn::find(stem).ok_or_else(|| {
+        let hint = nearest(stem, &BuiltIn::names())
+            .map_or(String::new(), |near| format!(" (nearest: {near})"));
+        Failure::usage(format!(
+            "no built-in scenario {}{hint}; `rebound scenarios` lists them",
+            quoted(name)
+        ))
+    })
+}
+
+fn list() -> Result<ScenarioList, Failure> {
+    let mut scenarios = Vec::new();
+    for scenario in BuiltIn::all() {
+        let plan = scenario
+            .load()
+            .map_err(|error| Failure::usage(error.to_string()))?;
+        let description = plan.written["description"].as_str().unwrap_or_default();
+        scenarios.push(ScenarioEntry {
+            name: scenario.name,
+            topic: Topic::of(&plan),
+            description: description.to_owned(),
+        });
+    }
+    scenarios.sort_by_key(|entry| (entry.topic, entry.name));
+    Ok(ScenarioList {
+        schema: "rebound.scenarios/1",
+        scenarios,
+    })
+}
+
+fn render(list: &ScenarioList, out: &Output) -> String {
+    if out.quiet() {
+        let lines = list.scenarios.iter().map(|entry| [entry.name, "\n"]);
+        return lines.flatten().collect();
+    }
+    let mut text = String::new();
+    for group in list.scenarios.chunk_by(|a, b| a.topic == b.topic) {
+        text.push_str(&out.paint(Style::Bold, group[0].topic.heading()));
+        text.push('\n');
+        let names = group.iter().map(|entry| entry.name.len());
+        let name_width = names.max().unwrap_or(0);
+        // Two columns of indentation, two after the name, and one for an ellipsis.
+        let summary_width = width::table().saturating_sub(name_width + 5);
+        for entry in group {
+            let summary = cut(first_sentence(&entry.description), summary_width);
+            text.push_str(&format!("  {:name_width$}  {summary}\n", entry.name));
+        }
+        text.push('\n');
+    }
+    let usage = "`rebound run NAME` runs a scenario. `rebound scenarios NAME > my.json` saves a \
+                 copy to edit.";
+    text + &wrapped(usage, "")
+}
+
+fn first_sentence(text: &str) -> &str {
+    let end = text.find(". ").unwrap_or(text.len());
+    text[..end].trim_end_matches('.')
+}

@@ -1,0 +1,113 @@
+//! `rebound schema`: the JSON Schema of what is read and printed.
+
+use clap::{Args, ValueEnum};
+use rebound_batch::check::RegressionFile;
+use rebound_batch::compare::CompareReport;
+use rebound_batch::swarm::SwarmReport;
+use rebound_batch::{BisectReport, CauseReport, MutateReport, ShrinkReport};
+use rebound_explore::ExploreReport;
+use rebound_serve::{Addresses, SessionFile};
+use rebound_sim::results::{CheckReport, RecordedChoices, RunReport};
+use rebound_view::{StateReport, StoryLine};
+use schemars::schema_for;
+
+use crate::commands::behaviours::BehaviourList;
+use crate::commands::check_history::HistoriesReport;
+use crate::commands::conform::{ConformList, ConformReport};
+use crate::commands::policies::PolicyList;
+use crate::commands::scenarios::ScenarioList;
+use crate::commands::serve::ServeReport;
+use crate::commands::sweep::TimedReport;
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+
+/// Arguments of `rebound schema`.
+#[derive(Args)]
+pub struct Arguments {
+    /// The format
+    of: Subject,
+}
+
+/// What has a schema.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
+enum Subject {
+    /// Scenario files
+    Scenario,
+    /// The output of `run --format json`
+    Run,
+    /// The output of `sweep --format json`
+    Sweep,
+    /// The output of `sweep --swarm --format json`
+    Swarm,
+    /// The output of `compare --format json`
+    Compare,
+    /// A line of the output of `replay --format json`
+    Replay,
+    /// The output of `replay --state --format json`
+    State,
+    /// The output of `check --format json`
+    Check,
+    /// The output of `check-history --format json`
+    CheckHistory,
+    /// The output of `conform --format json`
+    Conform,
+    /// The output of `conform --list --format json`
+    ConformList,
+    /// The output of `behaviours --format json`
+    Behaviours,
+    /// The output of `policies --format json`
+    Policies,
+    /// The output of `scenarios --format json`
+    Scenarios,
+    /// `bisect --format json`
+    Bisect,
+    /// `mutate --format json`
+    Mutate,
+    /// The file of regression seeds
+    Regressions,
+    /// `shrink --format json`
+    Shrink,
+    /// `cause --format json`
+    Cause,
+    /// `explore --format json`
+    Explore,
+    /// The schedules of `run --record` and `run --schedule`
+    Schedule,
+    /// The last line of `serve --format json`
+    Serve,
+    /// The first line of `serve --format json`, if it starts no program
+    Addresses,
+    /// The file of `serve --record`
+    Session,
+}
+
+/// Prints the schema.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    match arguments.of {
+        Subject::Scenario => out.json(&rebound_sim::scenario::schema()),
+        Subject::Run => out.json(&schema_for!(RunReport)),
+        Subject::Sweep => out.json(&schema_for!(TimedReport)),
+        Subject::Swarm => out.json(&schema_for!(SwarmReport)),
+        Subject::Compare => out.json(&schema_for!(CompareReport)),
+        Subject::Replay => out.json(&schema_for!(StoryLine)),
+        Subject::State => out.json(&schema_for!(StateReport)),
+        Subject::Check => out.json(&schema_for!(CheckReport)),
+        Subject::CheckHistory => out.json(&schema_for!(HistoriesReport)),
+        Subject::Conform => out.json(&schema_for!(ConformReport)),
+        Subject::ConformList => out.json(&schema_for!(ConformList)),
+        Subject::Behaviours => out.json(&schema_for!(BehaviourList)),
+        Subject::Policies => out.json(&schema_for!(PolicyList)),
+        Subject::Scenarios => out.json(&schema_for!(ScenarioList)),
+        Subject::Regressions => out.json(&schema_for!(RegressionFile)),
+        Subject::Bisect => out.json(&schema_for!(BisectReport)),
+        Subject::Explore => out.json(&schema_for!(ExploreReport)),
+        Subject::Mutate => out.json(&schema_for!(MutateReport)),
+        Subject::Cause => out.json(&schema_for!(CauseReport)),
+        Subject::Shrink => out.json(&schema_for!(ShrinkReport)),
+        Subject::Schedule => out.json(&schema_for!(RecordedChoices)),
+        Subject::Serve => out.json(&schema_for!(ServeReport)),
+        Subject::Addresses => out.json(&schema_for!(Addresses)),
+        Subject::Session => out.json(&schema_for!(SessionFile)),
+    }?;
+    Ok(Exit::Clean)
+}

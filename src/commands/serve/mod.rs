@@ -1,0 +1,247 @@
+//! `rebound serve`: a scenario's servers on loopback, for real client libraries, and what became of
+//! those.
+
+mod cases;
+mod program;
+mod text;
+
+use std::cell::RefCell;
+use std::ffi::OsString;
+use std::os::unix::process::parent_id;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use clap::{Args, value_parser};
+use rebound_batch::files;
+use rebound_serve::{End, Options, Served, Server, Setting, WireReport};
+use rebound_sim::results::RunReport;
+use rebound_sim::trace::NoTrace;
+use schemars::JsonSchema;
+use serde::Serialize;
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+use signal_hook::flag;
+
+use self::program::Program;
+use crate::arguments::{OneRun, TargetArguments, load, session};
+use crate::commands::replay;
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::render::ci::{self, Checked};
+use crate::render::figures::counts;
+use crate::render::report;
+
+/// Arguments of `rebound serve`.
+#[derive(Args)]
+#[command(
+    after_help = "PROGRAM finds the servers in its environment: REBOUND_HOST, REBOUND_PORT, \
+    REBOUND_MODE, REBOUND_NODES, REBOUND_SENTINELS, REBOUND_SERVICE, REBOUND_PASSWORD and \
+    REBOUND_SECONDS."
+)]
+pub struct Arguments {
+    /// A scenario file, or the name of a built-in scenario
+    scenario: PathBuf,
+    /// A client program to run, with its arguments
+    #[arg(last = true)]
+    program: Vec<OsString>,
+    #[command(flatten)]
+    behaviour: TargetArguments,
+    /// Determines the scenario's delays, losses and faults
+    #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = OneRun::SEED)]
+    seed: u64,
+    /// The first port to listen on [default: any free ports]
+    #[arg(long, value_parser = value_parser!(u16).range(1..))]
+    port: Option<u16>,
+    /// Scenario seconds per real second; 0.1 is ten times slower
+    #[arg(long, allow_negative_numbers = true, value_name = "FACTOR", default_value_t = 1.0, value_parser = pace)]
+    pace: f64,
+    /// The client group whose start node, paths and faults real clients get [default: the first]
+    #[arg(long, value_name = "NAME")]
+    group: Option<String>,
+    /// Refuse connections beyond this number
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = value_parser!(u16).range(1..))]
+    max_connections: u16,
+    /// Save the session, for run, replay, report and tui
+    #[arg(long, value_name = "FILE")]
+    record: Option<PathBuf>,
+    /// The formats for build servers.
+    #[command(flatten)]
+    formats: ci::Formats,
+}
+
+fn pace(text: &str) -> Result<f64, &'static str> {
+    let pace = text
+        .parse()
+        .ok()
+        .filter(|pace| (0.001..=10.0).contains(pace));
+    pace.ok_or("expected a number from 0.001 to 10, such as 0.5 for half the speed")
+}
+
+/// The last line of `rebound serve --format json`.
+#[derive(Serialize, JsonSchema)]
+pub struct ServeReport {
+    /// `rebound.serve/1`
+    schema: &'static str,
+    /// The session as a run, with a group for each client.
+    run: RunReport,
+    #[serde(flatten)]
+    wire: WireReport,
+    /// Connections above `--max-connections`.
+    turned_away: u64,
+    /// How far the servers were behind the wall clock at most, in nanoseconds of virtual time.
+    late_ns: u64,
+}
+
+/// Without `--record`, this stands for the file in the replay commands of findings.
+const NO_FILE: &str = "FILE_OF_RECORD";
+
+/// Serves the scenario, and writes the formats that are asked for however that ends.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let record = arguments.record.as_deref().map(|path| ("--record", path));
+    arguments.formats.probe_with(record)?;
+    let mut checked = Checked::new("rebound serve", &arguments.scenario);
+    let ended = serve(arguments, out).and_then(|(served, trouble)| {
+        match (judge(arguments, served, &mut checked, out), trouble) {
+            (judged, None) => judged,
+            (Ok(exit @ Exit::Flagged), Some(trouble)) => Err(Failure { exit, ..trouble }),
+            (Ok(_), Some(trouble)) => Err(trouble),
+            (Err(failure), Some(trouble)) => Err(Failure {
+                message: format!("{}; {}", failure.message, trouble.message),
+                ..failure
+            }),
+        }
+    });
+    arguments.formats.finish(checked, ended, out)
+}
+
+/// Whether a signal has asked to stop, or the parent process is gone. A second signal ends the program
+/// at once.
+fn stop_requests() -> Result<impl Fn() -> bool, Failure> {
+    let (asked, parent) = (Arc::new(AtomicBool::new(false)), parent_id());
+    for signal in [SIGINT, SIGTERM, SIGHUP] {
+        flag::register_conditional_shutdown(signal, 128 + signal, Arc::clone(&asked))
+            .and_then(|_| flag::register(signal, Arc::clone(&asked)))
+            .map_err(|error| Failure::usage(format!("cannot listen for signals: {error}")))?;
+    }
+    Ok(move || asked.load(Ordering::Relaxed) || parent_id() != parent)
+}
+
+/// The session, and what went wrong with the program.
+fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Failure>), Failure> {
+    let is_stopped = stop_requests()?;
+    let (plan, behaviour) = load(&arguments.scenario, arguments.behaviour.name()?)?;
+    if (arguments.record.as_ref()).is_some_and(|path| files::are_same(path, plan.path.as_ref())) {
+        return Err(Failure::usage(
+            "--record names the scenario: expected another file",
+        ));
+    }
+    let group = arguments.group.as_deref();
+    let setting = Setting::new(Arc::clone(&plan), behaviour, arguments.seed, group);
+    let options = Options {
+        port: arguments.port,
+        pace: arguments.pace,
+        max_connections: arguments.max_connections.into(),
+        stays: !arguments.program.is_empty(),
+    };
+    let failed = |error: std::io::Error| Failure::usage(error.to_string());
+    let server = Server::bind(setting.map_err(Failure::usage)?, options).map_err(failed)?;
+    let (addresses, talks) = (server.addresses(), !out.quiet() && !out.json_wanted());
+    if arguments.program.is_empty() && out.json_wanted() {
+        out.json_line(&addresses)?;
+    } else if arguments.program.is_empty() || talks {
+        let title = format!("{} under {}", plan.name, behaviour.name);
+        out.text(&text::addresses(&title, &addresses))?;
+    }
+    out.flush()?;
+    let mut program = Program::start(&arguments.program, &plan, &addresses, out)?;
+    let mut status = None;
+    let mut ends = || {
+        if is_stopped() {
+            return Some(End::Stopped);
+        }
+        status = program.as_mut()?.status();
+        status.map(|_| End::Left)
+    };
+    let (width, printing) = (plan.names().width().max(10), RefCell::new((out, Ok(()))));
+    let tell = |line| {
+        let (out, printed) = &mut *printing.borrow_mut();
+        if talks && printed.is_ok() {
+            let text = replay::story_line(out, &line, width);
+            *printed = out.text(&text).and_then(|()| out.flush());
+        }
+    };
+    let served = server.serve(&mut ends, &tell).map_err(failed)?;
+    printing.into_inner().1?;
+    let trouble = match status {
+        Some(status) => (!status.success()).then(|| Failure {
+            exit: Exit::Flagged,
+            message: format!("the program failed ({status})"),
+        }),
+        None => (program.is_some() && !is_stopped()).then(|| Failure {
+            exit: Exit::Inconclusive,
+            message: "the program was still running when the session ended, and was killed"
+                .to_owned(),
+        }),
+    };
+    Ok((served, trouble))
+}
+
+/// Keeps the session, runs it as a run like any other, and prints that.
+fn judge(
+    arguments: &Arguments,
+    served: Served,
+    checked: &mut Checked,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    let record = arguments.record.as_deref();
+    let kept = record.map_or(Ok(()), |path| {
+        files::write(path, served.session.json().as_bytes())
+    });
+    let file = record.map_or(NO_FILE.into(), |path| path.to_string_lossy());
+    let (case, wire) = session::judged(served.session, &file).ok_or_else(|| {
+        Failure::nondeterminism(
+            "the servers gave other replies when the session was run again. This is a bug in Rebound.",
+        )
+    })?;
+    let run = case.run(&mut NoTrace)?;
+    if run.commands.issued == 0 {
+        let unknown = counts(&wire.unknown_commands);
+        return Err(Failure {
+            exit: Exit::NothingRan,
+            message: format!(
+                "nothing to judge: no client read, wrote or subscribed (unknown commands: {unknown})"
+            ),
+        });
+    }
+    case.reproduce(&run)?;
+    cases::add(checked, &case, &run);
+    if arguments.formats.has_page() {
+        checked.page = Some((report::of_run(&case)?, Vec::new()));
+    }
+    let report = ServeReport {
+        schema: "rebound.serve/1",
+        run,
+        wire,
+        turned_away: served.turned_away,
+        late_ns: served.late.as_nanos(),
+    };
+    if out.json_wanted() {
+        out.json_line(&report)?;
+    } else {
+        let replay = match record {
+            Some(_) => case.replay(),
+            None => "With --record FILE, `rebound replay FILE` tells the whole story.".to_owned(),
+        };
+        let gap = if out.quiet() { "" } else { "\n" };
+        let context = crate::commands::run::Context {
+            replay: &replay,
+            more: &text::wire(&report),
+            verified: true,
+            ..Default::default()
+        };
+        let text = crate::commands::run::text(out, &report.run, &context);
+        out.text(&format!("{gap}{text}"))?;
+    }
+    kept?;
+    Ok(report.run.verdict.into())
+}

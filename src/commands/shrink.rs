@@ -1,0 +1,115 @@
+//! `rebound shrink`: the smallest run that shows what a run showed.
+
+use std::path::PathBuf;
+use std::time;
+
+use clap::Args;
+use rebound_batch::shrink::Size;
+use rebound_batch::{ShrinkOptions, ShrinkReport, files};
+use rebound_engine::Duration;
+use rebound_sim::results::CheckId;
+use rebound_sim::scenario::shell_path;
+
+use crate::arguments::server_options;
+use crate::arguments::{Jobs, SeededRun, checks, session};
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::progress;
+use crate::render::figures::{count, grouped, instant, row, wrapped};
+
+/// Arguments of `rebound shrink`.
+#[derive(Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    run: SeededRun,
+    /// The check whose finding to preserve [default: that of the first finding]
+    #[arg(long, value_name = "CHECK", value_parser = checks())]
+    check: Option<CheckId>,
+    /// Write the smallest run to this file, as a scenario [default: print it]
+    #[arg(long, short, value_name = "FILE")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    jobs: Jobs,
+    /// Stop after this much wall time, such as 30s, with the smallest run so far
+    #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
+    max_time: Option<Duration>,
+}
+
+/// Shrinks the run.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    let case = arguments.run.case()?;
+    session::refuse(&case, "shrinking")?;
+    if let Some(path) = &arguments.out {
+        files::probe(path)?;
+    }
+    let options = ShrinkOptions {
+        case,
+        check: arguments.check,
+        threads: arguments.jobs.threads(),
+        max_time: (arguments.max_time).map(|span| time::Duration::from_nanos(span.as_nanos())),
+    };
+    let report = progress::shrink(&options, out)?;
+    if let Some(path) = &arguments.out {
+        files::write(path, report.text().as_bytes())?;
+    }
+    if out.json_wanted() {
+        out.json(&report)?;
+    } else {
+        out.text(&text(arguments, &report, out.quiet()))?;
+    }
+    Ok(if report.complete {
+        Exit::Clean
+    } else {
+        Exit::Inconclusive
+    })
+}
+
+fn text(arguments: &Arguments, report: &ShrinkReport, quiet: bool) -> String {
+    let mut text = String::new();
+    if !quiet {
+        text = format!(
+            "{} under {}, seed {}: {}\n",
+            report.scenario,
+            report.behaviour,
+            report.seed,
+            if report.complete {
+                "minimised"
+            } else {
+                "stopped, with the smallest run so far"
+            }
+        );
+        text.push_str(&row("finding", &report.same.to_string()));
+        text.push_str(&row("before", &size(&report.before)));
+        text.push_str(&row("after", &size(&report.after)));
+        text.push_str(&row("tried", &count(report.trials, "run")));
+        text.push('\n');
+        for line in &report.story {
+            let told = format!("{}  {} {}", instant(line.at_ns), line.who, line.words);
+            text.push_str(&wrapped(&told, "  "));
+        }
+        text.push('\n');
+    }
+    match &arguments.out {
+        Some(path) => {
+            let path = shell_path(&path.to_string_lossy());
+            text.push_str(&format!(
+                "rebound replay {path} --seed 1{}\n",
+                server_options(&report.behaviour)
+            ));
+        }
+        None => text.push_str(&report.text()),
+    }
+    text
+}
+
+fn size(size: &Size) -> String {
+    format!(
+        "{}, {}, {}, {}, {}, {}",
+        count(size.clients, "client"),
+        count(size.nodes, "node"),
+        count(size.steps, "step"),
+        count(size.choices, "choice"),
+        count(size.commands, "command"),
+        format_args!("{} events", grouped(size.events)),
+    )
+}

@@ -1,0 +1,208 @@
+//! A sweep, as the formats of build servers want it: a case for each check, one for the verdict.
+
+use std::sync::Arc;
+
+use rebound_batch::across::Followed;
+use rebound_sim::results::{CheckId, MODEL};
+
+use super::over::Over;
+use super::text::{seeds_done, story_worth, verdicts, worst};
+use crate::arguments::stored::model_notice;
+use crate::render::ci::{Case, Checked, Ending, Place, Shown, Subject};
+use crate::render::figures::judged_checks;
+use crate::render::figures::{
+    bounced_clients, commands, count, counts, grouped, redirects, share, writes,
+};
+use crate::render::report::Document;
+use crate::render::since;
+use crate::render::summary::step_count;
+
+/// Adds the sweep.
+pub fn add(checked: &mut Checked, over: &Over<'_>) {
+    checked.heading = format!(
+        "{} under {}, seeds {}: {}",
+        over.report.scenario,
+        over.report.behaviour,
+        over.seeds,
+        over.judged().name()
+    );
+    checked.figures = figures(over);
+    let report = Document::Sweep(Box::new(over.report.clone()));
+    checked.page = Some((report, over.followed.clone()));
+    let checks = judged_checks(over.report.real_servers.as_ref());
+    let checks = checks.filter(|check| over.plan.is_none_or(|plan| plan.checks.enabled(*check)));
+    checked.cases.extend(checks.map(|check| over.check(check)));
+    checked.cases.push(over.verdict());
+}
+
+/// What does not depend on the clock.
+fn figures(over: &Over<'_>) -> Vec<(&'static str, String)> {
+    let report = over.report;
+    // What is new is read first.
+    let followed = over.followed.iter();
+    let mut figures: Vec<_> = followed
+        .map(|one| (one.course.name(), since::line(one)))
+        .collect();
+    figures.extend([
+        ("seeds", seeds_done(report, over.seeds)),
+        ("verdicts", verdicts(report)),
+        ("clients", bounced_clients(&report.clients)),
+        ("commands", commands(&report.commands)),
+        ("writes", writes(&report.writes)),
+        ("redirects", redirects(&report.hops, &report.bounces)),
+        ("errors", counts(&report.errors)),
+    ]);
+    if let Some(worst) = worst(report) {
+        figures.push(("worst", worst));
+    }
+    if let Some(notice) = model_notice(&report.model) {
+        figures.push(("model", format!("this result {notice}")));
+    }
+    figures.push(("scenario", report.scenario_hash.clone()));
+    figures.push(("digest", report.digest.clone()));
+    figures
+}
+
+impl Over<'_> {
+    fn check(&self, check: CheckId) -> Case {
+        let of = |counts: &std::collections::BTreeMap<String, u64>| {
+            counts.get(check.name()).copied().unwrap_or(0)
+        };
+        let findings = of(&self.report.findings);
+        let first = self.report.finding_first.get(check.name());
+        let first = first.and_then(|seed| seed.parse().ok());
+        // The longest chain tells more than the first one.
+        let longest = story_worth(self.report).filter(|_| check == CheckId::Bounce);
+        let blank = self.blank(Subject::Check(check));
+        let expected = "no finding".to_owned();
+        // The worst of them, in a word.
+        let course = self.followed(check).map(|one| one.course).min();
+        let since = self.followed(check);
+        let since = since.map(|one| (one.course.name(), since::line(one)));
+        if findings == 0 {
+            return Case {
+                ending: Ending::Passed,
+                expected,
+                found: "none".to_owned(),
+                details: since.collect(),
+                course,
+                ..blank
+            };
+        }
+        let flagged = of(&self.report.finding_seeds);
+        Case {
+            ending: match check {
+                CheckId::BudgetExceeded => Ending::Inconclusive,
+                CheckId::ServerCrash
+                | CheckId::Bounce
+                | CheckId::LostWrite
+                | CheckId::DuplicateWrite
+                | CheckId::LostMessage
+                | CheckId::UndoneMigration
+                | CheckId::TwoInOneEpoch
+                | CheckId::UnvotedElection
+                | CheckId::TwoPrimaries
+                | CheckId::NoPrimary
+                | CheckId::StuckClient
+                | CheckId::ErrorSurfaced
+                | CheckId::ConnectionStorm
+                | CheckId::StaleRedirect
+                | CheckId::ThunderingHerd
+                | CheckId::EarlyUnblock
+                | CheckId::StaleRead
+                | CheckId::OrphanedReplica
+                | CheckId::Linearizability => Ending::Failed,
+            },
+            expected,
+            found: format!(
+                "{} in {} of {} ({})",
+                count(findings, "finding"),
+                grouped(flagged),
+                count(self.report.seeds.done, "run"),
+                share(flagged, self.report.seeds.done)
+            ),
+            details: self.worst(check).into_iter().chain(since).collect(),
+            course,
+            shown_by: longest
+                .or(first)
+                .and_then(|seed| self.shown(seed, vec![check])),
+            ..blank
+        }
+    }
+
+    fn verdict(&self) -> Case {
+        let inconclusive = || self.report.inconclusive_seeds.first.first()?.parse().ok();
+        let seed = story_worth(self.report).or_else(inconclusive);
+        let failed_steps = self.report.steps.iter().filter(|step| step.failed > 0);
+        Case {
+            ending: self.judged().into(),
+            expected: "every run clean".to_owned(),
+            found: format!(
+                "{}; {}",
+                seeds_done(self.report, self.seeds),
+                verdicts(self.report)
+            ),
+            details: (worst(self.report).map(worst_line).into_iter())
+                .chain(failed_steps.map(|step| ("step", step_count(step))))
+                .collect(),
+            shown_by: seed.and_then(|seed| self.shown(seed, CheckId::ALL.to_vec())),
+            ..self.blank(Subject::Verdict)
+        }
+    }
+
+    /// What has become of a check's findings since earlier reports.
+    fn followed(&self, check: CheckId) -> impl Iterator<Item = &Followed> {
+        let followed = self.followed.iter();
+        followed.filter(move |one| one.same.check == check)
+    }
+
+    /// The longest chains, where redirects are the matter.
+    fn worst(&self, check: CheckId) -> Vec<(&'static str, String)> {
+        match check {
+            CheckId::Bounce | CheckId::StaleRedirect => {
+                worst(self.report).map(worst_line).into_iter().collect()
+            }
+            CheckId::LostWrite
+            | CheckId::DuplicateWrite
+            | CheckId::LostMessage
+            | CheckId::UndoneMigration
+            | CheckId::TwoInOneEpoch
+            | CheckId::UnvotedElection
+            | CheckId::TwoPrimaries
+            | CheckId::NoPrimary
+            | CheckId::StuckClient
+            | CheckId::ErrorSurfaced
+            | CheckId::ConnectionStorm
+            | CheckId::ThunderingHerd
+            | CheckId::EarlyUnblock
+            | CheckId::StaleRead
+            | CheckId::Linearizability
+            | CheckId::OrphanedReplica
+            | CheckId::ServerCrash
+            | CheckId::BudgetExceeded => Vec::new(),
+        }
+    }
+
+    /// Returns the run to show, unless this program cannot repeat it.
+    fn shown(&self, seed: u64, checks: Vec<CheckId>) -> Option<Shown> {
+        let plan = self.plan.filter(|_| self.report.model == MODEL)?;
+        Some(Shown {
+            seed,
+            plan: Arc::clone(plan),
+            behaviour: self.behaviour,
+            checks,
+        })
+    }
+
+    fn blank(&self, subject: Subject) -> Case {
+        Case {
+            behaviour: Some(self.behaviour.name.to_owned()),
+            seeds: Some(format!("seeds {}", self.seeds)),
+            ..Case::broken(subject, Place::of(self.path()), String::new())
+        }
+    }
+}
+
+fn worst_line(worst: String) -> (&'static str, String) {
+    ("worst", worst)
+}

@@ -1,0 +1,144 @@
+//! A sweep that is over: how it is printed, and how the program ends.
+
+use std::sync::Arc;
+
+use rebound_batch::across::{Followed, Sightings};
+use rebound_batch::stored::StoredSweep;
+use rebound_batch::{Seeds, SweepOptions, SweepProgress};
+use rebound_sim::results::{SweepReport, Verdict};
+use rebound_sim::scenario::{Plan, replay_command};
+use rebound_sim::valkey::Behaviour;
+
+use super::{TimedReport, cases, text};
+use crate::arguments::stored::model_notice;
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::render::ci::Checked;
+use crate::render::since::{self, Since};
+
+/// A sweep that is over, with what it was of.
+pub struct Over<'a> {
+    /// The scenario. A merged sweep lacks it if the file is missing or has changed.
+    pub plan: Option<&'a Arc<Plan>>,
+    /// The behaviour of the nodes.
+    pub behaviour: &'static Behaviour,
+    /// The behaviour's name on the command line, if it was given there.
+    pub requested: Option<String>,
+    /// The seeds that were wanted.
+    pub seeds: &'a Seeds,
+    /// What was found.
+    pub report: &'a SweepReport,
+    /// What this process did, if it ran seeds.
+    pub progress: Option<&'a SweepProgress>,
+    /// What has become of the findings since earlier reports.
+    pub followed: Vec<Followed>,
+    /// Whether the JSON report includes wall-clock figures.
+    pub timing: bool,
+}
+
+impl<'a> Over<'a> {
+    /// The sweep of these options, after earlier ones.
+    pub fn new(
+        options: &'a SweepOptions,
+        report: &'a SweepReport,
+        progress: Option<&'a SweepProgress>,
+        earlier: &[Sightings],
+    ) -> Over<'a> {
+        Over {
+            plan: Some(&options.plan),
+            behaviour: options.behaviour,
+            requested: None,
+            seeds: &options.seeds,
+            report,
+            progress,
+            followed: since::followed(earlier, report),
+            timing: false,
+        }
+    }
+
+    /// A sweep that was merged from checkpoints, after earlier ones.
+    pub fn stored(sweep: &'a StoredSweep, earlier: &[Sightings]) -> Over<'a> {
+        Over {
+            plan: sweep.plan.as_ref(),
+            behaviour: sweep.behaviour,
+            requested: None,
+            seeds: &sweep.seeds,
+            report: &sweep.report,
+            progress: None,
+            followed: since::followed(earlier, &sweep.report),
+            timing: false,
+        }
+    }
+
+    /// Returns the scenario's path, or its likely file name if the checkpoint has no path.
+    pub fn path(&self) -> String {
+        match self.report.scenario_path.as_str() {
+            "" => format!("{}.json", self.report.scenario),
+            path => path.to_owned(),
+        }
+    }
+
+    /// Returns the command that replays `seed`, or the reason why it cannot be replayed.
+    pub fn replay(&self, seed: u64) -> String {
+        match (model_notice(&self.report.model), self.plan) {
+            (None, Some(plan)) => replay_command(plan, self.behaviour, seed),
+            (None, None) => format!("Replaying seed {seed} needs the original scenario file."),
+            (Some(notice), _) => format!("Seed {seed} is flagged. This result {notice}."),
+        }
+    }
+
+    /// Prints it, and adds it to what build servers are told.
+    ///
+    /// # Errors
+    /// If standard output cannot be written.
+    pub fn print(&self, checked: &mut Checked, out: &mut Output) -> Result<(), Failure> {
+        checked.series = format!(
+            "{} {} under {}",
+            checked.command,
+            self.path(),
+            self.behaviour.name
+        );
+        cases::add(checked, self);
+        if out.json_wanted() {
+            let timing = self.progress.filter(|_| self.timing);
+            out.json(&TimedReport::new(self.report, timing))?;
+        } else {
+            let text = text::text(out, self);
+            out.text(&text)?;
+        }
+        out.flush()
+    }
+
+    /// What it comes to.
+    pub fn judged(&self) -> Verdict {
+        let verdicts = &self.report.verdicts;
+        if verdicts.flagged > 0 {
+            Verdict::Flagged
+        } else {
+            self.unflagged()
+        }
+    }
+
+    /// The same, if nobody minds findings.
+    fn unflagged(&self) -> Verdict {
+        let done = self.report.verdicts.total();
+        if self.report.verdicts.inconclusive > 0 || done < self.seeds.count() {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Clean
+        }
+    }
+
+    /// How the program ends.
+    pub fn exit(&self, since: &Since) -> Exit {
+        if self.report.verdicts.total() == 0 {
+            return Exit::NothingRan;
+        }
+        let judged = self.judged();
+        if judged == Verdict::Flagged && !since.fails(&self.followed) {
+            self.unflagged().into()
+        } else {
+            judged.into()
+        }
+    }
+}

@@ -1,0 +1,324 @@
+//! A sweep's report for people.
+
+use std::sync::Arc;
+
+use rebound_batch::verify::Case;
+use rebound_batch::{Seeds, SweepProgress};
+use rebound_engine::Duration;
+use rebound_sim::results::{ChainLengths, CheckId, Finding, MODEL, SeedList, SweepReport, Verdict};
+use rebound_sim::scenario::{Plan, shell_path};
+use rebound_sim::trace::NoTrace;
+
+use super::over::Over;
+use crate::commands::run;
+use crate::output::{Output, Style};
+use crate::render::figures::{
+    Figures, count, figure_rows, from_source, grouped, long_row, not_judged_row, rate, row, share,
+    verdict,
+};
+use crate::render::summary::warnings::{self, Versions};
+use crate::render::summary::{Answer, paragraph};
+use crate::render::{service, since, width};
+
+/// The whole report; the last line of a flagged one is the command that tells the story of its
+/// worst seed.
+pub fn text(out: &Output, over: &Over<'_>) -> String {
+    let report = over.report;
+    let mut text = format!(
+        "{} under {}, seeds {}: {}\n",
+        report.scenario,
+        report.behaviour,
+        over.seeds,
+        verdict(out, over.judged())
+    );
+    if !out.quiet() {
+        text.push_str(&body(out, over));
+    } else if over.judged() == Verdict::Inconclusive {
+        let caveats = Answer::of_sweep(report).caveats;
+        text.extend(caveats.first().map(|caveat| paragraph(caveat, "")));
+    }
+    if let Some(seed) = story_worth(report) {
+        if !out.quiet() {
+            text.push('\n');
+        }
+        text.push_str(&over.replay(seed));
+        text.push('\n');
+    }
+    text
+}
+
+/// Returns the answer, its cause, the next command and the figures.
+fn body(out: &Output, over: &Over<'_>) -> String {
+    let report = over.report;
+    let mut text = String::new();
+    if report.seeds.done < over.seeds.count() {
+        let done = seeds_done(report, over.seeds);
+        text += &paragraph(&format!("The sweep is incomplete ({done})."), "");
+    }
+    text.extend(
+        Answer::of_sweep(report)
+            .paragraphs()
+            .map(|it| paragraph(it, "")),
+    );
+    text.extend(main_finding(over).map(|finding| run::explain(out, &finding)));
+    let inconclusive = || report.inconclusive_seeds.first.first()?.parse().ok();
+    if let (Some(seed), Some(plan)) = (
+        story_worth(report).or_else(inconclusive),
+        current_plan(over),
+    ) {
+        text += &format!(
+            "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",
+            shell_path(&plan.path),
+            over.behaviour.options()
+        );
+    }
+    let versions = Versions {
+        simulated: &[over.behaviour],
+        requested: over.requested.as_slice(),
+    };
+    let mut warnings = Vec::new();
+    if let Some(plan) = over.plan {
+        warnings = warnings::of_scenario(plan, versions);
+        warnings.extend(warnings::of_result(plan, &report.groups, &report.writes));
+    }
+    if !warnings.is_empty() {
+        text.push('\n');
+    }
+    text.extend(warnings.iter().map(|warning| warnings::text(out, warning)));
+    text += &findings(out, report);
+    text += &since::text(&over.followed);
+    text.push('\n');
+    text += &figures(out, over);
+    if out.verbose() {
+        text += &service::table(&report.groups);
+        text += &longest_chains(report);
+        text.push('\n');
+    } else {
+        text += &service::outages(&report.groups);
+        text += &long_row("more", "--verbose prints all figures");
+    }
+    text + &hashes(out, report)
+}
+
+/// Returns the scenario if this build can reproduce the sweep's runs.
+fn current_plan<'a>(over: &Over<'a>) -> Option<&'a Arc<Plan>> {
+    over.plan.filter(|_| over.report.model == MODEL)
+}
+
+/// Repeats the seed that the text points to, since a sweep keeps no explanations.
+fn main_finding(over: &Over<'_>) -> Option<Finding> {
+    let seed = story_worth(over.report)?;
+    let case = Case {
+        plan: Arc::clone(current_plan(over)?),
+        behaviour: over.behaviour,
+        seed,
+        schedule: None,
+    };
+    let report = case.run(&mut NoTrace).ok()?;
+    let mut findings = report.worst_first().into_iter();
+    findings
+        .find(|it| it.check != CheckId::BudgetExceeded)
+        .cloned()
+}
+
+/// Returns the figures and hashes of the runs.
+pub fn summary(out: &Output, over: &Over<'_>) -> String {
+    figures(out, over) + &hashes(out, over.report)
+}
+
+fn figures(out: &Output, over: &Over<'_>) -> String {
+    let (report, seeds) = (over.report, over.seeds);
+    let mut done = seeds_done(report, seeds);
+    if report.seeds.done < seeds.count() {
+        done = out.paint(Style::Doubtful, &done);
+    }
+    let speed = over.progress.filter(|progress| progress.seeds > 0);
+    let figures = Figures {
+        clients: &report.clients,
+        commands: &report.commands,
+        writes: &report.writes,
+        hops: &report.hops,
+        bounces: &report.bounces,
+        errors: &report.errors,
+        resyncs: &report.resyncs,
+    };
+    let steps = report.steps.iter().map(|step| {
+        let (applied, runs) = (grouped(step.applied), count(step.runs, "seed"));
+        let text = format!("{}: took effect in {applied} of {runs}", step.action);
+        long_row(&format!("timeline[{}]", step.index), &text)
+    });
+    [
+        row("seeds", &done),
+        long_row("verdicts", &verdicts(report)),
+        steps.collect(),
+        figure_rows(out.verbose(), &figures),
+        speed.map_or(String::new(), |progress| {
+            long_row("speed", &speed_of(progress))
+        }),
+        from_source(report.not_compared.as_deref()),
+        not_judged_row(report.real_servers.as_ref()),
+    ]
+    .concat()
+}
+
+fn hashes(out: &Output, report: &SweepReport) -> String {
+    let scenario = out
+        .verbose()
+        .then(|| row("scenario", &report.scenario_hash));
+    scenario.unwrap_or_default() + &row("digest", &report.digest)
+}
+
+/// How fast this process was.
+fn speed_of(progress: &SweepProgress) -> String {
+    let seconds = progress.elapsed.as_secs_f64().max(1e-9);
+    let nanos = u64::try_from(progress.elapsed.as_nanos()).unwrap_or(u64::MAX);
+    format!(
+        "{} seeds/s, {} events/s, {} in {}",
+        rate(progress.seeds as f64 / seconds),
+        rate(progress.events as f64 / seconds),
+        count(progress.events, "event"),
+        Duration(nanos)
+    )
+}
+
+/// How many seeds were run, and whether that is all.
+pub fn seeds_done(report: &SweepReport, seeds: &Seeds) -> String {
+    let done = report.seeds.done;
+    let early = if done < seeds.count() {
+        ": stopped early"
+    } else {
+        ""
+    };
+    format!(
+        "{} of {} done{early}",
+        grouped(done),
+        grouped(seeds.count())
+    )
+}
+
+/// How many runs had which verdict.
+pub fn verdicts(report: &SweepReport) -> String {
+    format!(
+        "{} clean, {} flagged ({}), {} inconclusive",
+        grouped(report.verdicts.clean),
+        grouped(report.verdicts.flagged),
+        share(report.verdicts.flagged, report.seeds.done),
+        grouped(report.verdicts.inconclusive)
+    )
+}
+
+/// The seeds with the longest chains; nothing if no command was redirected twice.
+pub fn worst(report: &SweepReport) -> Option<String> {
+    if report.hops.max_chain <= 1 {
+        return None;
+    }
+    let worst = report.worst_seeds.iter();
+    let worst = worst.map(|worst| format!("{} ({})", worst.seed, worst.max_chain));
+    let worst = worst.collect::<Vec<_>>().join(", ");
+    Some(format!("{worst}: seed (longest chain)"))
+}
+
+fn findings(out: &Output, report: &SweepReport) -> String {
+    let mut text = String::new();
+    if !report.findings.is_empty() {
+        text.push_str(&format!(
+            "\n  {:<18}{:>8}{:>8}{:>12}  first seed\n",
+            "check", "seeds", "", "findings"
+        ));
+    }
+    for (check, findings) in &report.findings {
+        let seeds = report.finding_seeds.get(check).copied().unwrap_or(0);
+        text.push_str(&format!(
+            "  {check:<18}{:>8}{:>8}{:>12}  {}\n",
+            grouped(seeds),
+            share(seeds, report.seeds.done),
+            grouped(*findings),
+            report.finding_first.get(check).map_or("", String::as_str)
+        ));
+        for (cause, swept) in report.causes.get(check).into_iter().flatten() {
+            text.push_str(&format!(
+                "    {cause:<16}{:>8}{:>8}{:>12}  {}\n",
+                grouped(swept.runs),
+                share(swept.runs, report.seeds.done),
+                grouped(swept.findings),
+                swept.first_seed
+            ));
+        }
+    }
+    let mut lists = list("flagged", &report.flagged_seeds);
+    lists.push_str(&list("inconclusive", &report.inconclusive_seeds));
+    if let Some(worst) = worst(report).filter(|_| out.verbose()) {
+        lists.push_str(&long_row("worst", &worst));
+    }
+    if !lists.is_empty() {
+        text.push('\n');
+        text.push_str(&lists);
+    }
+    text
+}
+
+/// Columns that the histogram keeps to, however many the terminal has.
+const HISTOGRAM: usize = 80;
+
+/// Runs by their longest chain: how bad it was, and how often.
+fn longest_chains(report: &SweepReport) -> String {
+    let label = |lengths: &ChainLengths| match (lengths.from, lengths.to) {
+        (0, _) => "none".to_owned(),
+        (from, to) if from == to => grouped(from),
+        (from, to) => format!("{} to {}", grouped(from), grouped(to)),
+    };
+    let chains = report.longest_chains.iter();
+    let rows: Vec<_> = chains
+        .map(|lengths| {
+            let part = share(lengths.seeds, report.seeds.done);
+            let seeds = lengths.seeds;
+            (label(lengths), grouped(seeds), part, seeds)
+        })
+        .collect();
+    let Some(most) = rows.iter().map(|row| row.3).max() else {
+        return String::new();
+    };
+    let labels = rows.iter().map(|row| row.0.len());
+    let left = labels.max().unwrap_or(0).max("redirects".len());
+    let counts = rows.iter().map(|row| row.1.len());
+    let middle = counts.max().unwrap_or(0).max("seeds".len());
+    let columns = HISTOGRAM.min(width::text());
+    let room = columns.saturating_sub(left + middle + 14).max(1);
+    let mut text = format!(
+        "\n  the longest chain of each seed\n  {:>left$}  {:>middle$}\n",
+        "redirects", "seeds"
+    );
+    for (label, seeds, part, number) in &rows {
+        // However few there are, there is something to see.
+        let length = u128::from(*number) * room as u128 / u128::from(most.max(1));
+        let bar = "█".repeat((length as usize).max(1));
+        text.push_str(&format!(
+            "  {label:>left$}  {seeds:>middle$}  {part:>6}  {bar}\n"
+        ));
+    }
+    text
+}
+
+fn list(what: &str, seeds: &SeedList) -> String {
+    if seeds.count == 0 {
+        return String::new();
+    }
+    let first = seeds.first.join(", ");
+    let more = seeds.count - seeds.first.len() as u64;
+    if more == 0 {
+        long_row(what, &format!("seeds {first}"))
+    } else {
+        long_row(what, &format!("seeds {first} and {} more", grouped(more)))
+    }
+}
+
+/// The seed with the longest chain if that is flagged, else the lowest flagged seed.
+pub fn story_worth(report: &SweepReport) -> Option<u64> {
+    let first = report.flagged_seeds.first.first()?;
+    let worst = report.worst_seeds.first();
+    let worst = worst.filter(|worst| {
+        report.flagged_seeds.count == report.seeds.done
+            || report.flagged_seeds.first.contains(&worst.seed)
+    });
+    worst.map_or(first, |worst| &worst.seed).parse().ok()
+}

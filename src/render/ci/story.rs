@@ -1,0 +1,378 @@
+//! The story of a problem: what the worst run that has it shows, in a sentence and step by step.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use rebound_batch::Error;
+use rebound_batch::check::Location;
+use rebound_batch::verify::Case;
+use rebound_sim::results::{CheckId, Finding};
+use rebound_sim::scenario::{Plan, plain, replay_command};
+use rebound_sim::sentinel::Note as SentinelNote;
+use rebound_sim::trace::{Event, FaultKind, NoTrace, Record, Sink};
+use rebound_sim::valkey::{Behaviour, ClusterEvent, Note as NodeNote};
+use rebound_view::{Filter, Run, Story as Condensed, StoryKind, StoryLine};
+
+use super::place::Place;
+use super::written;
+use crate::render::figures::{about_whom, grouped, instant};
+
+/// A run that shows a problem.
+#[derive(Clone, Debug)]
+pub struct Shown {
+    /// Its seed.
+    pub seed: u64,
+    /// Its scenario.
+    pub plan: Arc<Plan>,
+    /// The behaviour of its nodes.
+    pub behaviour: &'static Behaviour,
+    /// The checks that are to find nothing, those first that say best what the problem is.
+    pub checks: Vec<CheckId>,
+}
+
+/// What such a run shows.
+#[derive(Clone, Debug)]
+pub struct Story {
+    /// The check, and whom its finding is about.
+    pub title: String,
+    /// What happened and why, in a sentence or two.
+    pub why: String,
+    /// What led to it, in order of time.
+    pub steps: Vec<Step>,
+    /// How many were left out between them.
+    pub left_out: u64,
+    /// The last fault or operator's step before it, or else the first one, as the scenario has it.
+    pub origin: Option<Place>,
+}
+
+/// Something that happened.
+#[derive(Clone, Debug)]
+pub struct Step {
+    /// When, in nanoseconds of virtual time.
+    pub at_ns: u64,
+    /// Who did it, or whom it happened to.
+    pub who: String,
+    /// What it was, to be read after that.
+    pub words: String,
+    /// What the scenario has of it, or of them.
+    pub place: Place,
+}
+
+/// Steps that are told from the beginning, right before the finding, and after it.
+const FIRST: usize = 10;
+const LAST: usize = 20;
+const AFTER: usize = 10;
+
+impl Shown {
+    /// The command that tells its story.
+    pub fn replay(&self) -> String {
+        replay_command(&self.plan, self.behaviour, self.seed)
+    }
+
+    /// Makes the run again and tells what it shows; nothing if that is no finding.
+    ///
+    /// # Errors
+    /// If the model panics.
+    pub fn story(&self) -> Result<Option<Story>, Error> {
+        let case = Case {
+            plan: Arc::clone(&self.plan),
+            behaviour: self.behaviour,
+            seed: self.seed,
+            schedule: None,
+        };
+        let report = case.run(&mut NoTrace)?;
+        let rank = |finding: &Finding| self.checks.iter().position(|one| *one == finding.check);
+        let findings = report.worst_first().into_iter();
+        let findings = findings.filter(|finding| rank(finding).is_some());
+        let Some(finding) = findings.min_by_key(|finding| rank(finding)) else {
+            return Ok(None);
+        };
+        let mut telling = Telling::new(&case, finding);
+        case.run(&mut telling)?;
+        Ok(Some(telling.story()))
+    }
+}
+
+/// Picks the steps while the run goes on.
+struct Telling<'a> {
+    finding: &'a Finding,
+    plan: &'a Plan,
+    run: Run,
+    condensed: Condensed,
+    filter: Filter,
+    steps: Vec<Picked>,
+}
+
+/// A step that may be told.
+struct Picked {
+    line: StoryLine,
+    /// What happened to the path between two hosts, if it is that.
+    path: Option<FaultKind>,
+    /// To how many other paths the same happened at the same instant.
+    alike: u64,
+    /// Its fault or operator's step, such as `timeline[1]`.
+    origin: Option<String>,
+}
+
+impl<'a> Telling<'a> {
+    fn new(case: &'a Case, finding: &'a Finding) -> Telling<'a> {
+        let client = finding.client_id();
+        Telling {
+            finding,
+            plan: &case.plan,
+            run: Run::new(&case.plan, case.behaviour),
+            condensed: Condensed::default(),
+            filter: Filter {
+                kinds: vec![
+                    StoryKind::Node,
+                    StoryKind::Operator,
+                    StoryKind::Fault,
+                    StoryKind::Command,
+                    StoryKind::Gate,
+                ],
+                ..Filter::story(client.into_iter().collect())
+            },
+            steps: Vec::new(),
+        }
+    }
+
+    /// Whether a line is of the finding's command.
+    fn is_of_command(&self, line: &StoryLine) -> bool {
+        let number = line.command.map(|number| format!(" #{number}"));
+        let command = self.finding.command.as_deref();
+        matches!((command, number), (Some(command), Some(number)) if command.ends_with(&number))
+    }
+
+    fn pick(&mut self, line: StoryLine, event: &Event, origin: Option<String>) {
+        let picked = match line.kind {
+            StoryKind::Command | StoryKind::Gate => self.is_of_command(&line),
+            StoryKind::Node | StoryKind::Operator | StoryKind::Fault => is_a_turn(event),
+            StoryKind::Handshake
+            | StoryKind::Connection
+            | StoryKind::Message
+            | StoryKind::Log
+            | StoryKind::Cause => false,
+        };
+        // How nodes start says nothing.
+        let begins = line.kind != StoryKind::Node || !self.steps.is_empty();
+        if !picked || !begins {
+            return;
+        }
+        let path = match *event {
+            Event::Fault { kind, from, to, .. } if from != to => Some(kind),
+            Event::Fault { .. }
+            | Event::Net(_)
+            | Event::Node(..)
+            | Event::Client(..)
+            | Event::Sentinel { .. } => None,
+        };
+        let is_same = |last: &&mut Picked| {
+            path.is_some() && (last.path, last.line.at_ns) == (path, line.at_ns)
+        };
+        match self.steps.last_mut().filter(is_same) {
+            Some(last) => last.alike += 1,
+            None => self.steps.push(Picked {
+                path,
+                origin,
+                ..Picked::from(line)
+            }),
+        }
+    }
+
+    /// Where the scenario has what the finding came of, as far as that is known.
+    fn origin(&self) -> Option<&str> {
+        let shows_at = self.finding.shows_at();
+        let known = |step: &'_ &Picked| step.origin.is_some();
+        let mut known = self.steps.iter().filter(known).peekable();
+        let first = known.peek().copied();
+        let before = known.take_while(|step| step.line.at_ns <= shows_at);
+        before.last().or(first)?.origin.as_deref()
+    }
+
+    /// The finding as a step of its own: a command that is served at once has no other.
+    fn found(&self) -> Picked {
+        let client = self.finding.client.as_deref();
+        Picked {
+            origin: Some(client.map_or("checks".to_owned(), |name| written::host(self.plan, name))),
+            ..Picked::from(StoryLine {
+                at_ns: self.finding.at_ns,
+                kind: StoryKind::Command,
+                who: "checks".to_owned(),
+                other: None,
+                command: None,
+                bounce: false,
+                words: format!("find {}", title(self.finding)),
+            })
+        }
+    }
+
+    fn story(mut self) -> Story {
+        let rest = self.condensed.finish(&self.run);
+        let rest = rest.into_iter().filter(|line| self.is_of_command(line));
+        let rest: Vec<Picked> = rest.map(Picked::from).collect();
+        self.steps.extend(rest);
+        let json = std::fs::read_to_string(&self.plan.path).ok();
+        let place = |path: &str| {
+            let location = Location::inside(Path::new(&self.plan.path), json.as_deref(), path);
+            Place::from(&location)
+        };
+        let origin = self.origin().map(place);
+        let at_ns = self.finding.at_ns;
+        let here = self.steps.partition_point(|step| step.line.at_ns <= at_ns);
+        self.steps.insert(here, self.found());
+        let left_out = cut(&mut self.steps, here + 1);
+        Story {
+            title: title(self.finding),
+            why: self.finding.why.clone(),
+            steps: self
+                .steps
+                .iter()
+                .map(|step| step.told(self.plan, place))
+                .collect(),
+            left_out: left_out as u64,
+            origin,
+        }
+    }
+}
+
+impl From<StoryLine> for Picked {
+    fn from(line: StoryLine) -> Picked {
+        Picked {
+            line,
+            path: None,
+            alike: 0,
+            origin: None,
+        }
+    }
+}
+
+impl Picked {
+    fn told(&self, plan: &Plan, place: impl Fn(&str) -> Place) -> Step {
+        let line = &self.line;
+        Step {
+            at_ns: line.at_ns,
+            who: plain(&line.who),
+            words: plain(&match self.alike {
+                0 => line.words.clone(),
+                more => format!("{}; {} more like it", line.words, grouped(more)),
+            }),
+            place: match &self.origin {
+                Some(origin) => place(origin),
+                None => place(&written::host(plan, &line.who)),
+            },
+        }
+    }
+}
+
+/// Of the steps up to a finding keeps the first and the last, and of those after it the first.
+/// Returns how many it took out between them.
+fn cut(steps: &mut Vec<Picked>, before: usize) -> usize {
+    steps.truncate(before + AFTER);
+    let left_out = before.saturating_sub(FIRST + LAST);
+    if left_out > 0 {
+        steps.drain(FIRST..FIRST + left_out);
+    }
+    left_out
+}
+
+impl Sink for Telling<'_> {
+    fn record(&mut self, record: &Record) {
+        self.run.observe(record);
+        let lines = self.condensed.tell(&self.run, record, &self.filter);
+        if lines.is_empty() {
+            return;
+        }
+        let origin = written::origin(self.plan, record);
+        for line in lines {
+            // Lines that were held back until now are of commands.
+            let own = !matches!(line.kind, StoryKind::Command | StoryKind::Gate);
+            self.pick(line, &record.event, origin.clone().filter(|_| own));
+        }
+    }
+}
+
+/// Whether something changes what can happen, unlike what hosts learn of each other.
+fn is_a_turn(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::Fault { .. }
+            | Event::Node(
+                _,
+                NodeNote::Role { .. }
+                    | NodeNote::Failover { .. }
+                    | NodeNote::Operator { .. }
+                    | NodeNote::Process(_)
+                    | NodeNote::Cluster(
+                        ClusterEvent::CannotFailOver { .. }
+                            | ClusterEvent::ElectionWon { .. }
+                            | ClusterEvent::ManualFailoverStarted { .. }
+                            | ClusterEvent::ManualFailoverEnded { .. }
+                            | ClusterEvent::EpochTaken { .. }
+                            | ClusterEvent::SlotMigration { .. }
+                    )
+            )
+    ) || matches!(event, Event::Sentinel { what, .. } if what.is_of_process() || matches!(
+        what,
+        SentinelNote::ObjectivelyDown
+            | SentinelNote::TryFailover
+            | SentinelNote::Selected
+            | SentinelNote::NoGoodReplica
+            | SentinelNote::NotElected
+            | SentinelNote::PrimaryTimeout
+            | SentinelNote::ReplicaTimeout
+            | SentinelNote::SwitchPrimary
+    ))
+}
+
+/// The check of a finding, and whom that is about.
+fn title(finding: &Finding) -> String {
+    format!("{}{}", finding.check.name(), about_whom(finding))
+}
+
+impl Story {
+    /// All but the steps, on one line.
+    pub fn lead(&self) -> String {
+        plain(&format!("{}: {}", self.title, self.why))
+    }
+
+    /// The steps, a line each.
+    pub fn lines(&self) -> Vec<String> {
+        let names = self.steps.iter().map(|step| step.who.chars().count());
+        let width = names.max().unwrap_or_default();
+        let line = |step: &Step| {
+            let (at, who) = (instant(step.at_ns), &step.who);
+            format!("{at:>12}  {who:<width$}  {}", step.words)
+        };
+        self.steps.iter().map(line).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// What began it all, what was right before the finding and what came of it are kept.
+    #[test]
+    fn long_stories_are_cut_in_the_middle() {
+        let step = |at_ns| {
+            Picked::from(StoryLine {
+                at_ns,
+                kind: StoryKind::Node,
+                who: "a".to_owned(),
+                other: None,
+                command: None,
+                bounce: false,
+                words: String::new(),
+            })
+        };
+        let times =
+            |steps: &[Picked]| -> Vec<u64> { steps.iter().map(|step| step.line.at_ns).collect() };
+        let mut steps: Vec<Picked> = (0..100).map(step).collect();
+        assert_eq!(cut(&mut steps, 50), 20);
+        let kept: Vec<u64> = (0..10).chain(30..60).collect();
+        assert_eq!(times(&steps), kept);
+        let mut steps: Vec<Picked> = (0..4).map(step).collect();
+        assert_eq!(cut(&mut steps, 3), 0);
+        assert_eq!(times(&steps), [0, 1, 2, 3]);
+    }
+}

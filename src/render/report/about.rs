@@ -1,0 +1,183 @@
+//! What a page is of, as the page itself says: a list of pages is made of nothing but the pages, wherever
+//! they have been moved.
+
+use std::collections::BTreeSet;
+
+use rebound_batch::compare::CompareReport;
+use rebound_sim::results::{CheckReport, RunReport, SeedSpan, SweepReport, Verdict};
+use serde::{Deserialize, Serialize};
+
+use super::document::Document;
+use super::{check, sweep};
+use crate::commands::check::totals;
+use crate::render::figures::{count, found_by, grouped};
+use crate::render::html::markup;
+use crate::render::visible;
+
+/// The name of the element that says it.
+const NAME: &str = "rebound-page";
+
+/// What a list tells of a page, besides its title.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct About {
+    /// `run`, `sweep`, `compare`, `check` or `index`.
+    pub kind: String,
+    /// What its colour says; a comparison has none.
+    pub verdict: Option<Verdict>,
+    /// What came of it, in a few words.
+    pub result: String,
+    /// A seed, or a range of them.
+    pub seeds: String,
+    /// The behaviours that nodes followed.
+    pub behaviours: Vec<String>,
+}
+
+impl About {
+    /// What a page of `document` says.
+    pub fn of(document: &Document) -> About {
+        let kind = document.kind().name().to_owned();
+        match document {
+            Document::Run(run) => {
+                let report = &run.report;
+                About {
+                    kind,
+                    verdict: Some(report.verdict),
+                    result: format!("{}{}", report.verdict.name(), found_by(report)),
+                    seeds: report.seed.clone(),
+                    behaviours: vec![report.behaviour.clone()],
+                }
+            }
+            Document::Beside(beside) => {
+                let reports = || beside.runs.iter().map(|run| &run.report);
+                let ended =
+                    reports().map(|run| format!("{} {}", run.behaviour, run.verdict.name()));
+                let flagged = |run: &&RunReport| run.verdict == Verdict::Flagged;
+                let worst = reports().find(flagged).or(reports().next());
+                About {
+                    kind,
+                    verdict: worst.map(|run| run.verdict),
+                    result: ended.collect::<Vec<_>>().join(", "),
+                    seeds: worst.map_or(String::new(), |run| run.seed.clone()),
+                    behaviours: reports().map(|run| run.behaviour.clone()).collect(),
+                }
+            }
+            Document::Sweep(report) => About {
+                kind,
+                verdict: Some(sweep::verdict(report)),
+                result: runs(report),
+                seeds: range(&report.seeds),
+                behaviours: vec![report.behaviour.clone()],
+            },
+            Document::Compare(report) => of_comparison(kind, report),
+            Document::Check(report) => of_check(kind, report),
+        }
+    }
+
+    /// Puts it into a page.
+    pub fn put(&self, page: &str) -> String {
+        let json = serde_json::to_string(self).expect("names and numbers are JSON");
+        let said = markup!(
+            "<meta name=\"{}\" content=\"{}\">\n",
+            NAME,
+            &*visible::json(&json)
+        );
+        // No text comes before the title.
+        page.replacen("<title>", &format!("{}<title>", said.into_text()), 1)
+    }
+
+    /// What the beginning of a page says.
+    pub fn read(page: &str) -> Option<About> {
+        let said = between(page, &format!("<meta name=\"{NAME}\" content=\""), "\"")?;
+        serde_json::from_str(&said).ok()
+    }
+}
+
+/// The title of a page that Rebound has made, of whatever build.
+pub fn title(page: &str) -> Option<String> {
+    between(page, "<meta name=\"generator\" content=\"rebound ", "\"")?;
+    between(page, "<title>", "</title>")
+}
+
+/// A text in markup, as it was before it was written there.
+fn between(page: &str, begin: &str, end: &str) -> Option<String> {
+    let (_, rest) = page.split_once(begin)?;
+    let (text, _) = rest.split_once(end)?;
+    let text = text
+        .replace("&quot;", "\"")
+        .replace("&lt;", "<")
+        .replace("&gt;", ">");
+    Some(text.replace("&amp;", "&"))
+}
+
+fn of_comparison(kind: String, report: &CompareReport) -> About {
+    let columns = || report.scenarios.iter().flat_map(|one| &one.behaviours);
+    let first = report.scenarios.first();
+    let behaviours = first.map_or(&[][..], |scenario| &scenario.behaviours);
+    let names = behaviours.iter().map(|one| one.behaviour.clone());
+    let is_clean = |name: &&String| {
+        let mut own = columns().filter(|column| column.behaviour == **name);
+        own.all(|column| column.verdicts.clean == column.verdicts.total())
+    };
+    let names: Vec<String> = names.collect();
+    let clean: Vec<&str> = names.iter().filter(is_clean).map(String::as_str).collect();
+    About {
+        kind,
+        verdict: None,
+        result: if clean.is_empty() {
+            "no behaviour is clean".to_owned()
+        } else {
+            format!("clean: {}", clean.join(", "))
+        },
+        seeds: range(&report.seeds),
+        behaviours: names,
+    }
+}
+
+fn of_check(kind: String, report: &CheckReport) -> About {
+    let behaviours: BTreeSet<&String> = report.items.iter().map(|item| &item.behaviour).collect();
+    About {
+        kind,
+        verdict: Some(check::verdict(report).0),
+        result: totals(&report.totals),
+        seeds: String::new(),
+        behaviours: behaviours.into_iter().cloned().collect(),
+    }
+}
+
+fn runs(report: &SweepReport) -> String {
+    let all = count(report.verdicts.total(), "run");
+    match sweep::verdict(report) {
+        Verdict::Flagged => format!("flagged: {} of {all}", grouped(report.verdicts.flagged)),
+        Verdict::Inconclusive => format!("inconclusive: {all}, none flagged"),
+        Verdict::Clean => format!("clean: {all}"),
+    }
+}
+
+fn range(seeds: &SeedSpan) -> String {
+    format!("{}..{}", seeds.from, seeds.to)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_a_page_says_is_what_was_put_into_it() {
+        let about = About {
+            kind: "run".to_owned(),
+            verdict: Some(Verdict::Flagged),
+            result: "\"><script>&quot;\u{200b}".to_owned(),
+            seeds: "1".to_owned(),
+            behaviours: vec!["8.0.1 but <that>".to_owned()],
+        };
+        let page = markup!(
+            "<meta name=\"generator\" content=\"rebound 9\">\n<title>{}</title><title>",
+            "a & b &lt; \"c\""
+        );
+        let page = about.put(&page.into_text());
+        assert_eq!(About::read(&page), Some(about));
+        assert_eq!(title(&page).as_deref(), Some("a & b &lt; \"c\""));
+        assert!(!page.contains("<script>"), "{page}");
+        assert_eq!(title("<title>Somebody else's</title>"), None);
+    }
+}

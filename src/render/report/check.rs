@@ -1,0 +1,211 @@
+//! The page of a check: every item, what failed first, and the commands that show it.
+
+use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, CheckReport, Verdict};
+
+use super::look;
+use crate::render::figures::{count, grouped};
+use crate::render::html::chart::{Part, share_bar};
+use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
+
+/// The page, as HTML.
+pub fn page(report: &CheckReport) -> String {
+    let totals = &report.totals;
+    let (verdict, word) = verdict(report);
+    let below = markup!(
+        "Regression seeds, and what scenarios expect of each behaviour: <span class=\"verdict \
+         {}\">{}</span>. Model {}.",
+        verdict.name(),
+        word,
+        report.model
+    );
+    let part = |name, class, count| Part { name, class, count };
+    let shares = share_bar(
+        "Items by outcome",
+        &[
+            part("passed", "clean", totals.passed),
+            part("drifted", "inconclusive", totals.drifted),
+            part("failed", "flagged", totals.failed),
+            part("not judged", "inconclusive", totals.not_judged),
+        ][..3 + usize::from(totals.not_judged > 0)],
+    );
+    let body = [
+        html::heading("Check", &below),
+        shares,
+        matrix(report),
+        filter(report),
+        items(report),
+    ];
+    Page {
+        title: "Check",
+        body: body.into_iter().collect(),
+        data: None,
+        styles: look::STYLES,
+        scripts: look::SCRIPTS,
+    }
+    .render()
+}
+
+/// What the check comes to, in the colour of a verdict and in words.
+pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
+    let totals = &report.totals;
+    if report.items.is_empty() {
+        (Verdict::Inconclusive, "nothing was checked")
+    } else if totals.failed > 0 {
+        (Verdict::Flagged, "failed")
+    } else if totals.drifted > 0 {
+        (Verdict::Inconclusive, "drifted")
+    } else if totals.not_judged > 0 {
+        (Verdict::Inconclusive, "partly not judged")
+    } else {
+        (Verdict::Clean, "passed")
+    }
+}
+
+/// An item and its place in the report, by which the page knows it.
+type Numbered<'a> = (usize, &'a CheckItem);
+
+/// Which scenario passed under which behaviour; each cell leads to the item that did worst.
+fn matrix(report: &CheckReport) -> Markup {
+    let mut behaviours: Vec<&str> = Vec::new();
+    let mut scenarios: Vec<(&str, Vec<Numbered<'_>>)> = Vec::new();
+    for (number, item) in report.items.iter().enumerate() {
+        if !behaviours.contains(&item.behaviour.as_str()) {
+            behaviours.push(&item.behaviour);
+        }
+        match scenarios
+            .iter_mut()
+            .find(|(name, _)| *name == item.scenario)
+        {
+            Some((_, items)) => items.push((number, item)),
+            None => scenarios.push((&item.scenario, vec![(number, item)])),
+        }
+    }
+    let mut table = Table::new("Scenarios and behaviours")
+        .text("Scenario")
+        .wide();
+    for behaviour in &behaviours {
+        table = table.text(behaviour);
+    }
+    for (scenario, items) in &scenarios {
+        let mut cells = vec![Cell::text(scenario)];
+        cells.extend(behaviours.iter().map(|behaviour| {
+            let own = items
+                .iter()
+                .filter(|(_, item)| item.behaviour == *behaviour);
+            let worst = own.min_by_key(|(_, item)| rank(item.outcome));
+            worst.map_or_else(
+                || Cell::text(""),
+                |(number, item)| {
+                    let word = outcome(item.outcome);
+                    Cell::html(markup!("<a href=\"#item-{}\">{}</a>", number, word))
+                },
+            )
+        }));
+        table.row(cells);
+    }
+    markup!(
+        "<details>\n<summary>{} under {}</summary>\n{}</details>\n",
+        count(scenarios.len() as u64, "scenario"),
+        count(behaviours.len() as u64, "behaviour"),
+        table.render()
+    )
+}
+
+/// An outcome as a word of its colour.
+fn outcome(outcome: CheckOutcome) -> Markup {
+    markup!("<span class=\"outcome {0}\">{0}</span>", name(outcome))
+}
+
+const fn name(outcome: CheckOutcome) -> &'static str {
+    match outcome {
+        CheckOutcome::Passed => "passed",
+        CheckOutcome::Drifted => "drifted",
+        CheckOutcome::Failed => "failed",
+        CheckOutcome::NotJudged => "unjudged",
+    }
+}
+
+/// What matters most comes first.
+const fn rank(outcome: CheckOutcome) -> u8 {
+    match outcome {
+        CheckOutcome::Failed => 0,
+        CheckOutcome::Drifted => 1,
+        CheckOutcome::NotJudged => 2,
+        CheckOutcome::Passed => 3,
+    }
+}
+
+/// Shown by the script that makes it work.
+fn filter(report: &CheckReport) -> Markup {
+    let totals = &report.totals;
+    let button = |value, words, count: u64, pressed| {
+        markup!(
+            "<button type=\"button\" value=\"{}\" aria-pressed=\"{}\">{} ({})</button>\n",
+            value,
+            pressed,
+            words,
+            grouped(count)
+        )
+    };
+    markup!(
+        "<div class=\"filter no-print\" role=\"group\" aria-label=\"Which items are shown\" hidden>\n\
+         {}{}{}{}{}<button type=\"button\" class=\"only\" hidden></button>\n\
+         <label>with the words <input type=\"search\"></label>\n<output></output>\n</div>\n",
+        button(
+            "problems",
+            "Problems",
+            totals.failed + totals.drifted,
+            "true"
+        ),
+        button("all", "All", report.items.len() as u64, "false"),
+        button("failed", "Failed", totals.failed, "false"),
+        button("drifted", "Drifted", totals.drifted, "false"),
+        button("passed", "Passed", totals.passed, "false")
+    )
+}
+
+fn items(report: &CheckReport) -> Markup {
+    let mut items: Vec<Numbered<'_>> = report.items.iter().enumerate().collect();
+    // Stable: items of one outcome stay in the order in which they were checked.
+    items.sort_by_key(|(_, item)| rank(item.outcome));
+    let items: Markup = items.into_iter().map(tell).collect();
+    markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
+}
+
+/// What was found comes first, where it is not what was expected.
+fn tell((number, item): Numbered<'_>) -> Markup {
+    let kind = match item.kind {
+        CheckKind::Regression => "regression, seed",
+        CheckKind::Expectation => "seeds",
+    };
+    let found = match item.outcome {
+        CheckOutcome::Passed => None,
+        CheckOutcome::Drifted | CheckOutcome::Failed | CheckOutcome::NotJudged => {
+            Some(markup!("{}", item.found))
+        }
+    };
+    let facts = [
+        ("found", found),
+        ("expected", Some(markup!("{}", item.expected))),
+        (
+            "kept for",
+            item.note.as_ref().map(|note| markup!("{}", note)),
+        ),
+        ("its story", item.replay.as_deref().map(command)),
+    ];
+    let facts = facts
+        .into_iter()
+        .filter_map(|(name, value)| Some((name, value?)));
+    markup!(
+        "<li id=\"item-{0}\" data-outcome=\"{1}\">\n<div class=\"item-head\">{2}\
+         <span class=\"of\"><strong>{3}</strong> under {4}</span> <span>{5} {6}</span></div>\n{7}</li>\n",
+        number,
+        name(item.outcome),
+        outcome(item.outcome),
+        item.scenario,
+        item.behaviour,
+        kind,
+        item.seeds,
+        html::facts(&facts.collect::<Vec<_>>())
+    )
+}

@@ -1,0 +1,114 @@
+//! How far each behaviour is from the first, figure by figure: dots with intervals, relative to
+//! zero.
+
+use rebound_batch::compare::{Difference, IntervalMethod, Metric, ScenarioComparison, Unit};
+
+use crate::commands::compare::cells::{change, difference, spread};
+use crate::commands::compare::decision::NEGLIGIBLE;
+use crate::render::html::chart::{Interval, intervals};
+use crate::render::html::{Cell, Markup, Table, markup};
+
+/// A panel for each figure in which any behaviour differs.
+pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup {
+    let Some((first, others)) = scenario.behaviours.split_first() else {
+        return Markup::default();
+    };
+    let of = |index: usize, metric: Metric| -> Option<Difference> {
+        let all = others.get(index)?.against_first.as_ref()?;
+        all.get(metric.name()).copied()
+    };
+    let differs = |metric: Metric| {
+        (0..others.len()).any(|index| {
+            of(index, metric).is_some_and(|d| d.mean != 0.0 || d.low != 0.0 || d.high != 0.0)
+        })
+    };
+    let metrics: Vec<Metric> = Metric::ALL.into_iter().filter(|m| differs(*m)).collect();
+    let mut html = markup!("<h3>Difference from {}</h3>\n", first.behaviour);
+    if metrics.is_empty() {
+        html.push(markup!("<p>No figure differs in any run.</p>\n"));
+        return html;
+    }
+    html.push(markup!(
+        "<p>Mean difference of a run from the run with the same seed; the bar is the {} % interval \
+         ({}, {} resamples). Values left of the line are lower. A value is grey if its interval \
+         includes zero or it is at most {} % of the mean under {}.</p>\n<div class=\"panels\">\n",
+        method.level_percent,
+        method.method,
+        method.resamples,
+        NEGLIGIBLE * 100.0,
+        first.behaviour
+    ));
+    let mut table = Table::new(&format!(
+        "{}: differences from {}",
+        scenario.scenario, first.behaviour
+    ))
+    .text("Figure");
+    for other in others {
+        table = table.number(&other.behaviour);
+    }
+    for metric in metrics {
+        let found: Vec<(usize, Difference)> = (0..others.len())
+            .filter_map(|index| Some((index, of(index, metric)?)))
+            .collect();
+        let name = |index: usize| others[index].behaviour.as_str();
+        html.push(panel(metric, &found, spread(first, metric).mean, &name));
+        let mut row = vec![Cell::text(metric.words())];
+        row.extend((0..others.len()).map(|index| {
+            of(index, metric).map_or_else(
+                || Cell::text(""),
+                |d| Cell::number(&difference(metric, d), d.mean),
+            )
+        }));
+        table.row(row);
+    }
+    markup!(
+        "{}</div>\n<details><summary>The differences as a table</summary>\n{}</details>\n",
+        html,
+        table.render()
+    )
+}
+
+fn panel<'a>(
+    metric: Metric,
+    found: &[(usize, Difference)],
+    before: f64,
+    name: &dyn Fn(usize) -> &'a str,
+) -> Markup {
+    let rows: Vec<Interval<'_>> = found
+        .iter()
+        .map(|(index, d)| Interval {
+            name: name(*index),
+            mean: d.mean,
+            low: d.low,
+            high: d.high,
+            negligible: d.mean.abs() <= before * NEGLIGIBLE,
+            words: match metric.unit() {
+                Unit::Count | Unit::Nanos if before > 0.0 && d.mean != 0.0 => {
+                    let percent = d.mean / before * 100.0;
+                    format!("{} ({percent:+.1} %)", change(metric, d.mean))
+                }
+                Unit::Runs | Unit::Count | Unit::Nanos => change(metric, d.mean),
+            },
+            told: format!("{}: {}", name(*index), difference(metric, *d)),
+        })
+        .collect();
+    let spoken: Vec<&str> = rows.iter().map(|row| row.told.as_str()).collect();
+    let label = format!("{}: {}", metric.words(), spoken.join("; "));
+    let tick = |value: f64| {
+        if value == 0.0 {
+            "0".to_owned()
+        } else {
+            change(metric, value)
+        }
+    };
+    let unit = match metric.unit() {
+        Unit::Runs => "share of runs",
+        Unit::Count | Unit::Nanos => "",
+    };
+    markup!(
+        "<div class=\"panel\"><h4>{} <span class=\"faint\">{}</span></h4>\n{}</div>\n",
+        metric.words(),
+        unit,
+        intervals(&rows, tick).render(&label, &markup!(" class=\"chart\""))
+    )
+}

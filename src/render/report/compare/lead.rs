@@ -1,0 +1,103 @@
+//! What a comparison comes to, first: which check flags runs under which behaviour, what that means in a
+//! sentence or two, and the commands that show the worst.
+
+use rebound_batch::compare::{CheckFound, CompareReport, ScenarioComparison};
+
+use crate::commands::compare::decision::{checks, conclusion, sentences};
+use crate::render::figures::{grouped, share};
+use crate::render::html::{self, Cell, Markup, Table, anchor, command, markup};
+use crate::render::report::replay;
+
+/// All scenarios at a glance, if there are several: how many runs are flagged under each behaviour.
+pub fn scenarios(report: &CompareReport) -> Markup {
+    let [first, _, ..] = &report.scenarios[..] else {
+        return Markup::default();
+    };
+    let mut table = Table::new("Flagged runs of each scenario")
+        .text("Scenario")
+        .wide();
+    for column in &first.behaviours {
+        table = table.number(&column.behaviour);
+    }
+    for scenario in &report.scenarios {
+        let name = &scenario.scenario;
+        let link = markup!("<a href=\"#{}\">{}</a>", anchor(name), name);
+        let flagged = scenario.behaviours.iter().map(|column| {
+            let (flagged, runs) = (column.verdicts.flagged, column.verdicts.total());
+            Cell::html(runs_found(flagged, markup!("{}", share(flagged, runs))))
+        });
+        table.row([Cell::html(link)].into_iter().chain(flagged).collect());
+    }
+    table.render()
+}
+
+/// Each behaviour with the runs that each check flags under it, and what it comes to. `number` is the
+/// scenario's place on the page.
+pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
+    let checks = checks(scenario);
+    let name = &scenario.scenario;
+    let mut table = Table::new(&format!("{name}: runs flagged by each check")).text("Behaviour");
+    for check in &checks {
+        table = table.number(check);
+    }
+    let mut worst = Table::new(&format!(
+        "{name}: the run with the most findings of each check"
+    ))
+    .text("Behaviour")
+    .text("Check")
+    .number("Seed")
+    .number("Findings in that seed")
+    .number("In all runs")
+    .text("Its story");
+    let mut shown = 0;
+    for (column, (behaviour, said)) in scenario.behaviours.iter().zip(sentences(scenario)) {
+        let mut cells = vec![Cell::text(behaviour)];
+        for check in &checks {
+            let Some(found) = column.findings.get(*check) else {
+                cells.push(Cell::html(runs_found(0, markup!("0"))));
+                continue;
+            };
+            shown += 1;
+            let id = format!("worst-{number}-{shown}");
+            let link = markup!("<a href=\"#{}\">{}</a>", id, grouped(found.runs));
+            cells.push(Cell::html(runs_found(found.runs, link)));
+            worst.row(worst_run(scenario, behaviour, check, found, &id));
+        }
+        table.told(cells, markup!("{}", said));
+    }
+    let worst = match shown {
+        0 => Markup::default(),
+        _ => markup!("<h3>Worst runs</h3>\n{}", worst.render()),
+    };
+    let answer = html::answer(&[], &conclusion(scenario));
+    markup!("{}{}{}", answer, table.render(), worst)
+}
+
+fn worst_run(
+    scenario: &ScenarioComparison,
+    behaviour: &str,
+    check: &str,
+    found: &CheckFound,
+    id: &str,
+) -> Vec<Cell> {
+    let seed = &found.worst_seed;
+    let line = replay::line(&scenario.scenario_path, &scenario.scenario, seed, behaviour);
+    vec![
+        Cell::html(markup!("<span id=\"{}\">{}</span>", id, behaviour)),
+        Cell::text(check),
+        Cell::text(seed),
+        found
+            .worst_seed_findings
+            .map_or(Cell::text("not recorded"), |most| {
+                Cell::number(&grouped(most), most as f64)
+            }),
+        Cell::number(&grouped(found.findings), found.findings as f64),
+        Cell::html(command(&line)),
+    ]
+}
+
+/// A number of runs, in the colour of what it means.
+fn runs_found(runs: u64, shown: Markup) -> Markup {
+    let class = if runs == 0 { "none" } else { "some" };
+    markup!("<span class=\"{}\">{}</span>", class, shown)
+}

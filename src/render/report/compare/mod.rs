@@ -1,0 +1,69 @@
+//! The page of a comparison.
+
+mod course;
+mod differences;
+mod lead;
+mod remedies;
+
+use rebound_batch::compare::{CompareReport, ScenarioComparison};
+
+use super::look;
+use crate::render::figures::{grouped, unconfirmed};
+use crate::render::html::{self, Markup, Page, markup};
+
+/// The page, as HTML.
+pub fn page(report: &CompareReport) -> String {
+    let seeds = format!("seeds {}..{}", report.seeds.from, report.seeds.to);
+    let title = match &report.scenarios[..] {
+        [one] => format!("{}: behaviours compared over {seeds}", one.scenario),
+        _ => format!("Behaviours compared over {seeds}"),
+    };
+    let names: Vec<&str> = report.scenarios.first().map_or(Vec::new(), |scenario| {
+        let behaviours = scenario.behaviours.iter();
+        behaviours.map(|one| one.behaviour.as_str()).collect()
+    });
+    let below = markup!(
+        "{}, each under the same {} seeds. Model {}.",
+        names.join(", "),
+        grouped(report.seeds.done),
+        report.model
+    );
+    let mut body = html::heading(&title, &below);
+    if report.scenarios.is_empty() {
+        body.push(markup!("<p>Nothing was compared.</p>\n"));
+    }
+    body.push(lead::scenarios(report));
+    for (number, scenario) in report.scenarios.iter().enumerate() {
+        body.push(section(report, number, scenario));
+    }
+    Page {
+        title: &title,
+        body,
+        data: None,
+        styles: look::STYLES,
+        scripts: look::SCRIPTS,
+    }
+    .render()
+}
+
+/// Whose rules no real server has confirmed.
+fn from_source(scenario: &ScenarioComparison) -> Markup {
+    let columns = scenario.behaviours.iter();
+    let told = columns.filter_map(|column| column.not_compared.as_deref());
+    told.map(|what| markup!("<p class=\"faint\">{}.</p>\n", unconfirmed(what)))
+        .collect()
+}
+
+fn section(report: &CompareReport, number: usize, scenario: &ScenarioComparison) -> Markup {
+    markup!(
+        "<section>\n<h2>{}</h2>\n{}{}{}{}{}\
+         <p class=\"faint\">Scenario <code>{}</code></p>\n</section>\n",
+        scenario.scenario,
+        lead::section(number, scenario),
+        remedies::table(scenario),
+        from_source(scenario),
+        differences::panels(&report.intervals, scenario),
+        course::panels(scenario),
+        scenario.scenario_hash
+    )
+}

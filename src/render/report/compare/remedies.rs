@@ -1,0 +1,50 @@
+//! What runs under each behaviour gave: every figure, with bars to compare them.
+
+use rebound_batch::compare::ScenarioComparison;
+
+use crate::commands::compare::cells::{Row, figures};
+use crate::render::figures::count;
+use crate::render::html::{Cell, Markup, Table, markup};
+
+/// Every figure of every behaviour. Bars are relative to the longest of their row.
+pub fn table(scenario: &ScenarioComparison) -> Markup {
+    let alike = |row: &Row| row.cells.iter().all(|cell| *cell == row.cells[0]);
+    let (same, differ): (Vec<Row>, Vec<Row>) = figures(scenario).into_iter().partition(alike);
+    let mut html = markup!("<h3>Figures</h3>\n");
+    if !differ.is_empty() {
+        html.push(rows(scenario, &differ));
+    }
+    if !same.is_empty() {
+        html.push(markup!(
+            "<details>\n<summary>{} the same under all behaviours</summary>\n{}</details>\n",
+            count(same.len() as u64, "figure"),
+            rows(scenario, &same)
+        ));
+    }
+    html
+}
+
+fn rows(scenario: &ScenarioComparison, rows: &[Row]) -> Markup {
+    let mut table = Table::new(&format!(
+        "{}: figures of a run; a bar shows a value's share of the greatest in its row",
+        scenario.scenario
+    ))
+    .text("Figure")
+    .wide();
+    for column in &scenario.behaviours {
+        table = table.number(&column.behaviour);
+    }
+    for row in rows {
+        let most = row
+            .values
+            .iter()
+            .fold(0.0, |most: f64, value| most.max(*value));
+        let mut cells = vec![Cell::text(&row.label)];
+        for (shown, value) in row.cells.iter().zip(&row.values) {
+            let part = if most > 0.0 { value / most } else { 0.0 };
+            cells.push(Cell::number(shown, *value).bar(part));
+        }
+        table.row(cells);
+    }
+    table.render()
+}

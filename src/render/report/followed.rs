@@ -1,0 +1,28 @@
+//! What has become of findings since earlier reports, as a section of a page.
+
+use rebound_batch::across::Followed;
+
+use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::since;
+
+/// The section; nothing if there is no earlier report.
+pub fn section(followed: &[Followed]) -> Markup {
+    if followed.is_empty() {
+        return Markup::default();
+    }
+    let mut table = Table::new("Findings since the last report")
+        .text("Finding")
+        .text("Since")
+        .text("How often");
+    for one in followed {
+        table.row(vec![
+            Cell::text(&one.same.to_string()),
+            Cell::text(one.course.name()),
+            Cell::text(&since::how_often(one)),
+        ]);
+    }
+    markup!(
+        "<section>\n<h2>Since the last report</h2>\n{}</section>\n",
+        table.render()
+    )
+}

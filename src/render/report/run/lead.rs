@@ -1,0 +1,113 @@
+//! What a reader wants to know first: what went wrong, in a sentence for each cause, and what that was
+//! like for the client that met the worst.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use rebound_sim::results::{Alike, Finding, RunReport, Verdict};
+
+use super::drawn::{Drawn, Story};
+use super::link;
+use crate::render::figures::{about_whom, count, instant};
+use crate::render::html::{self, Markup, command, markup};
+use crate::render::summary::Answer;
+
+/// Findings of one cause that are linked to.
+const LINKED: usize = 4;
+
+/// Says what happened to the application.
+pub fn answer(report: &RunReport) -> Markup {
+    let answer = Answer::of_run(report);
+    html::answer(&answer.caveats, &answer.impact)
+}
+
+/// Each cause, the most important first, beside the story of the client that met the worst.
+pub fn section(run: &Drawn) -> Markup {
+    let (title, more) = if run.report.findings.is_empty() {
+        ("Result", "")
+    } else {
+        (
+            "What went wrong",
+            "<p><a href=\"#findings\">All findings in detail</a></p>\n",
+        )
+    };
+    let story = run.shown.as_ref().map(|shown| story(&shown.story));
+    markup!(
+        "<section id=\"lead\" aria-labelledby=\"lead-title\">\n<div>\n\
+         <h2 id=\"lead-title\">{}</h2>\n{}{}</div>\n{}</section>\n",
+        title,
+        told(run),
+        Markup::fixed(more),
+        story.unwrap_or_default()
+    )
+}
+
+/// Each cause, the most important first.
+pub fn told(run: &Drawn) -> Markup {
+    let causes = run.report.by_cause();
+    let drawn = run.shown.is_ok();
+    match (causes.is_empty(), run.report.verdict) {
+        (false, _) => {
+            let causes = causes.iter().map(|alike| cause(alike, drawn));
+            markup!(
+                "<ol class=\"causes\">\n{}</ol>\n",
+                causes.collect::<Markup>()
+            )
+        }
+        (true, Verdict::Inconclusive) => {
+            markup!("<p>No check found anything, but the scenario did not run as written.</p>\n")
+        }
+        (true, Verdict::Clean | Verdict::Flagged) => markup!("<p>No check found anything.</p>\n"),
+    }
+}
+
+/// A cause by its worst finding, with the command that repeats it.
+fn cause(alike: &Alike<'_>, drawn: bool) -> Markup {
+    let findings = alike.worst_first();
+    let worst = findings[0];
+    let mut html = markup!(
+        "<li>\n<p class=\"why\"><strong>{}</strong>{}: {}</p>\n<p class=\"faint\">",
+        worst.check.name(),
+        about_whom(worst),
+        worst.why
+    );
+    if let Some(all) = alike.count.filter(|all| all.findings > 1) {
+        let findings = count(all.findings, "finding");
+        html.push(match all.clients {
+            0 => markup!("{} like this. ", findings),
+            clients => markup!("{} like this, {}. ", findings, count(clients, "client")),
+        });
+    }
+    if drawn {
+        let links: Vec<Markup> = findings.iter().take(LINKED).map(|one| place(one)).collect();
+        html.push(markup!("In the diagram: {}.", Markup::joined(&links, ", ")));
+    }
+    html.push(markup!("</p>\n<p>{}</p>\n</li>\n", command(&worst.replay)));
+    html
+}
+
+fn place(finding: &Finding) -> Markup {
+    let who = finding.client.as_deref().unwrap_or("all");
+    markup!(
+        "<a href=\"{}\">{} at {}</a>",
+        link(finding),
+        who,
+        instant(finding.at_ns)
+    )
+}
+
+/// The picture is an image of its own, so that its styles and the page's leave each other alone.
+pub fn story(story: &Story) -> Markup {
+    let of = match &story.client {
+        Some(client) => format!("What happened to {client}"),
+        None => "What happened to the servers".to_owned(),
+    };
+    markup!(
+        "<figure class=\"story{2}\">\n<figcaption>{0}</figcaption>\n\
+         <div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"{0}\">\
+         <img alt=\"{0}, as a sequence diagram. The diagram below says it in words.\" \
+         src=\"data:image/svg+xml;base64,{1}\"></div>\n</figure>\n",
+        of,
+        STANDARD.encode(&story.svg),
+        if story.wide { " wide" } else { "" }
+    )
+}

@@ -1,0 +1,171 @@
+//! In which figures the flagged runs of a sweep clearly differ from the clean ones.
+
+use rebound_batch::compare::{Metric, Unit};
+use rebound_sim::results::{FigureApart, SweepReport};
+
+use crate::render::figures::{grouped, short_span};
+use crate::render::html::{Cell, Markup, Table, command, markup};
+use crate::render::report::replay;
+
+/// By how many standard deviations chance alone would have to be off. With as many figures as there are,
+/// it is for one of them in less than one sweep of a hundred.
+const SURE: f64 = 3.5;
+
+/// In how many pairs of a flagged and a clean run the same one has more, at least.
+const CLEAR: f64 = 0.75;
+
+/// The section; nothing if there are no runs of both kinds, or an earlier build wrote the report.
+pub fn section(report: &SweepReport) -> Markup {
+    let detail = report.detail.as_ref();
+    let figures = detail.map_or(&[][..], |detail| &detail.apart[..]);
+    if figures.is_empty() {
+        return Markup::default();
+    }
+    let (flagged, clean) = (report.verdicts.flagged, report.verdicts.clean);
+    let mut clear: Vec<(Metric, &FigureApart, f64)> = figures
+        .iter()
+        .filter_map(|figure| {
+            let metric = Metric::ALL
+                .into_iter()
+                .find(|one| one.name() == figure.figure)?;
+            let share = clearly(figure, flagged, clean).filter(|_| !judged(metric))?;
+            Some((metric, figure, share))
+        })
+        .collect();
+    // Stable: what is equally clear stays in the order of names.
+    clear.sort_by(|(_, _, a), (_, _, b)| (b - 0.5).abs().total_cmp(&(a - 0.5).abs()));
+    let (flagged, clean) = (grouped(flagged), grouped(clean));
+    let mut html = markup!("<section>\n<h2>How flagged runs differ</h2>\n");
+    if clear.is_empty() {
+        html.push(markup!(
+            "<p>No figure clearly differs between {} flagged and {} clean runs.</p>\n",
+            flagged,
+            clean
+        ));
+    } else {
+        let mut table = Table::new("Figures that clearly differ, the clearest first")
+            .text("Figure")
+            .number(&format!("Median of {flagged} flagged"))
+            .number(&format!("Median of {clean} clean"))
+            .text("A flagged run has");
+        for (metric, figure, share) in &clear {
+            table.row(vec![
+                Cell::text(metric.words()),
+                median(*metric, figure.flagged_p50),
+                median(*metric, figure.clean_p50),
+                Cell::text(&pairs(*share)),
+            ]);
+        }
+        html.push(table.render());
+    }
+    html.push(note(report));
+    html.push(markup!("</section>\n"));
+    html
+}
+
+/// What is compared, and what tries causes.
+fn note(report: &SweepReport) -> Markup {
+    let compared = Metric::ALL.into_iter().filter(|metric| !judged(*metric));
+    let compared: Vec<&str> = compared.map(Metric::words).collect();
+    let cause = report.flagged_seeds.first.first().map(|seed| {
+        let scenario = (&*report.scenario_path, &*report.scenario);
+        let line = replay::about("cause", scenario, seed, &report.behaviour);
+        markup!(
+            " This command finds the root cause of one run: {}",
+            command(&line)
+        )
+    });
+    markup!(
+        "<p class=\"note\">This compares {}, but not what the checks count. A difference shows \
+         correlation, not cause.{}</p>\n",
+        compared.join(", "),
+        cause.unwrap_or_default()
+    )
+}
+
+/// In which share of pairs the flagged run has more, if that is clear; equal ones count half.
+fn clearly(figure: &FigureApart, flagged: u64, clean: u64) -> Option<f64> {
+    let (flagged, clean) = (flagged as f64, clean as f64);
+    let pairs = flagged * clean;
+    let share = 0.5 + (figure.more as f64 - figure.less as f64) / pairs / 2.0;
+    // The deviation of Mann and Whitney's U, as a share of the pairs.
+    let deviation = ((flagged + clean + 1.0) / (12.0 * pairs)).sqrt();
+    let off = (share - 0.5).abs();
+    (off >= CLEAR - 0.5 && off >= SURE * deviation).then_some(share)
+}
+
+/// Whether checks count it: it differs because runs are flagged for it.
+const fn judged(metric: Metric) -> bool {
+    match metric {
+        Metric::Flagged
+        | Metric::FlaggedClients
+        | Metric::Hops
+        | Metric::Bounces
+        | Metric::LongestChain
+        | Metric::Failed
+        | Metric::Unfinished
+        | Metric::LostWrites
+        | Metric::LostWriteRuns
+        | Metric::TwoPrimaries
+        | Metric::TwoPrimariesRuns
+        | Metric::StaleReads
+        | Metric::StaleReadRuns
+        | Metric::DuplicateWrites
+        | Metric::Connections
+        | Metric::BusiestNode
+        | Metric::Rush => true,
+        Metric::HandOver
+        | Metric::ReadOutage
+        | Metric::WriteOutage
+        | Metric::Postponed
+        | Metric::LongestPostponement
+        | Metric::FullResyncs
+        | Metric::PartialResyncs => false,
+    }
+}
+
+fn median(metric: Metric, value: u64) -> Cell {
+    let shown = match metric.unit() {
+        Unit::Runs | Unit::Count => grouped(value),
+        Unit::Nanos => short_span(value),
+    };
+    Cell::number(&shown, value as f64)
+}
+
+/// What a share of pairs says.
+fn pairs(share: f64) -> String {
+    let (share, which) = if share > 0.5 {
+        (share, "more")
+    } else {
+        (1.0 - share, "less")
+    };
+    let percent = (share * 100.0).floor();
+    format!("{which} than a clean one in {percent} % of pairs")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn share(more: u64, less: u64, flagged: u64, clean: u64) -> Option<f64> {
+        let figure = FigureApart {
+            figure: String::new(),
+            flagged_p50: 0,
+            clean_p50: 0,
+            more,
+            less,
+        };
+        clearly(&figure, flagged, clean)
+    }
+
+    #[test]
+    fn only_what_chance_does_not_give_is_clear() {
+        assert_eq!(share(10_000, 0, 100, 100), Some(1.0));
+        assert_eq!(share(0, 5_000, 100, 100), Some(0.25));
+        // One flagged run can lie above all clean ones by chance.
+        assert_eq!(share(1_000, 0, 1, 1_000), None);
+        // Sure, and too little to tell anybody something.
+        assert_eq!(share(60_000_000, 40_000_000, 10_000, 10_000), None);
+        assert_eq!(pairs(0.25), "less than a clean one in 75 % of pairs");
+    }
+}

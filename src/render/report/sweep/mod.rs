@@ -1,0 +1,46 @@
+//! The page of a sweep.
+
+mod apart;
+mod charts;
+mod summary;
+
+use rebound_batch::across::Followed;
+use rebound_sim::results::SweepReport;
+
+use super::{followed, look};
+use crate::render::html::Page;
+pub use summary::verdict;
+
+/// The page, as HTML.
+pub fn page(report: &SweepReport, since: &[Followed]) -> String {
+    let spread = match &report.detail {
+        Some(detail) => [
+            charts::outages(detail),
+            charts::redirects(report, &detail.redirects),
+        ]
+        .into_iter()
+        .collect(),
+        None => charts::without_detail(report),
+    };
+    let body = [
+        summary::heading(report),
+        followed::section(since),
+        charts::verdicts(report),
+        summary::facts(report),
+        summary::findings(report),
+        summary::worst(report),
+        apart::section(report),
+        charts::chains(report),
+        spread,
+    ];
+    let map = report.detail.as_ref().map(|detail| &detail.redirects);
+    Page {
+        title: &summary::title(report),
+        body: body.into_iter().collect(),
+        // What the map's cells hold.
+        data: map.and_then(|map| charts::map_data(report, map)),
+        styles: look::STYLES,
+        scripts: look::SCRIPTS,
+    }
+    .render()
+}

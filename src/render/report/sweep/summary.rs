@@ -1,0 +1,214 @@
+//! A sweep in words and tables: verdicts, figures, findings by check, the worst seeds.
+
+use rebound_sim::results::{SeedList, SweepReport, Verdict};
+
+use crate::render::figures::{
+    bounced_clients, commands, counts, grouped, redirects, share, unconfirmed, writes,
+};
+use crate::render::html::{self, Cell, Markup, Table, command, markup};
+use crate::render::report::replay;
+use crate::render::summary::{Answer, step_count};
+
+/// The window's title.
+pub fn title(report: &SweepReport) -> String {
+    format!(
+        "{} under {}, seeds {}..{}",
+        report.scenario, report.behaviour, report.seeds.from, report.seeds.to
+    )
+}
+
+/// What was swept and how it went.
+pub fn heading(report: &SweepReport) -> Markup {
+    let class = verdict(report).name();
+    let word = if report.verdicts.total() == 0 {
+        "nothing ran"
+    } else {
+        class
+    };
+    let below = markup!(
+        "Sweep: <span class=\"verdict {}\">{}</span>, {} of {} seeds done.",
+        class,
+        word,
+        grouped(report.seeds.done),
+        grouped(asked(report))
+    );
+    let mut html = html::heading(&title(report), &below);
+    let answer = Answer::of_sweep(report);
+    html.push(html::answer(&answer.caveats, &answer.impact));
+    html
+}
+
+/// What the sweep comes to. Any seed that was not run could be flagged.
+pub fn verdict(report: &SweepReport) -> Verdict {
+    let verdicts = &report.verdicts;
+    if verdicts.flagged > 0 {
+        Verdict::Flagged
+    } else if verdicts.inconclusive > 0 || report.seeds.done < asked(report) {
+        Verdict::Inconclusive
+    } else {
+        Verdict::Clean
+    }
+}
+
+/// Seeds that were to be run.
+fn asked(report: &SweepReport) -> u64 {
+    let number = |text: &str| text.parse::<u64>().unwrap_or(0);
+    number(&report.seeds.to).saturating_sub(number(&report.seeds.from))
+}
+
+/// The sums over all runs.
+pub fn facts(report: &SweepReport) -> Markup {
+    let text = |text: String| markup!("{}", text);
+    let code = |text: &str| markup!("<code>{}</code>", text);
+    let mut facts = vec![
+        ("clients", text(bounced_clients(&report.clients))),
+        ("commands", text(commands(&report.commands))),
+        ("writes", text(writes(&report.writes))),
+        ("redirects", text(redirects(&report.hops, &report.bounces))),
+        ("errors", text(counts(&report.errors))),
+        (
+            "connections",
+            markup!("{} opened", grouped(report.connections_opened)),
+        ),
+        ("events", text(grouped(report.events))),
+        ("scenario", code(&report.scenario_hash)),
+        ("model", text(report.model.clone())),
+        ("digest", code(&report.digest)),
+    ];
+    facts.extend(
+        report
+            .steps
+            .iter()
+            .map(|step| ("step", text(step_count(step)))),
+    );
+    if let Some(real) = &report.real_servers {
+        facts.push(("not judged", text(crate::render::figures::not_judged(real))));
+    }
+    if let Some(what) = &report.not_compared {
+        facts.push(("from source", text(unconfirmed(what))));
+    }
+    html::facts(&facts)
+}
+
+/// Findings by check, those in most runs first.
+pub fn findings(report: &SweepReport) -> Markup {
+    let mut checks: Vec<(&String, u64)> = report
+        .findings
+        .iter()
+        .filter(|(_, count)| **count > 0)
+        .map(|(check, _)| {
+            let seeds = report.finding_seeds.get(check).copied();
+            (check, seeds.unwrap_or(0))
+        })
+        .collect();
+    checks.sort_by(|a, b| b.1.cmp(&a.1).then(a.0.cmp(b.0)));
+    if checks.is_empty() {
+        return markup!(
+            "<section>\n<h2>Findings by check</h2>\n<p>No check found anything.</p>\n</section>\n"
+        );
+    }
+    let mut table = Table::new("Findings of each check in all runs")
+        .text("Check")
+        .number("Runs with one")
+        .number("Share")
+        .number("Findings")
+        .text("Causes")
+        .number("First seed")
+        .text("Its story")
+        .sortable();
+    let runs = report.verdicts.total();
+    for (check, seeds) in checks {
+        let found = report.findings.get(check).copied().unwrap_or(0);
+        let causes = report.causes.get(check).into_iter().flatten();
+        let causes: Vec<String> = causes
+            .map(|(cause, swept)| format!("{cause}: {}", grouped(swept.findings)))
+            .collect();
+        let first = report.finding_first.get(check).map_or("", String::as_str);
+        let story = if first.is_empty() {
+            Markup::default()
+        } else {
+            command(&told(report, first))
+        };
+        table.row(vec![
+            Cell::text(check),
+            Cell::number(&grouped(seeds), seeds as f64),
+            Cell::number(&share(seeds, runs), seeds as f64).bar(part(seeds, runs)),
+            Cell::number(&grouped(found), found as f64),
+            Cell::text(&causes.join(", ")),
+            seed_cell(first),
+            Cell::html(story),
+        ]);
+    }
+    markup!(
+        "<section>\n<h2>Findings by check</h2>\n{}</section>\n",
+        table.render()
+    )
+}
+
+/// The seeds with the longest chains, and the lowest flagged and inconclusive ones.
+pub fn worst(report: &SweepReport) -> Markup {
+    let mut section = markup!("<section>\n<h2>Seeds worth a look</h2>\n");
+    if report.worst_seeds.is_empty() {
+        section.push(markup!("<p>No command was redirected in any run.</p>\n"));
+    } else {
+        let mut table = Table::new("The seeds with the longest chains of redirects")
+            .number("Seed")
+            .number("Longest chain")
+            .text("Its story")
+            .sortable();
+        let most = report.worst_seeds.iter().map(|seed| seed.max_chain).max();
+        for seed in &report.worst_seeds {
+            table.row(vec![
+                seed_cell(&seed.seed),
+                Cell::number(&grouped(seed.max_chain), seed.max_chain as f64)
+                    .bar(part(seed.max_chain, most.unwrap_or(0))),
+                Cell::html(command(&told(report, &seed.seed))),
+            ]);
+        }
+        section.push(table.render());
+    }
+    section.push(lowest("flagged", &report.flagged_seeds));
+    section.push(lowest("inconclusive", &report.inconclusive_seeds));
+    section.push(markup!("</section>\n"));
+    section
+}
+
+fn lowest(what: &str, seeds: &SeedList) -> Markup {
+    if seeds.count == 0 {
+        return markup!("<p>No run was {}.</p>\n", what);
+    }
+    let left = seeds.count.saturating_sub(seeds.first.len() as u64);
+    let more = if left > 0 {
+        format!(" and {} more", grouped(left))
+    } else {
+        String::new()
+    };
+    markup!(
+        "<p>Seeds of {} runs, the lowest first: {}{}.</p>\n",
+        what,
+        seeds.first.join(", "),
+        more
+    )
+}
+
+/// The command that tells the story of a seed.
+pub fn told(report: &SweepReport, seed: &str) -> String {
+    replay::line(
+        &report.scenario_path,
+        &report.scenario,
+        seed,
+        &report.behaviour,
+    )
+}
+
+/// Seeds are longer than what a number in a script can hold; for an order that is near enough.
+fn seed_cell(seed: &str) -> Cell {
+    Cell::number(seed, seed.parse::<u64>().unwrap_or(0) as f64)
+}
+
+fn part(part: u64, whole: u64) -> f64 {
+    if whole == 0 {
+        return 0.0;
+    }
+    part as f64 / whole as f64
+}

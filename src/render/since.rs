@@ -1,0 +1,138 @@
+//! What has become of findings since earlier reports, in words.
+
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueEnum};
+use rebound_batch::across::{Course, Followed, Sightings, are_of, follow};
+use rebound_sim::results::SweepReport;
+use rebound_sim::scenario::plain;
+
+use crate::exit::Failure;
+use crate::render::figures::{count, grouped, wrapped};
+use crate::render::report::{Document, Found, find};
+
+/// The options of commands that judge a sweep.
+#[derive(Args, Clone)]
+pub struct Since {
+    /// Label findings as new or known, compared with these JSON sweep results, oldest first
+    #[arg(long, value_name = "FILE")]
+    since: Vec<PathBuf>,
+    /// Exit with 0 despite findings; with =known, only if none is new or regressed
+    #[arg(
+        long,
+        value_name = "WHICH",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "all"
+    )]
+    exit_zero_on_findings: Option<Forgiven>,
+}
+
+/// Findings that are no failure.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
+enum Forgiven {
+    /// All of them.
+    All,
+    /// Those that the last report has, too.
+    Known,
+}
+
+impl Since {
+    /// Whether anything is asked for.
+    pub fn given(&self) -> bool {
+        !self.since.is_empty() || self.exit_zero_on_findings.is_some()
+    }
+
+    /// Reads the earlier reports, which are to be of this scenario.
+    ///
+    /// # Errors
+    /// If one is not, a file has no findings to follow, or there is nothing that could be known.
+    pub fn earlier(&self, scenario: &str) -> Result<Vec<Sightings>, Failure> {
+        if self.exit_zero_on_findings == Some(Forgiven::Known) && self.since.is_empty() {
+            return Err(Failure::usage(
+                "--exit-zero-on-findings=known: expected --since FILE, which says what is known",
+            ));
+        }
+        let earlier = self.since.iter().map(|path| sightings(path));
+        let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
+        are_of(&earlier, scenario)?;
+        Ok(earlier)
+    }
+
+    /// Whether what was found is a failure.
+    pub fn fails(&self, followed: &[Followed]) -> bool {
+        let is_new = |one: &Followed| matches!(one.course, Course::New | Course::Regressed);
+        match self.exit_zero_on_findings {
+            None => true,
+            Some(Forgiven::All) => false,
+            Some(Forgiven::Known) => followed.iter().any(is_new),
+        }
+    }
+}
+
+/// What has become of a sweep's findings; nothing if there is no earlier report.
+pub fn followed(earlier: &[Sightings], report: &SweepReport) -> Vec<Followed> {
+    match earlier {
+        [] => Vec::new(),
+        earlier => follow(earlier, &report.into()),
+    }
+}
+
+fn sightings(path: &Path) -> Result<Sightings, Failure> {
+    match find(path)? {
+        Found::Document(document) => of_document(&document, path),
+        Found::Scenario | Found::Folder => Err(Failure::usage(format!(
+            "{} is no report: expected what `rebound sweep --format json` printed",
+            path.display()
+        ))),
+    }
+}
+
+/// The findings of a report.
+///
+/// # Errors
+/// If it is of something else than a run or a sweep.
+pub fn of_document(document: &Document, path: &Path) -> Result<Sightings, Failure> {
+    match document {
+        Document::Run(run) => Ok((&run.report).into()),
+        Document::Sweep(report) => Ok((&**report).into()),
+        Document::Beside(_) | Document::Compare(_) | Document::Check(_) => {
+            Err(Failure::usage(format!(
+                "{} is a report of `rebound {}`: findings are followed through runs and sweeps",
+                path.display(),
+                document.kind().name()
+            )))
+        }
+    }
+}
+
+/// How often a finding is there or was, in words.
+pub fn how_often(one: &Followed) -> String {
+    let seen = &one.seen;
+    let share = format!("{} of {}", grouped(seen.runs), count(seen.of, "run"));
+    match one.missed_by_chance() {
+        None => format!("{share}, first seed {}", seen.seed),
+        Some(missed) if missed < 1.0 => format!("was in {share}"),
+        Some(missed) => {
+            format!("was in {share}, and would be missed by chance {missed:.0} % of the time")
+        }
+    }
+}
+
+/// A finding and how often it is there, on one line.
+pub fn line(one: &Followed) -> String {
+    plain(&format!("{}: {}", one.same, how_often(one)))
+}
+
+/// All findings, for a terminal.
+pub fn text(followed: &[Followed]) -> String {
+    if followed.is_empty() {
+        return String::new();
+    }
+    let mut text = "\n  since the last report\n".to_owned();
+    for one in followed {
+        let told = wrapped(&line(one), "               ");
+        text.push_str(&format!("    {:<11}{}\n", one.course.name(), told.trim()));
+    }
+    text
+}

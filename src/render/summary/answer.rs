@@ -1,0 +1,314 @@
+//! The sentences that open the text and the page of a run or a sweep.
+
+use std::collections::BTreeMap;
+
+use rebound_sim::real::RealServersReport;
+use rebound_sim::results::{
+    BudgetStop, Cause, CheckId, Clients, Commands, Finding, GroupReport, RunReport, StepOutcome,
+    StepReport, StepSummary, SweepReport, Writes,
+};
+
+use crate::render::figures::{count, counts, grouped, share, short_span};
+
+/// The most steps that an answer explains. It counts the others.
+const EXPLAINED_STEPS: usize = 2;
+
+/// The answer of a run or a sweep.
+pub struct Answer {
+    /// Paragraphs on requested events that did not happen, the most serious first.
+    pub caveats: Vec<String>,
+    /// The effect on the application.
+    pub impact: String,
+}
+
+impl Answer {
+    pub fn of_run(report: &RunReport) -> Answer {
+        let mut caveats = Vec::new();
+        if let Some(stop) = &report.stopped {
+            caveats.push(format!("The run is incomplete: it {}", stopped(stop)));
+        } else {
+            let findings = report.findings.iter();
+            let mut undecided = findings.filter(|it| it.check == CheckId::BudgetExceeded);
+            caveats.extend(
+                undecided
+                    .next()
+                    .map(|it| format!("The result is incomplete. {}", it.why)),
+            );
+        }
+        caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
+        let totals = Totals {
+            clients: &report.clients,
+            commands: &report.commands,
+            writes: &report.writes,
+            errors: &report.errors,
+            groups: &report.groups,
+            findings: &report.findings_total,
+            max_chain: report.hops.max_chain,
+            longest_chain: report.findings.iter().max_by_key(|it| it.chain.len()),
+            checks_off: &report.checks_off,
+            real_servers: report.real_servers.as_ref(),
+            is_complete: report.stopped.is_none(),
+        };
+        Answer {
+            caveats,
+            impact: totals.impact(),
+        }
+    }
+
+    pub fn of_sweep(report: &SweepReport) -> Answer {
+        let runs = report.verdicts.total();
+        let mut caveats = Vec::new();
+        if let Some(stop) = &report.stopped {
+            let causes = report.causes.get(CheckId::BudgetExceeded.name());
+            let cause = causes.and_then(|causes| causes.get(Cause::Stopped.name()));
+            let incomplete = cause.map_or(0, |cause| cause.runs);
+            caveats.push(format!(
+                "{} of {} {} incomplete: the shortest {}",
+                grouped(incomplete),
+                count(runs, "run"),
+                were(incomplete),
+                stopped(stop)
+            ));
+        }
+        let mut steps: Vec<&StepSummary> = report.steps.iter().filter(|it| it.failed > 0).collect();
+        steps.sort_by_key(|step| std::cmp::Reverse(step.failed));
+        // A step that was never applied matters even if the scenario interrupts it on purpose.
+        steps.extend(
+            report
+                .steps
+                .iter()
+                .filter(|it| it.failed == 0 && it.applied == 0),
+        );
+        caveats.extend(steps.iter().take(EXPLAINED_STEPS).map(|it| step_count(it)));
+        let totals = Totals {
+            clients: &report.clients,
+            commands: &report.commands,
+            writes: &report.writes,
+            errors: &report.errors,
+            groups: &report.groups,
+            findings: &report.findings,
+            max_chain: report.hops.max_chain,
+            longest_chain: None,
+            checks_off: &report.checks_off,
+            real_servers: report.real_servers.as_ref(),
+            is_complete: report.stopped.is_none(),
+        };
+        let flagged = report.verdicts.flagged;
+        let impact = match (runs, flagged) {
+            (0, _) => "No seed was run.".to_owned(),
+            (_, 0) => format!("In {}: {}", count(runs, "run"), totals.impact()),
+            (_, _) => format!(
+                "{} of {} {} flagged ({}). Over all runs: {}",
+                grouped(flagged),
+                count(runs, "run"),
+                were(flagged),
+                share(flagged, runs),
+                totals.impact()
+            ),
+        };
+        Answer { caveats, impact }
+    }
+
+    /// Returns all paragraphs in the order in which they are read.
+    pub fn paragraphs(&self) -> impl Iterator<Item = &str> {
+        self.caveats
+            .iter()
+            .chain([&self.impact])
+            .map(String::as_str)
+    }
+}
+
+fn were(count: u64) -> &'static str {
+    if count == 1 { "was" } else { "were" }
+}
+
+/// Says how far a run got and which setting to raise, as the rest of a sentence about the run.
+fn stopped(stop: &BudgetStop) -> String {
+    let (at, planned) = (short_span(stop.at_ns), short_span(stop.planned_ns));
+    let progress = if stop.at_ns < stop.planned_ns {
+        format!("stopped at {at} of {planned}")
+    } else {
+        format!("stopped at {at}, with commands still open")
+    };
+    format!(
+        "{progress}. Raise {} (now {}) or reduce the load. The figures cover only the part that ran.",
+        stop.setting,
+        grouped(stop.limit)
+    )
+}
+
+fn run_steps(steps: &[StepReport], was_stopped: bool) -> Vec<String> {
+    let is_cut_off = |step: &&StepReport| was_stopped && step.outcome == StepOutcome::NotReached;
+    let missed = steps
+        .iter()
+        .filter(|step| step.outcome != StepOutcome::Applied);
+    let (cut_off, mut missed): (Vec<&StepReport>, Vec<&StepReport>) = missed.partition(is_cut_off);
+    missed.sort_by_key(|step| (!step.failed(), step.may_fail));
+    let explain = |step: &&StepReport| {
+        let what = if step.outcome == StepOutcome::Interrupted {
+            "was interrupted"
+        } else if step.may_fail {
+            "did not take effect, which \"may_fail\" allows"
+        } else {
+            "did not take effect"
+        };
+        let reason = step.reason.as_deref().unwrap_or_default();
+        format!("{} {what}. {reason}", step_name(step.index, &step.action))
+    };
+    let mut paragraphs: Vec<String> = missed.iter().take(EXPLAINED_STEPS).map(explain).collect();
+    let unexplained = missed.len().saturating_sub(EXPLAINED_STEPS) as u64;
+    if unexplained > 0 {
+        paragraphs.push(format!(
+            "{} did not take effect.",
+            count(unexplained, "more step")
+        ));
+    }
+    if !cut_off.is_empty() {
+        let (some, all) = (cut_off.len() as u64, count(steps.len() as u64, "step"));
+        paragraphs.push(format!("{some} of {all} {} not reached.", were(some)));
+    }
+    paragraphs
+}
+
+fn step_name(index: usize, action: &str) -> String {
+    const LONGEST: usize = 60;
+    match action.char_indices().nth(LONGEST) {
+        Some((end, _)) => format!("Step timeline[{index}] ({}…)", &action[..end]),
+        None => format!("Step timeline[{index}] ({action})"),
+    }
+}
+
+/// Says in how many seeds a step took effect, and why it did not in one of the others.
+pub fn step_count(step: &StepSummary) -> String {
+    let example = step.example.as_ref();
+    format!(
+        "{} took effect in {} of {}.{}",
+        step_name(step.index, &step.action),
+        grouped(step.applied),
+        count(step.runs, "seed"),
+        example.map_or(String::new(), |it| format!(
+            " Seed {}: {}",
+            it.seed, it.reason
+        ))
+    )
+}
+
+/// The figures that a run and a sweep have in common.
+struct Totals<'a> {
+    clients: &'a Clients,
+    commands: &'a Commands,
+    writes: &'a Writes,
+    errors: &'a BTreeMap<String, u64>,
+    groups: &'a [GroupReport],
+    findings: &'a BTreeMap<String, u64>,
+    max_chain: u64,
+    /// The finding with the most redirects.
+    longest_chain: Option<&'a Finding>,
+    checks_off: &'a [CheckId],
+    real_servers: Option<&'a RealServersReport>,
+    is_complete: bool,
+}
+
+impl Totals<'_> {
+    fn impact(&self) -> String {
+        if self.clients.total == 0 {
+            return "The scenario has no clients, so only the servers were checked.".to_owned();
+        }
+        if self.commands.issued == 0 {
+            return "The clients issued no commands.".to_owned();
+        }
+        let found = |check: CheckId| self.findings.get(check.name()).copied().unwrap_or(0);
+        let counted = |number: u64, thing: &str, rest: &str| {
+            (number > 0).then(|| format!("{} {rest}.", count(number, thing)))
+        };
+        let passive = |number: u64, thing: &str, rest: &str| {
+            counted(number, thing, &format!("{} {rest}", were(number)))
+        };
+        let failed = format!("failed ({})", counts(self.errors));
+        let sentences = [
+            passive(self.writes.lost, "acknowledged write", "lost"),
+            passive(self.writes.duplicated, "write", "executed twice"),
+            self.bounced(),
+            counted(self.commands.failed, "command", &failed),
+            counted(self.commands.unfinished, "command", "never finished")
+                .filter(|_| self.is_complete),
+            counted(
+                found(CheckId::LostMessage),
+                "subscription",
+                "missed messages",
+            ),
+            counted(found(CheckId::StaleRead), "read", "returned stale data"),
+            passive(found(CheckId::Linearizability), "key", "not linearizable"),
+        ];
+        let mut sentences: Vec<String> = sentences.into_iter().flatten().collect();
+        if sentences.is_empty() {
+            sentences.extend(passive(
+                self.commands.served,
+                "command",
+                "served without an error",
+            ));
+        }
+        sentences.extend(self.outage());
+        if self.checks_off.contains(&CheckId::LostWrite) {
+            sentences.push("The check for lost writes is off.".to_owned());
+        } else if (self.real_servers)
+            .is_some_and(|real| real.not_judged.contains(&CheckId::LostWrite))
+        {
+            sentences.push("Lost writes cannot be judged.".to_owned());
+        } else if self.writes.lost == 0 && self.is_complete {
+            sentences.push("No writes lost.".to_owned());
+        }
+        sentences.join(" ")
+    }
+
+    fn bounced(&self) -> Option<String> {
+        let Clients { flagged, total } = *self.clients;
+        if flagged == 0 {
+            return None;
+        }
+        let chain = self.longest_chain.map_or(&[][..], |finding| &finding.chain);
+        let mut nodes: Vec<&str> = Vec::new();
+        for hop in chain {
+            if !nodes.contains(&hop.what.node.as_str()) {
+                nodes.push(&hop.what.node);
+            }
+        }
+        let place = match (nodes.split_last(), chain) {
+            (Some((last, others @ [_, ..])), [first, .., latest]) => format!(
+                " between {} and {last} for {}",
+                others.join(", "),
+                short_span(latest.at_ns.saturating_sub(first.at_ns))
+            ),
+            (_, _) => String::new(),
+        };
+        Some(format!(
+            "{} of {} {} bounced{place} (up to {} for one command).",
+            grouped(flagged),
+            count(total, "client"),
+            were(flagged),
+            count(self.max_chain, "redirect")
+        ))
+    }
+
+    fn outage(&self) -> Option<String> {
+        let longest = |of: fn(&GroupReport) -> u64| self.groups.iter().map(of).max().unwrap_or(0);
+        let writes = longest(|group| group.writes.longest_outage_ns);
+        let reads = longest(|group| group.reads.longest_outage_ns);
+        match (writes, reads) {
+            (0, 0) => None,
+            (_, 0) => Some(format!(
+                "Writes were unavailable for up to {}.",
+                short_span(writes)
+            )),
+            (0, _) => Some(format!(
+                "Reads were unavailable for up to {}.",
+                short_span(reads)
+            )),
+            (_, _) => Some(format!(
+                "Writes were unavailable for up to {}, reads for up to {}.",
+                short_span(writes),
+                short_span(reads)
+            )),
+        }
+    }
+}

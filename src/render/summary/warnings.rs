@@ -1,0 +1,230 @@
+//! Warnings about valid scenarios that probably do not simulate what their author meant.
+
+use rebound_sim::client::{Preset, preset};
+use rebound_sim::results::{GroupReport, Writes};
+use rebound_sim::scenario::{Action, ClientGroup, Plan};
+use rebound_sim::valkey::{Behaviour, Command};
+use serde_json::Value;
+
+use crate::output::{Output, Style};
+use crate::render::figures::count;
+use crate::render::summary::paragraph;
+
+/// The versions that a command simulates.
+#[derive(Copy, Clone)]
+pub struct Versions<'a> {
+    /// The behaviours that the runs use.
+    pub simulated: &'a [&'static Behaviour],
+    /// Their names on the command line. Empty if the scenario chose the behaviour.
+    pub requested: &'a [String],
+}
+
+/// Returns the warnings that follow from the scenario alone.
+pub fn of_scenario(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
+    let mut warnings: Vec<String> = ignored_sentinels(plan).collect();
+    // Real servers have their own versions, whatever the scenario names.
+    if versions.simulated.iter().all(|it| it.binaries().is_some()) {
+        return warnings;
+    }
+    warnings.extend(default_version(plan, versions));
+    warnings.extend(sentinel_version(plan, versions));
+    warnings.extend(substituted_versions(plan, versions));
+    warnings
+}
+
+/// Returns a warning for each preset whose unverified values may have shaped the result.
+pub fn of_result(plan: &Plan, groups: &[GroupReport], writes: &Writes) -> Vec<String> {
+    let mut warnings: Vec<String> = Vec::new();
+    for (index, report) in groups.iter().enumerate() {
+        let Some(preset) = preset_of(plan, index) else {
+            continue;
+        };
+        let written = &plan.written["clients"][index]["policy"];
+        let is_overridden = |name: &str| {
+            written
+                .pointer(&format!("/{}", name.replace('.', "/")))
+                .is_some()
+        };
+        let used = used_parameters(plan, report, writes);
+        let mut names = preset.not_looked_up();
+        names.retain(|name| used.contains(&name.as_str()) && !is_overridden(name));
+        let warning = format!(
+            "The result may depend on {} of the preset \"{preset}\" that nobody looked up in the \
+             library: {}. Compare `rebound policies {preset}` with your client, and override them \
+             in \"policy\".",
+            count(names.len() as u64, "value"),
+            names.join(", "),
+            preset = preset.name,
+        );
+        if !names.is_empty() && !warnings.contains(&warning) {
+            warnings.push(warning);
+        }
+    }
+    warnings
+}
+
+/// Formats one warning for a terminal.
+pub fn text(out: &Output, warning: &str) -> String {
+    const LABEL: &str = "warning:";
+    let text = paragraph(&format!("{LABEL} {warning}"), "");
+    text.replacen(LABEL, &out.paint(Style::Doubtful, LABEL), 1)
+}
+
+/// Returns the preset of a simulated group of clients.
+fn preset_of(plan: &Plan, group: usize) -> Option<&'static Preset> {
+    if plan.visit.is_some() {
+        return None;
+    }
+    let written = &plan.written["clients"][group]["policy"];
+    let default = if plan.cluster.is_some() {
+        "valkey-go-cluster"
+    } else {
+        "valkey-go"
+    };
+    preset(
+        written
+            .as_str()
+            .or(written["preset"].as_str())
+            .unwrap_or(default),
+    )
+}
+
+fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
+    // A client that connects to a name follows a failover if the scenario moves the name.
+    let starts_at_node = |group: &ClientGroup| {
+        group
+            .start
+            .iter()
+            .all(|it| plan.addresses.node(*it).is_some())
+    };
+    let groups = plan.groups.iter().enumerate();
+    groups.filter_map(move |(index, group)| {
+        if plan.sentinel.is_none() || group.policy.sentinel.is_some() || !starts_at_node(group) {
+            return None;
+        }
+        let name = preset_of(plan, index)?.name;
+        let fix = preset(&format!("{name}-sentinel")).map_or("sentinel-aware", |it| it.name);
+        Some(format!(
+            "The clients \"{}\" use the preset \"{name}\", which never asks the Sentinels for the \
+             primary. If your application does, set \"policy\": \"{fix}\".",
+            group.name
+        ))
+    })
+}
+
+fn default_version(plan: &Plan, versions: Versions<'_>) -> Option<String> {
+    let is_default = plan.written["behaviour"].is_null()
+        && versions.requested.is_empty()
+        && versions.simulated == [plan.behaviour]
+        && plan.nodes.iter().any(|node| node.behaviour.is_none());
+    is_default.then(|| {
+        format!(
+            "The scenario names no version, so it ran as {}, a release candidate with a known \
+             failover bug. Set \"behaviour\" to your version, such as \"8.1\".",
+            plan.behaviour.name
+        )
+    })
+}
+
+fn sentinel_version(plan: &Plan, versions: Versions<'_>) -> Option<String> {
+    if plan.sentinel.is_none() || !plan.written["sentinel"]["version"].is_null() {
+        return None;
+    }
+    let own = plan.nodes.iter().filter_map(|node| node.behaviour);
+    let mut servers = versions
+        .simulated
+        .iter()
+        .copied()
+        .chain(own)
+        .map(|it| it.base.name());
+    let older = servers.find(|name| major(name).is_some_and(|major| major < 9))?;
+    Some(format!(
+        "The Sentinels ran as 9.0, the default, and the servers as {older}. Set \
+         \"sentinel\": {{\"version\": \"8.1\"}} for Sentinels up to 8.1, which have no COORDINATED \
+         failover, or \"9.0\" to confirm."
+    ))
+}
+
+fn major(version: &str) -> Option<u32> {
+    version.split('.').next()?.parse().ok()
+}
+
+fn substituted_versions(plan: &Plan, versions: Versions<'_>) -> Vec<String> {
+    let own = plan.written["behaviour"].as_str();
+    let own =
+        own.filter(|_| versions.requested.is_empty() && versions.simulated == [plan.behaviour]);
+    let nodes = plan.written["nodes"]
+        .as_array()
+        .map_or(&[][..], Vec::as_slice);
+    let of_nodes = nodes
+        .iter()
+        .filter_map(|node: &Value| node["behaviour"].as_str());
+    let requested = versions.requested.iter().map(|name| name.trim());
+    let mut warnings = Vec::new();
+    for name in requested.chain(own).chain(of_nodes) {
+        let version = name.split(['+', ' ']).next().unwrap_or(name);
+        let Some(simulated) = Behaviour::named(version).map(|it| it.base.name()) else {
+            continue;
+        };
+        // `8.1` stands for all of its patch releases, and `7.2` asks for no particular one.
+        let contains = |series: &str, release: &str| {
+            let patch = release.strip_prefix(series);
+            patch.is_some_and(|patch| patch.is_empty() || patch.starts_with('.'))
+        };
+        if major(version).is_none() || contains(simulated, version) || contains(version, simulated)
+        {
+            continue;
+        }
+        let warning = format!(
+            "Version {version} is simulated as {simulated}, so differences between them are not \
+             modelled. Name \"{simulated}\" to confirm; `rebound behaviours` lists all versions."
+        );
+        if !warnings.contains(&warning) {
+            warnings.push(warning);
+        }
+    }
+    warnings
+}
+
+/// Returns the policy parameters that decide how a client handles what this group experienced.
+fn used_parameters(plan: &Plan, group: &GroupReport, writes: &Writes) -> Vec<&'static str> {
+    const RECONNECTING: &[&str] = &["on_disconnect", "dial_attempts", "dial_backoff"];
+    let mut used = Vec::new();
+    for code in group.errors.keys() {
+        used.extend_from_slice(match code.as_str() {
+            "READONLY" => &["on_readonly"],
+            "NOREPLICAS" => &["on_noreplicas"],
+            "LOADING" => &["on_loading", "on_transient"],
+            "MASTERDOWN" => &["on_masterdown", "on_transient"],
+            "UNBLOCKED" => &["on_transient"],
+            "CLUSTERDOWN" => &["cluster.on_clusterdown"],
+            "TRYAGAIN" => &["cluster.on_tryagain"],
+            "REDIRECT" => &["max_redirects", "redirect_deadline"],
+            "TIMEOUT" => &["command_timeout", "on_timeout", "timeout_resends"],
+            "DISCONNECTED" => &["on_disconnect", "timeout_resends"],
+            "UNREACHABLE" => &["dial_attempts", "dial_timeout", "unsent_timeout"],
+            _ => &[],
+        });
+    }
+    let had_outage = group.reads.clients_with_outage + group.writes.clients_with_outage > 0;
+    if had_outage && writes.duplicated > 0 {
+        used.extend(["on_timeout", "timeout_resends"]);
+    }
+    if had_outage && ends_connections(plan) {
+        used.extend(RECONNECTING);
+    }
+    used
+}
+
+/// Returns whether the scenario stops a server or resets connections.
+fn ends_connections(plan: &Plan) -> bool {
+    let steps = plan.timeline.iter().map(|step| &step.action);
+    let mut actions = steps.chain(plan.faults.specs.iter().map(|fault| &fault.action));
+    actions.any(|action| {
+        let mut commands = action.commands().iter();
+        matches!(
+            action,
+            Action::Crash(..) | Action::HostDown(..) | Action::Reset(_)
+        ) || commands.any(|command| matches!(command, Command::Shutdown(_)))
+    })
+}
