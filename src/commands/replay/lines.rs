@@ -71,7 +71,7 @@ pub(super) fn append_json(line: &StoryLine, json: &mut String) {
     }
     json.push_str(r#","command":"#);
     json.push_str(command.map_or("null", |number| digits.format(number)));
-    if bounce {
+    if *bounce {
         json.push_str(r#","bounce":true,"words":"#)
     } else {
         json.push_str(r#","bounce":false,"words":"#)

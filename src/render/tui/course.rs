@@ -232,7 +232,7 @@ pub fn line(
         before = *phase;
     }
     for (at, begins) in &course.faults {
-        if begins {
+        if *begins {
             cells.mark(*at, "x", Tone::Strong, Shift::Left)
         } else {
             cells.mark(*at, "o", Tone::Strong, Shift::Right)

@@ -3,8 +3,8 @@
 use crate::world::steps::{Problem, Process};
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
-    Action, Condition, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage,
-    WhichSentinel, nearest, quoted,
+    Action, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage, WhichSentinel,
+    nearest, quoted,
 };
 use rebound_server::sentinel::{Party, SentinelCommand, Way};
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
