@@ -42,7 +42,7 @@ impl Moment<'_> {
             policy_stream: tools.stream,
             next_write: &mut caller.next_write,
             addresses: &self.setting.plan.addresses,
-            topologies: &tools.topologies,
+            topologies: &tools.payloads.topologies,
             effects: &mut tools.client_effects,
         };
         caller

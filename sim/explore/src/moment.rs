@@ -6,8 +6,8 @@ use rebound_engine::{Calm, Chooser, Duration, Schedule, StreamId, Time, Unnamed}
 use rebound_net::{Closing, ConnectFailure, HostId};
 use rebound_sim::client;
 use rebound_sim::valkey::{
-    AddressBook, Chance, Clock, Command, ConnSlot, Effect, ElementLog, Input, Message, NodeId,
-    Packets, ParticularsLog, Request, Server, Start, Tag, Topologies, Turn,
+    AddressBook, Chance, Clock, Command, ConnSlot, Effect, Input, Message, NodeId, Payloads,
+    Request, Server, Start, Tag, Turn,
 };
 
 use crate::setting::{Setting, Sure};
@@ -19,10 +19,7 @@ use crate::wire::{Carried, Opener, Way, Wire, WireState};
 pub(crate) struct Tools {
     pub chooser: Chooser,
     pub stream: StreamId,
-    elements: ElementLog,
-    packets: Packets,
-    pub topologies: Topologies,
-    particulars: ParticularsLog,
+    pub payloads: Payloads,
     node_effects: Vec<Effect>,
     pub client_effects: Vec<client::Effect>,
     parts: Parts,
@@ -40,10 +37,7 @@ impl Default for Tools {
         Tools {
             chooser,
             stream,
-            elements: ElementLog::default(),
-            packets: Packets::default(),
-            topologies: Topologies::default(),
-            particulars: ParticularsLog::default(),
+            payloads: Payloads::default(),
             node_effects: Vec::new(),
             client_effects: Vec::new(),
             parts: Parts::default(),
@@ -221,21 +215,18 @@ impl<'m> Moment<'m> {
     fn with_turn(&mut self, node: NodeId, act: impl FnOnce(&mut Server, &mut Turn<'_>)) {
         let Process { server, config } = self.state.nodes[usize::from(node.0)].process.change();
         let tools = &mut *self.tools;
-        let mut turn = Turn {
-            now: self.state.now,
-            pops_until: self.state.until,
+        let mut chance = NoChance;
+        let mut turn = tools.payloads.turn(
+            self.state.now,
             config,
-            behaviour: self.setting.behaviours[usize::from(node.0)],
-            addresses: &self.setting.plan.addresses,
-            snapshots: self.state.snapshots.change(),
-            elements: &mut tools.elements,
-            packets: &mut tools.packets,
-            topologies: &mut tools.topologies,
-            particulars: &mut tools.particulars,
-            chance: &mut NoChance,
-            module: None,
-            effects: &mut tools.node_effects,
-        };
+            self.setting.behaviours[usize::from(node.0)],
+            &self.setting.plan.addresses,
+            &mut chance,
+            &mut tools.node_effects,
+        );
+        turn.pops_until = self.state.until;
+        // A snapshot in transit is part of the state that the search branches on.
+        turn.snapshots = self.state.snapshots.change();
         act(server, &mut turn);
     }
 

@@ -13,9 +13,9 @@ pub use wire::{Passed, WireEvent};
 
 use rebound_engine::{Calm, Duration, Time};
 use rebound_sim::valkey::{
-    Addr, AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, ElementLog,
-    FailoverState, Input, Message, NodeId, Note, Packets, ParticularsLog, Reply, Request, Server,
-    Snapshots, Start, Tag, Topologies, Turn, WriteId,
+    Addr, AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, FailoverState,
+    Input, Message, NodeId, Note, Payloads, Reply, Request, Server, Start, Tag, Topologies, Turn,
+    WriteId,
 };
 
 /// The primary, to begin with.
@@ -59,12 +59,9 @@ pub struct Bench {
     /// [`Bench::news`].
     news: Vec<Client>,
     addresses: AddressBook,
-    snapshots: Snapshots,
-    elements: ElementLog,
-    packets: Packets,
+    payloads: Payloads,
     /// What nodes have answered to `CLUSTER SLOTS`.
     pub topologies: Topologies,
-    particulars: ParticularsLog,
     chance: Dice,
     bus: bus::Bus,
     /// Which directed pairs (opener, accepter) are held, and in which direction.
@@ -164,11 +161,8 @@ impl Bench {
             by_slot: BTreeMap::new(),
             news: Vec::new(),
             addresses,
-            snapshots: Snapshots::default(),
-            elements: ElementLog::default(),
-            packets: Packets::default(),
+            payloads: Payloads::default(),
             topologies: Topologies::default(),
-            particulars: ParticularsLog::default(),
             chance: Dice(1),
             bus: bus::Bus::default(),
             held: Vec::new(),
@@ -246,21 +240,16 @@ impl Bench {
     ) {
         let mut effects = Vec::new();
         let place = &mut self.nodes[usize::from(node.0)];
-        let mut turn = Turn {
-            now: self.now,
-            pops_until: Time::NEVER,
-            config: &mut place.config,
-            behaviour: place.behaviour,
-            addresses: &self.addresses,
-            snapshots: &mut self.snapshots,
-            elements: &mut self.elements,
-            packets: &mut self.packets,
-            topologies: &mut self.topologies,
-            particulars: &mut self.particulars,
-            chance: &mut self.chance,
-            module: None,
-            effects: &mut effects,
-        };
+        let mut turn = self.payloads.turn(
+            self.now,
+            &mut place.config,
+            place.behaviour,
+            &self.addresses,
+            &mut self.chance,
+            &mut effects,
+        );
+        // This table is a public field of the bench.
+        turn.topologies = &mut self.topologies;
         act(&mut place.server, &mut turn, place.primary);
         for effect in effects {
             self.apply(node, effect);

@@ -3,8 +3,8 @@
 use rebound_engine::{Calm, Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::{
-    AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, ElementLog, Input,
-    NodeId, Packets, ParticularsLog, Request, Server, Snapshots, Start, Tag, Topologies, Turn,
+    AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, Input, NodeId,
+    Payloads, Request, Server, Start, Tag, Turn,
 };
 
 pub const OLD: NodeId = NodeId(0);
@@ -27,11 +27,7 @@ impl Chance for First {
 pub struct Machine {
     config: Config,
     addresses: AddressBook,
-    snapshots: Snapshots,
-    elements: ElementLog,
-    packets: Packets,
-    topologies: Topologies,
-    particulars: ParticularsLog,
+    payloads: Payloads,
     effects: Vec<Effect>,
 }
 
@@ -80,20 +76,13 @@ impl Machine {
 
     /// Lets a server do something with all of it, always at the same instant.
     fn with_turn(&mut self, act: impl FnOnce(&mut Turn<'_>)) {
-        act(&mut Turn {
-            now: Time::ZERO,
-            pops_until: Time::NEVER,
-            config: &mut self.config,
-            behaviour: behaviour(),
-            addresses: &self.addresses,
-            snapshots: &mut self.snapshots,
-            elements: &mut self.elements,
-            packets: &mut self.packets,
-            topologies: &mut self.topologies,
-            particulars: &mut self.particulars,
-            chance: &mut First,
-            module: None,
-            effects: &mut self.effects,
-        });
+        act(&mut self.payloads.turn(
+            Time::ZERO,
+            &mut self.config,
+            behaviour(),
+            &self.addresses,
+            &mut First,
+            &mut self.effects,
+        ));
     }
 }

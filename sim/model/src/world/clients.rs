@@ -76,7 +76,7 @@ impl Session<'_> {
             policy_stream: port.streams.policy,
             next_write: &mut state.next_write,
             addresses: &state.plan.addresses,
-            topologies: &state.topologies,
+            topologies: &state.payloads.topologies,
             effects: &mut state.client_effects,
         };
         let Some(step) = port
@@ -86,7 +86,7 @@ impl Session<'_> {
             return self.apply_client_effects(id, agenda);
         };
         let (recorder, sink) = (&mut state.recorder, &mut self.sink);
-        recorder.note_elements(sink, now, (id, &step.note), &state.elements);
+        recorder.note_elements(sink, now, (id, &step.note), &state.payloads.elements);
         recorder.note_of_client(sink, now, id, &step.note);
         if let Some((slot, request)) = step.send {
             self.client_sends(id, slot, request, agenda);
@@ -131,7 +131,12 @@ impl Session<'_> {
                 &Effect::WakeAt(at) => agenda.schedule(at, Event::ClientWake(id).into()),
                 Effect::Note(note) => {
                     let recorder = &mut state.recorder;
-                    recorder.note_elements(&mut self.sink, now, (id, note), &state.elements);
+                    recorder.note_elements(
+                        &mut self.sink,
+                        now,
+                        (id, note),
+                        &state.payloads.elements,
+                    );
                     recorder.note_of_client(&mut self.sink, now, id, note);
                 }
             }

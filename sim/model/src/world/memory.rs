@@ -13,11 +13,7 @@ impl State {
             + Plan::memory_of_commands(self.recorder.tally.open_commands())
             + self.net.memory()
             + of_nodes
-            + self.snapshots.memory()
-            + self.elements.memory()
-            + self.packets.memory()
-            + self.topologies.memory()
-            + self.particulars.memory()
+            + self.payloads.memory()
             + self.hellos.memory()
             + self.recorder.checks.memory()
     }

@@ -48,10 +48,7 @@ use rebound_engine::{Agenda, Chooser, Phase, StreamId, Time};
 use rebound_net::{ConnId, HostId, NetEvent, Network, Side};
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{self as sentinel_model, Hellos, SentinelId};
-use rebound_server::valkey::{
-    self, Behaviour, ElementLog, Message, NodeId, Packets, ParticularsLog, Snapshots, Topologies,
-    WriteId,
-};
+use rebound_server::valkey::{self, Behaviour, Message, NodeId, Payloads, WriteId};
 
 /// The agenda of a run.
 pub(crate) type Pending = Agenda<Packed>;
@@ -73,11 +70,7 @@ pub(crate) struct State {
     hellos: Hellos,
     /// The Sentinel that was elected last.
     leader: Option<SentinelId>,
-    snapshots: Snapshots,
-    elements: ElementLog,
-    packets: Packets,
-    topologies: Topologies,
-    particulars: ParticularsLog,
+    payloads: Payloads,
     next_write: WriteId,
     waiting: Vec<Waiting>,
     active: Vec<Active>,

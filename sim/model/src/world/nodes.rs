@@ -210,32 +210,15 @@ impl Session<'_> {
         let listens = self.node(id).refusing == 0;
         self.state.net.listen(host, listens);
         self.listen_on_bus(id, true);
-        let state = &mut *self.state;
-        let node = &mut state.nodes[usize::from(id.0)];
+        let node = self.node(id);
         node.alive = true;
         node.busy_until = now;
         node.handover = None;
         node.operator.clear();
         node.slots.clear();
         node.slots.push(None);
-        let before = state.node_effects.len();
-        let mut chance = NodeChance::of(node, &mut agenda.chooser);
-        let mut turn = Turn {
-            now,
-            pops_until: state.plan.limits.load_until,
-            config: &mut node.config,
-            behaviour: node.behaviour,
-            addresses: &state.plan.addresses,
-            snapshots: &mut state.snapshots,
-            elements: &mut state.elements,
-            packets: &mut state.packets,
-            topologies: &mut state.topologies,
-            particulars: &mut state.particulars,
-            chance: &mut chance,
-            module: self.guests.as_mut().map(GuestPort::module),
-            effects: &mut state.node_effects,
-        };
-        node.server.boot(primary, start, &mut turn);
+        let before = self.state.node_effects.len();
+        self.with_turn(id, agenda, |server, turn| server.boot(primary, start, turn));
         self.apply_effects(id, before, now, agenda);
         self.arm(id, agenda);
     }
@@ -311,40 +294,51 @@ impl Session<'_> {
         }
     }
 
+    /// Calls `act` with a node's server and its [`Turn`]. Effects are appended to `node_effects`.
+    #[inline(always)]
+    fn with_turn<R>(
+        &mut self,
+        id: NodeId,
+        agenda: &mut Pending,
+        act: impl FnOnce(&mut Server, &mut Turn<'_>) -> R,
+    ) -> R {
+        let now = agenda.now();
+        let state = &mut *self.state;
+        let node = &mut state.nodes[usize::from(id.0)];
+        let mut chance = NodeChance::of(node, &mut agenda.chooser);
+        let mut turn = state.payloads.turn(
+            now,
+            &mut node.config,
+            node.behaviour,
+            &state.plan.addresses,
+            &mut chance,
+            &mut state.node_effects,
+        );
+        turn.pops_until = state.plan.limits.load_until;
+        turn.module = self.guests.as_mut().map(GuestPort::module);
+        act(&mut node.server, &mut turn)
+    }
+
     /// One turn of a server's event loop. It is decided at once and takes its time; its output
     /// leaves at its end, as `beforeSleep` has it.
     #[inline(never)]
     fn run_turn(&mut self, id: NodeId, agenda: &mut Pending) {
         let now = agenda.now();
-        let state = &mut *self.state;
-        let node = &mut state.nodes[usize::from(id.0)];
+        let node = self.node(id);
         assert!(
             node.alive && node.stopped == 0 && node.busy_until <= now,
             "a process that is dead, stopped or busy has no turn"
         );
-        let before = state.node_effects.len();
-        let mut chance = NodeChance::of(node, &mut agenda.chooser);
-        let mut turn = Turn {
-            now,
-            pops_until: state.plan.limits.load_until,
-            config: &mut node.config,
-            behaviour: node.behaviour,
-            addresses: &state.plan.addresses,
-            snapshots: &mut state.snapshots,
-            elements: &mut state.elements,
-            packets: &mut state.packets,
-            topologies: &mut state.topologies,
-            particulars: &mut state.particulars,
-            chance: &mut chance,
-            module: self.guests.as_mut().map(GuestPort::module),
-            effects: &mut state.node_effects,
-        };
         let interrupted = std::mem::take(&mut node.interrupted);
-        let mut takes = if interrupted {
-            node.server.turn_without_input(&mut turn)
-        } else {
-            node.server.turn(&mut turn)
-        };
+        let before = self.state.node_effects.len();
+        let mut takes = self.with_turn(id, agenda, |server, turn| {
+            if interrupted {
+                server.turn_without_input(turn)
+            } else {
+                server.turn(turn)
+            }
+        });
+        let node = self.node(id);
         for factor in &node.slowed {
             takes = takes.times(u64::from(*factor));
         }

@@ -114,8 +114,8 @@ impl Session<'_> {
         let mut context = Context {
             now: agenda.now(),
             chooser: &mut agenda.chooser,
-            elements: &mut state.elements,
-            topologies: &mut state.topologies,
+            elements: &mut state.payloads.elements,
+            topologies: &mut state.payloads.topologies,
             guests: self
                 .guests
                 .as_mut()

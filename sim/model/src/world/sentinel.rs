@@ -189,7 +189,7 @@ impl Session<'_> {
             tick_stream: port.tick,
             desync_stream: port.desync,
             disk_stream: port.disk,
-            particulars: &state.particulars,
+            particulars: &state.payloads.particulars,
             hellos: &mut state.hellos,
             effects: &mut state.sentinel_effects,
         };

@@ -18,8 +18,7 @@ use rebound_scenario::results::can_judge;
 use rebound_scenario::scenario::{PathPlan, Plan};
 use rebound_server::sentinel::{Hellos, Party, SentinelId};
 use rebound_server::valkey::{
-    Behaviour, ClientGuard, ClusterSpec, ElementLog, Message, NodeId, Packets, ParticularsLog,
-    Server, Snapshots, Topologies, WriteId,
+    Behaviour, ClientGuard, ClusterSpec, Message, NodeId, Payloads, Server, WriteId,
 };
 
 /// What the clients of each group of a plan are like, in the plan's order.
@@ -210,11 +209,7 @@ impl State {
             sentinels: sentinels(&plan, chooser),
             hellos: Hellos::default(),
             leader: None,
-            snapshots: Snapshots::default(),
-            elements: ElementLog::default(),
-            packets: Packets::default(),
-            topologies: Topologies::default(),
-            particulars: ParticularsLog::default(),
+            payloads: Payloads::default(),
             next_write: WriteId(0),
             waiting: Vec::new(),
             active: Vec::new(),
@@ -247,11 +242,7 @@ impl State {
             sentinels,
             hellos,
             leader,
-            snapshots,
-            elements,
-            packets,
-            topologies,
-            particulars,
+            payloads,
             next_write,
             waiting,
             active,
@@ -279,11 +270,7 @@ impl State {
         sentinels.iter_mut().for_each(SentinelPort::reset);
         hellos.clear();
         *leader = None;
-        snapshots.clear();
-        elements.clear();
-        packets.clear();
-        topologies.clear();
-        particulars.clear();
+        payloads.clear();
         *next_write = WriteId(0);
         waiting.clear();
         active.clear();

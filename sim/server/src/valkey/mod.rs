@@ -83,8 +83,8 @@ pub use script::Script;
 pub(crate) use server::Interests;
 pub use server::{
     BusInput, Chance, Clock, ClusterMember, ClusterSpec, ClusterSurvey, ConnSlot, Effect, Input,
-    LinkNo, Module, ModuleContext, Outcome, Packets, ReplicaSurvey, ReplicationSurvey, Server,
-    Snapshots, Start, Turn, Way,
+    LinkNo, Module, ModuleContext, Outcome, Packets, Payloads, ReplicaSurvey, ReplicationSurvey,
+    Server, Snapshots, Start, Turn, Way,
 };
 pub use setting::{Parameter, Setting};
 pub use sync_slots::{MigrationFailure, MigrationStep, SyncSlots};

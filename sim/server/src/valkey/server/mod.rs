@@ -26,6 +26,7 @@ mod keys;
 mod kill;
 mod loading;
 mod module;
+mod payloads;
 mod process;
 mod replicas;
 mod scripts;
@@ -47,6 +48,7 @@ pub use self::info::{ReplicaSurvey, ReplicationSurvey};
 pub(crate) use self::interest::Interests;
 pub use self::interface::{Chance, ConnSlot, Effect, Input, LinkNo, Turn};
 pub use self::module::{Module, ModuleContext, Outcome};
+pub use self::payloads::Payloads;
 pub use self::snapshots::Snapshots;
 
 use self::boot::Disk;

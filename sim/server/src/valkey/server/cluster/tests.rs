@@ -6,11 +6,8 @@ use super::packet::{Body, Gossip, Packet};
 use super::*;
 use crate::valkey::behaviour::Behaviour;
 use crate::valkey::config::Config;
-use crate::valkey::data::ElementLog;
 use crate::valkey::message::BusKind;
-use crate::valkey::particulars::ParticularsLog;
-use crate::valkey::server::{Chance, Snapshots};
-use crate::valkey::topology::Topologies;
+use crate::valkey::server::{Chance, Payloads};
 use rebound_engine::{Calm, Chooser, StreamId};
 
 mod answers;
@@ -44,7 +41,7 @@ struct Alone {
     behaviour: &'static Behaviour,
     config: Config,
     now: Time,
-    packets: Packets,
+    payloads: Payloads,
     chance: Dice,
     effects: Vec<Effect>,
 }
@@ -77,28 +74,22 @@ impl Alone {
                 ..Config::default()
             },
             now: Time::ZERO + Duration::secs(100),
-            packets: Packets::default(),
+            payloads: Payloads::default(),
             chance: Dice::new(),
             effects: Vec::new(),
         }
     }
 
     fn turn<R>(&mut self, act: impl FnOnce(&mut Cluster, &mut Turn<'_>) -> R) -> R {
-        let mut turn = Turn {
-            now: self.now,
-            pops_until: Time::NEVER,
-            config: &mut self.config,
-            behaviour: self.behaviour,
-            addresses: &AddressBook::new([]),
-            snapshots: &mut Snapshots::default(),
-            elements: &mut ElementLog::default(),
-            packets: &mut self.packets,
-            topologies: &mut Topologies::default(),
-            particulars: &mut ParticularsLog::default(),
-            chance: &mut self.chance,
-            module: None,
-            effects: &mut self.effects,
-        };
+        let addresses = AddressBook::new([]);
+        let mut turn = self.payloads.turn(
+            self.now,
+            &mut self.config,
+            self.behaviour,
+            &addresses,
+            &mut self.chance,
+            &mut self.effects,
+        );
         act(&mut self.cluster, &mut turn)
     }
 
@@ -119,7 +110,7 @@ impl Alone {
             current_epoch: self.cluster.current_epoch,
             config_epoch,
             offset: 1_000,
-            slots: self.packets.keep_slots(&claimed),
+            slots: self.payloads.packets.keep_slots(&claimed),
             forgotten: Box::default(),
             body,
         }
@@ -131,19 +122,19 @@ impl Alone {
 
     fn hear_as(&mut self, kind: BusKind, packet: Packet) {
         let sender = packet.sender;
-        let message = self.packets.keep(kind, packet);
+        let message = self.payloads.packets.keep(kind, packet);
         self.turn(|cluster, turn| cluster.process_packet(sender, Way::In, message, turn));
     }
 
     /// A node's PING says this of another.
     fn hear_gossip(&mut self, sender: NodeId, node: NodeId, health: Health) {
-        let begin = self.packets.gossip_begins();
-        self.packets.push_gossip(Gossip {
+        let begin = self.payloads.packets.gossip_begins();
+        self.payloads.packets.push_gossip(Gossip {
             node,
             health,
             pong_received: (self.now.0 / 1_000_000_000) as u32,
         });
-        let gossip = self.packets.gossip_since(begin);
+        let gossip = self.payloads.packets.gossip_since(begin);
         let packet = self.said_by(sender, Body::Gossip(gossip));
         self.hear(packet);
     }
@@ -157,7 +148,7 @@ impl Alone {
             (message.kind == kind).then_some(message.packet)
         };
         let ids = self.effects.iter().filter_map(packet);
-        ids.map(|id| self.packets.get(id)).collect()
+        ids.map(|id| self.payloads.packets.get(id)).collect()
     }
 }
 
@@ -310,7 +301,7 @@ fn gossip_is_about_any_nodes_or_about_neighbours_from_9_1_on() {
             };
             let mut about: Vec<_> = gossip
                 .clone()
-                .map(|at| node.packets.gossip(at).node.0)
+                .map(|at| node.payloads.packets.gossip(at).node.0)
                 .collect();
             about.sort_unstable();
             assert_eq!(about.len(), 3, "{version}");

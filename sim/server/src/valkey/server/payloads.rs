@@ -1,0 +1,74 @@
+//! Side tables for message payloads, and the constructor of [`Turn`].
+
+use super::{Chance, Effect, Packets, Snapshots, Turn};
+use crate::valkey::{AddressBook, Behaviour, Config, ElementLog, ParticularsLog, Topologies};
+use rebound_engine::Time;
+
+/// The variable-size payloads of a run's messages.
+///
+/// Messages are small and `Copy`, so they carry an index into one of these tables. All servers
+/// that exchange messages must therefore share one `Payloads`.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Payloads {
+    /// Datasets of full resyncs.
+    pub snapshots: Snapshots,
+    /// Values in replies to `MGET`.
+    pub elements: ElementLog,
+    /// Packets of the cluster bus.
+    pub packets: Packets,
+    /// Replies to `CLUSTER SLOTS`.
+    pub topologies: Topologies,
+    /// Fields of replies to `INFO`.
+    pub particulars: ParticularsLog,
+}
+
+impl Payloads {
+    /// Lends the tables to one server for one turn of its event loop.
+    ///
+    /// The turn has no [`Turn::module`], and its [`Turn::pops_until`] is [`Time::NEVER`].
+    #[inline]
+    pub fn turn<'a>(
+        &'a mut self,
+        now: Time,
+        config: &'a mut Config,
+        behaviour: &'static Behaviour,
+        addresses: &'a AddressBook,
+        chance: &'a mut dyn Chance,
+        effects: &'a mut Vec<Effect>,
+    ) -> Turn<'a> {
+        Turn {
+            now,
+            pops_until: Time::NEVER,
+            config,
+            behaviour,
+            addresses,
+            snapshots: &mut self.snapshots,
+            elements: &mut self.elements,
+            packets: &mut self.packets,
+            topologies: &mut self.topologies,
+            particulars: &mut self.particulars,
+            chance,
+            module: None,
+            effects,
+        }
+    }
+
+    /// Empties the tables and keeps their allocations.
+    pub fn clear(&mut self) {
+        self.snapshots.clear();
+        self.elements.clear();
+        self.packets.clear();
+        self.topologies.clear();
+        self.particulars.clear();
+    }
+
+    /// Returns the bytes in use, without spare capacity.
+    pub fn memory(&self) -> u64 {
+        self.snapshots.memory()
+            + self.elements.memory()
+            + self.packets.memory()
+            + self.topologies.memory()
+            + self.particulars.memory()
+    }
+}
