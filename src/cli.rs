@@ -6,14 +6,12 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use crate::arguments::{Format, Global};
 use crate::commands::{
     behaviours, bisect, cause, check, check_history, compare, completions, conform, explore, man,
-    merge, mutate, policies, replay, run, scenarios, schema, serve, shrink, sweep,
+    merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep, tui,
 };
 use crate::exit::{Exit, Failure};
-use crate::output::{complain, complain_at_length, unless_left};
-use crate::render::{report, tui};
+use crate::output::{Format, Global, complain, complain_at_length, unless_left};
 
 /// A deterministic simulator of Valkey failovers
 #[derive(Parser)]

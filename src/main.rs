@@ -5,10 +5,10 @@ mod cli;
 mod commands;
 mod exit;
 mod help;
-mod internal;
 mod interrupts;
 mod library;
 mod output;
+mod panic;
 mod progress;
 mod render;
 
@@ -26,9 +26,9 @@ fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(code) => return code,
     };
-    internal::listen();
+    panic::listen();
     let mut out = Output::new(&global);
-    let outcome = internal::guard(
+    let outcome = panic::guard(
         || "outside of any run".to_owned(),
         || {
             command.prints(global.format)?;
@@ -60,7 +60,7 @@ fn dispatch(command: Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Cause(arguments) => commands::cause::run(&arguments, out),
         Command::Shrink(arguments) => commands::shrink::run(&arguments, out),
         Command::Explore(arguments) => commands::explore::run(&arguments, out),
-        Command::Tui(arguments) => render::tui::run(&arguments, out),
+        Command::Tui(arguments) => commands::tui::run(&arguments, out),
         Command::Compare(arguments) => commands::compare::run(&arguments, out),
         Command::Merge(arguments) => commands::merge::run(&arguments, out),
         Command::Bisect(arguments) => commands::bisect::run(&arguments, out),
@@ -68,7 +68,7 @@ fn dispatch(command: Command, out: &mut Output) -> Result<Exit, Failure> {
         Command::Man(arguments) => commands::man::run(&arguments, cli::command(), out),
         Command::Serve(arguments) => commands::serve::run(&arguments, out),
         Command::Conform(arguments) => commands::conform::run(&arguments, out),
-        Command::Report(arguments) => render::report::run(&arguments, out),
+        Command::Report(arguments) => commands::report::run(&arguments, out),
         Command::Check(arguments) => commands::check::run(&arguments, out),
         Command::CheckHistory(arguments) => commands::check_history::run(&arguments, out),
         Command::Scenarios(arguments) => commands::scenarios::run(&arguments, out),

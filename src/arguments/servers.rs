@@ -8,7 +8,6 @@ use std::sync::{Arc, OnceLock};
 use clap::Args;
 use rebound_engine::{Duration, Time};
 use rebound_host::{Breakpoint, Selection};
-use rebound_sim::scenario::shell_word;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::behaviour_named;
@@ -192,19 +191,4 @@ impl TargetArguments {
     pub fn name(&self) -> Result<Option<&'static str>, Failure> {
         Ok(self.find()?.map(|behaviour| behaviour.name))
     }
-}
-
-/// Returns the options that select the behaviour which a report names.
-pub fn options_for(name: &str) -> String {
-    match Behaviour::of_results(name) {
-        Ok(real) if real.binaries().is_some() => real.options(),
-        Ok(_) | Err(_) => format!("--behaviour {}", shell_word(name)),
-    }
-}
-
-/// Returns the options, with a leading space, that a scenario written under this behaviour still
-/// needs. It names a modelled version itself, but never a program.
-pub fn server_options(name: &str) -> String {
-    let launcher = Behaviour::named(name).and_then(Behaviour::binaries);
-    launcher.map_or_else(String::new, |launcher| format!(" {}", launcher.options()))
 }

@@ -4,24 +4,12 @@ use std::sync::Arc;
 
 use rebound_batch::Error;
 use rebound_batch::stored::ScenarioRef;
-use rebound_sim::results::MODEL;
-use rebound_sim::scenario::{Plan, cut, plain};
+use rebound_sim::scenario::Plan;
 
 use crate::exit::Failure;
 use crate::library::BuiltIn;
 use crate::output::complain;
-
-/// Returns the predicate of a sentence about a result of model version `model`, or `None` if that
-/// is the current version.
-pub fn model_notice(model: &str) -> Option<String> {
-    (model != MODEL).then(|| {
-        format!(
-            "is from model version {}, and this Rebound has version {MODEL}: its seeds may give \
-             other runs now",
-            plain(&cut(model, 20))
-        )
-    })
-}
+use crate::render::text::format::model_notice;
 
 /// Warns if `subject`, a result of model version `model`, is not from the current version.
 pub fn warn_if_other_model(subject: &str, model: &str) {

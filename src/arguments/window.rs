@@ -2,6 +2,7 @@
 
 use clap::Args;
 use rebound_engine::{Duration, Time};
+use rebound_view::Window;
 
 use crate::exit::Failure;
 
@@ -33,5 +34,14 @@ impl WindowArguments {
             )));
         }
         Ok((from, until))
+    }
+
+    /// Like [`times`](Self::times), in the form that an HTML diagram takes.
+    pub fn window(self) -> Result<Window, Failure> {
+        let (from, _) = self.times()?;
+        Ok(Window {
+            from: from.nanos(),
+            until: self.until.map(Duration::as_nanos),
+        })
     }
 }

@@ -10,8 +10,7 @@ use rebound_sim::results::CheckId;
 use crate::arguments::{BehaviourArgument, Jobs, SeedRange, checks, load, seed_range};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::progress;
-use crate::render::figures::{count, grouped, long_row, row, wrapped};
+use crate::render::text::format::{count, grouped, long_row, row, wrapped};
 
 /// Arguments of `rebound bisect`.
 #[derive(Args)]
@@ -52,7 +51,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         check: arguments.check,
         threads: arguments.jobs.threads(),
     };
-    let report = progress::alone(&title, out, || rebound_batch::bisect(&options))?;
+    let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
     if out.json_wanted() {
         out.json(&report)?;
     } else {

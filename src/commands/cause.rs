@@ -11,8 +11,7 @@ use rebound_sim::results::CheckId;
 use crate::arguments::{Jobs, SeededRun, checks, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::progress;
-use crate::render::figures::{instant, row, wrapped};
+use crate::render::text::format::{instant, row, wrapped};
 
 /// Arguments of `rebound cause`.
 #[derive(Args)]
@@ -53,9 +52,7 @@ fn explained(
     out: &Output,
 ) -> Result<CauseReport, Failure> {
     session::refuse(case, "root cause analysis")?;
-    Ok(progress::alone(&case.title(), out, || {
-        rebound_batch::cause(case, check, threads)
-    })?)
+    Ok(out.with_spinner(&case.title(), || rebound_batch::cause(case, check, threads))?)
 }
 
 fn text(report: &CauseReport) -> String {

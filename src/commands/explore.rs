@@ -14,7 +14,7 @@ use crate::arguments::{BehaviourArgument, Jobs, checks, load};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
-use crate::render::figures::{count, grouped, wrapped};
+use crate::render::text::format::{count, grouped, wrapped};
 
 /// Arguments of `rebound explore`.
 #[derive(Args)]

@@ -6,13 +6,14 @@ use clap::Args;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::stored::{Stored, combine};
 
+use crate::arguments::baseline::Since;
+use crate::arguments::ci::Formats;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::commands::compare::TableArgument;
 use crate::commands::sweep::Over;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::ci::{self, Checked};
-use crate::render::since::Since;
+use crate::render::ci::Checked;
 
 /// Arguments of `rebound merge`.
 #[derive(Args)]
@@ -29,7 +30,7 @@ pub struct Arguments {
     since: Since,
     /// The formats for build servers.
     #[command(flatten)]
-    formats: ci::Formats,
+    formats: Formats,
 }
 
 /// Puts the results together and prints the report.

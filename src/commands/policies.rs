@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::render::figures::wrapped;
+use crate::render::text::format::wrapped;
 
 /// Arguments of `rebound policies`.
 #[derive(Args)]

@@ -13,14 +13,13 @@ use rebound_sim::trace::{NoTrace, Sink};
 use crate::arguments::{OneRun, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::progress;
-use crate::render::figures::{
+use crate::render::text::format::{
     Figures, about, chain, figure_rows, from_source, grouped, instant, long_row, not_judged_row,
     row, verdict,
 };
-use crate::render::service;
-use crate::render::summary::warnings::{self, Versions};
-use crate::render::summary::{Answer, Layout, paragraph};
+use crate::render::text::latency;
+use crate::render::text::summary::warnings;
+use crate::render::text::summary::{Answer, Layout, paragraph};
 use rebound_batch::files;
 
 /// Arguments of `rebound run`.
@@ -46,7 +45,7 @@ pub struct Arguments {
 /// Runs the scenario once.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
-    let report = progress::alone(&case.title(), out, || made(arguments, &case))?;
+    let report = out.with_spinner(&case.title(), || made(arguments, &case))?;
     if out.json_wanted() {
         out.json(&report)?;
     } else {
@@ -55,7 +54,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let context = Context {
             replay: &replay,
             next: next_command(&case, &report),
-            warnings: &warnings(&case, requested, &report),
+            warnings: &warnings::of_run(&case, requested, &report),
             verified: arguments.verify,
             ..Context::default()
         };
@@ -122,21 +121,6 @@ fn replay_line(case: &Case, schedule: Option<&Path>) -> String {
         format!(" --schedule {}", shell_path(&path.to_string_lossy()))
     });
     format!("{}{schedule}", case.replay())
-}
-
-/// Returns the warnings about a run. `requested` is the behaviour that the command line named.
-pub fn warnings(case: &Case, requested: Option<&String>, report: &RunReport) -> Vec<String> {
-    let versions = Versions {
-        simulated: &[case.behaviour],
-        requested: requested.map_or(&[], std::slice::from_ref),
-    };
-    let mut all = warnings::of_scenario(&case.plan, versions);
-    all.extend(warnings::of_result(
-        &case.plan,
-        &report.groups,
-        &report.writes,
-    ));
-    all
 }
 
 /// Suggests the command to run after this one.
@@ -248,7 +232,7 @@ fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Con
     if out.verbose() {
         layout.required(details(report));
     } else {
-        layout.optional(4, service::outages(&report.groups));
+        layout.optional(4, latency::outages(&report.groups));
     }
     layout.required(context.more);
     if out.verbose() {
@@ -329,7 +313,7 @@ fn details(report: &RunReport) -> String {
             &format!("{}: {outcome}", step.action),
         );
     }
-    text + &service::table(&report.groups)
+    text + &latency::table(&report.groups)
 }
 
 /// The choices that the run was given and nothing asked for, if there are any.

@@ -9,8 +9,8 @@ use serde::Serialize;
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltIn;
 use crate::output::{Output, Style};
-use crate::render::figures::wrapped;
-use crate::render::width;
+use crate::render::text::format::wrapped;
+use crate::render::text::width;
 
 /// Arguments of `rebound scenarios`.
 #[derive(Args)]

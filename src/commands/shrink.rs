@@ -9,13 +9,14 @@ use rebound_batch::{ShrinkOptions, ShrinkReport, files};
 use rebound_engine::Duration;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
+use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::server_options;
 use crate::arguments::{Jobs, SeededRun, checks, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::figures::{count, grouped, instant, row, wrapped};
+use crate::render::text::format::server_options;
+use crate::render::text::format::{count, grouped, instant, row, wrapped};
 
 /// Arguments of `rebound shrink`.
 #[derive(Args)]
@@ -55,7 +56,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if out.json_wanted() {
         out.json(&report)?;
     } else {
-        out.text(&text(arguments, &report, out.quiet()))?;
+        out.text(&text(
+            arguments,
+            options.case.behaviour,
+            &report,
+            out.quiet(),
+        ))?;
     }
     Ok(if report.complete {
         Exit::Clean
@@ -64,7 +70,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     })
 }
 
-fn text(arguments: &Arguments, report: &ShrinkReport, quiet: bool) -> String {
+fn text(
+    arguments: &Arguments,
+    behaviour: &Behaviour,
+    report: &ShrinkReport,
+    quiet: bool,
+) -> String {
     let mut text = String::new();
     if !quiet {
         text = format!(
@@ -94,7 +105,7 @@ fn text(arguments: &Arguments, report: &ShrinkReport, quiet: bool) -> String {
             let path = shell_path(&path.to_string_lossy());
             text.push_str(&format!(
                 "rebound replay {path} --seed 1{}\n",
-                server_options(&report.behaviour)
+                server_options(behaviour)
             ));
         }
         None => text.push_str(&report.text()),

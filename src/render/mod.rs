@@ -2,12 +2,7 @@
 
 pub mod ci;
 pub mod diagram;
-pub mod figures;
 pub mod html;
 pub mod report;
-pub mod service;
-pub mod since;
-pub mod summary;
+pub mod text;
 pub mod tui;
-pub mod visible;
-pub mod width;

@@ -20,8 +20,8 @@ use self::remedies::RemedyEntry;
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::render::figures::wrapped;
-use crate::render::width;
+use crate::render::text::format::wrapped;
+use crate::render::text::width;
 
 /// Arguments of `rebound behaviours`.
 #[derive(Args)]

@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::output::{Output, Style};
-use crate::render::figures::wrapped;
+use crate::render::text::format::wrapped;
 
 /// A change of one rule, which can be added to a version.
 #[derive(Serialize, JsonSchema)]

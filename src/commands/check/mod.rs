@@ -9,13 +9,14 @@ use clap::Args;
 use rebound_batch::CheckOptions;
 use rebound_batch::check::regression_file;
 
+use crate::arguments::ci::Formats;
 use crate::arguments::{Jobs, ServerArguments};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, complain};
 use crate::progress;
-use crate::render::ci::{self, Checked};
-use crate::render::report::Document;
-pub use text::totals;
+use crate::render::ci::Checked;
+use crate::render::report::{Document, page};
+use crate::render::text::format::check_totals;
 
 /// Arguments of `rebound check`.
 #[derive(Args)]
@@ -38,7 +39,7 @@ pub struct Arguments {
     servers: ServerArguments,
     /// The formats for build servers.
     #[command(flatten)]
-    formats: ci::Formats,
+    formats: Formats,
 }
 
 /// Checks everything, and writes the formats that are asked for however that ends.
@@ -83,8 +84,9 @@ fn printed(
     }
     cases::add(checked, &checks.items);
     let report = checks.report;
-    checked.heading = totals(&report.totals);
-    checked.page = Some((Document::Check(Box::new(report.clone())), Vec::new()));
+    checked.heading = check_totals(&report.totals);
+    let document = Document::Check(Box::new(report.clone()));
+    checked.page = Some(Box::new(move || page(&document, &[])));
     if out.json_wanted() {
         out.json(&report)?;
     } else {

@@ -1,11 +1,11 @@
 //! The report of all checks for people.
 
 use rebound_batch::CheckOptions;
-use rebound_sim::results::{CheckKind, CheckOutcome, CheckReport, CheckTotals};
+use rebound_sim::results::{CheckKind, CheckOutcome, CheckReport};
 use rebound_sim::scenario::plain;
 
 use crate::output::{Output, Style};
-use crate::render::figures::grouped;
+use crate::render::text::format::check_totals;
 
 /// A line for each item that did not pass, and if wanted for those that did, with what was found where
 /// that differs; the last line counts.
@@ -47,21 +47,7 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
             "Shares and min_max_chain are judged from --seeds-per-scenario {seeds} on.\n"
         ));
     }
-    text.push_str(&totals(&report.totals));
+    text.push_str(&check_totals(&report.totals));
     text.push('\n');
     text
-}
-
-/// How many items ended how.
-pub fn totals(totals: &CheckTotals) -> String {
-    let not_judged = match totals.not_judged {
-        0 => String::new(),
-        some => format!(", {} not judged", grouped(some)),
-    };
-    format!(
-        "{} passed, {} drifted, {} failed{not_judged}",
-        grouped(totals.passed),
-        grouped(totals.drifted),
-        grouped(totals.failed)
-    )
 }

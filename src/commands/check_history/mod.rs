@@ -14,8 +14,7 @@ pub use self::report::HistoriesReport;
 use self::report::{HistoryReport, HistoryVerdict};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, complain};
-use crate::progress;
-use crate::render::figures::count;
+use crate::render::text::format::count;
 
 /// Arguments of `rebound check-history`.
 #[derive(Args)]
@@ -53,7 +52,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .map(|path| Ok((path.as_path(), read(path, &reading)?)))
         .collect::<Result<_, Failure>>()?;
     let title = count(histories.len() as u64, "history file");
-    let reports = progress::alone(&title, out, || {
+    let reports = out.with_spinner(&title, || {
         let judged = histories.iter();
         let judged = judged.map(|(path, history)| {
             HistoryReport::new(path, history, arguments.model.is_none(), &reading)

@@ -2,7 +2,7 @@
 
 use super::report::{HistoriesReport, HistoryReport, HistoryVerdict, MisfitReport};
 use crate::output::{Output, Style};
-use crate::render::figures::{count, grouped, row, wrapped};
+use crate::render::text::format::{count, grouped, row, wrapped};
 
 /// Objects without an order that are explained; JSON has all of them.
 const MOST_TOLD: usize = 2;

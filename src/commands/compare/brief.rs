@@ -3,13 +3,13 @@
 use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison};
 use rebound_sim::scenario::shell_path;
 
-use crate::arguments::options_for;
-use crate::commands::compare::cells::{Row, spread, sum};
-use crate::commands::compare::decision::{conclusion, sentences};
 use crate::commands::compare::table::aligned;
 use crate::output::{Output, Style};
-use crate::render::figures::{from_source, grouped, short_span};
-use crate::render::summary::{Layout, paragraph, warnings};
+use crate::render::text::comparison::conclusion::{conclusion, sentences};
+use crate::render::text::comparison::rows::{Row, spread, sum};
+use crate::render::text::format::behaviour_options;
+use crate::render::text::format::{from_source, grouped, short_span};
+use crate::render::text::summary::{Layout, paragraph, warnings};
 
 /// The most lines for one scenario.
 const LINES: usize = 50;
@@ -65,7 +65,7 @@ fn next_command(scenario: &ScenarioComparison) -> Option<String> {
     Some(format!(
         "rebound run {} --seed {seed} {}",
         shell_path(&scenario.scenario_path),
-        options_for(&column.behaviour)
+        behaviour_options(&column.behaviour)
     ))
 }
 

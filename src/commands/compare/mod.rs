@@ -1,8 +1,6 @@
 //! `rebound compare`: behaviours side by side on the same seeds.
 
 mod brief;
-pub mod cells;
-pub mod decision;
 mod table;
 
 use std::path::PathBuf;
@@ -18,14 +16,15 @@ use rebound_sim::results::Writes;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
+use crate::arguments::ci::SummaryArgument;
 use crate::arguments::{
     Jobs, SeedArguments, ServerArguments, behaviour_named, check_runnable, load_plan,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, complain};
 use crate::progress;
-use crate::render::ci::SummaryArgument;
-use crate::render::summary::warnings::{self, Versions};
+use crate::render::text::comparison::rows;
+use crate::render::text::summary::warnings::{self, Versions};
 
 /// The default behaviours of a comparison: the defect, and everything that was proposed.
 pub const COMPARED: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
@@ -132,8 +131,8 @@ fn warnings_of(plan: &Plan, versions: Versions<'_>, scenario: &ScenarioCompariso
     let mut all = warnings::of_scenario(plan, versions);
     for column in &scenario.behaviours {
         let writes = Writes {
-            lost: cells::sum(column, Metric::LostWrites),
-            duplicated: cells::sum(column, Metric::DuplicateWrites),
+            lost: rows::sum(column, Metric::LostWrites),
+            duplicated: rows::sum(column, Metric::DuplicateWrites),
         };
         for warning in warnings::of_result(plan, &column.groups, &writes) {
             if !all.contains(&warning) {

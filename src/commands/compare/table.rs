@@ -4,12 +4,12 @@ use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison};
 use rebound_sim::results::SeedList;
 
 use super::brief;
-use super::cells::{Row, differences, figures};
-use super::decision::{flagged_by, sentences};
 use crate::output::{Output, Style};
 use crate::render::ci::markdown::words;
-use crate::render::figures::{grouped, share, wrapped};
-use crate::render::width;
+use crate::render::text::comparison::conclusion::{flagged_by, sentences};
+use crate::render::text::comparison::rows::{Row, differences, figures};
+use crate::render::text::format::{grouped, share, wrapped};
+use crate::render::text::width;
 
 /// What is said under the differences.
 fn method(report: &CompareReport) -> String {

@@ -10,7 +10,7 @@ use super::list::Step;
 use super::random::{Looked, RandomRun};
 use super::together::{self, Together};
 use crate::output::{Output, Style};
-use crate::render::figures::{count, grouped};
+use crate::render::text::format::{count, grouped};
 
 /// The output of `rebound conform --format json`.
 #[derive(Serialize, JsonSchema)]

@@ -13,7 +13,7 @@ use rebound_view::{Filter, Run, Story, StoryLine};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::render::figures::instant;
+use crate::render::text::format::instant;
 
 /// The same scenario, twice.
 #[derive(Serialize, JsonSchema)]

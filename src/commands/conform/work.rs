@@ -25,8 +25,8 @@ use super::scenarios::named_or_live;
 use super::together::{Gathered, Together};
 use super::trial::{Driven, Trial};
 use crate::exit::Failure;
-use crate::internal::guard;
 use crate::output::Output;
+use crate::panic::guard;
 use rebound_batch::files;
 
 /// One run to drive.

@@ -5,7 +5,7 @@ use rebound_batch::mutate::{Mutated, Outcome, Tried};
 use rebound_sim::valkey::Defect;
 
 use crate::output::{Output, Style};
-use crate::render::figures::{count, wrapped};
+use crate::render::text::format::{count, wrapped};
 
 /// All that is to be said of one scenario, or who notices what of several.
 pub fn text(out: &Output, report: &MutateReport) -> String {

@@ -3,9 +3,9 @@
 use rebound_engine::Time;
 use rebound_view::StoryLine;
 
+use crate::output::sanitize;
 use crate::output::{Output, Style};
-use crate::render::figures::hanging;
-use crate::render::visible;
+use crate::render::text::format::hanging;
 
 /// The column of times, empty.
 const TIME: &str = "            ";
@@ -87,7 +87,7 @@ fn append_string(text: &str, json: &mut String) {
         json.push_str(text);
         json.push('"');
     } else {
-        json.push_str(&visible::json(&serde_json::Value::from(text).to_string()));
+        json.push_str(&sanitize::json(&serde_json::Value::from(text).to_string()));
     }
 }
 
@@ -112,7 +112,7 @@ mod tests {
             let mut json = String::new();
             append_json(&line, &mut json);
             let expected = serde_json::to_string(&line).unwrap() + "\n";
-            assert_eq!(json, visible::json(&expected));
+            assert_eq!(json, sanitize::json(&expected));
         }
     }
 }

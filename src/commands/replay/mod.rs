@@ -15,13 +15,12 @@ use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::{Filter, Run, Story, StoryKind, StoryLine};
 
-use crate::arguments::{Format, SeededRun, WindowArguments};
+use crate::arguments::{SeededRun, WindowArguments};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure};
-use crate::output::Output;
-use crate::progress;
+use crate::output::{Format, Output};
 use crate::render::diagram::{self, Drawing, FirstTroubled};
-use crate::render::figures::{count, wrapped};
+use crate::render::text::format::{count, wrapped};
 
 /// Arguments of `rebound replay`.
 #[derive(Args)]
@@ -126,7 +125,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         return tell(arguments, &case, &filter, out, |told| Ok(compare(told)?));
     }
     let mut troubled = FirstTroubled::default();
-    let report = progress::alone(&case.title(), out, || case.run(&mut troubled))?;
+    let report = out.with_spinner(&case.title(), || case.run(&mut troubled))?;
     if arguments.state {
         if drawn {
             return Err(Failure::usage(
@@ -245,7 +244,7 @@ fn closing_words(out: &Output, report: &RunReport, told: u64, cut: u64) -> Strin
         "{} of {}; {}",
         count(told, "line"),
         count(report.events, "event"),
-        crate::render::figures::verdict(out, report.verdict)
+        crate::render::text::format::verdict(out, report.verdict)
     );
     if cut > 0 {
         text.push_str(&format!("; {cut} more lines were cut off by --limit"));

@@ -10,8 +10,7 @@ use rebound_view::{ClientState, Filter, NodeState, Run, StateReport};
 
 use crate::exit::Failure;
 use crate::output::{Output, Style};
-use crate::progress;
-use crate::render::figures::{count, grouped, instant};
+use crate::render::text::format::{count, grouped, instant};
 use rebound_batch::verify::{Case, mismatch};
 
 /// Runs the case again, and prints its state right before the filter's end: the nodes and the
@@ -29,7 +28,7 @@ pub fn show(
         run: Run::new(&case.plan, case.behaviour),
         until: filter.until,
     };
-    let again = progress::alone(&case.title(), out, || case.run(&mut folding))?;
+    let again = out.with_spinner(&case.title(), || case.run(&mut folding))?;
     if again != *report {
         let (first, again) = (&report.trace_hash, &again.trace_hash);
         return Err(Failure::nondeterminism(mismatch(case.seed, first, again)));
@@ -79,7 +78,7 @@ fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> Str
             state.seed,
             instant(state.at_ns),
             count(state.records, "record"),
-            crate::render::figures::verdict(out, report.verdict)
+            crate::render::text::format::verdict(out, report.verdict)
         ));
     }
     let flagged: BTreeSet<&str> = match report.verdict {

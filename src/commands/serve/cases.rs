@@ -6,8 +6,8 @@ use rebound_batch::verify;
 use rebound_sim::results::{CheckId, RunReport};
 
 use crate::render::ci::{Case, Checked, Ending, Place, Shown, Subject};
-use crate::render::figures::judged_checks;
-use crate::render::figures::{bounced_clients, commands, count, counts, redirects, writes};
+use crate::render::text::format::judged_checks;
+use crate::render::text::format::{bounced_clients, commands, count, counts, redirects, writes};
 
 /// Adds the session.
 pub fn add(checked: &mut Checked, run: &verify::Case, report: &RunReport) {

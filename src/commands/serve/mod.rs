@@ -23,13 +23,14 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag;
 
 use self::program::Program;
+use crate::arguments::ci::Formats;
 use crate::arguments::{OneRun, TargetArguments, load, session};
 use crate::commands::replay;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::ci::{self, Checked};
-use crate::render::figures::counts;
+use crate::render::ci::Checked;
 use crate::render::report;
+use crate::render::text::format::counts;
 
 /// Arguments of `rebound serve`.
 #[derive(Args)]
@@ -66,7 +67,7 @@ pub struct Arguments {
     record: Option<PathBuf>,
     /// The formats for build servers.
     #[command(flatten)]
-    formats: ci::Formats,
+    formats: Formats,
 }
 
 fn pace(text: &str) -> Result<f64, &'static str> {
@@ -216,7 +217,8 @@ fn judge(
     case.reproduce(&run)?;
     cases::add(checked, &case, &run);
     if arguments.formats.has_page() {
-        checked.page = Some((report::of_run(&case)?, Vec::new()));
+        let document = report::of_run(&case)?;
+        checked.page = Some(Box::new(move || report::page(&document, &[])));
     }
     let report = ServeReport {
         schema: "rebound.serve/1",

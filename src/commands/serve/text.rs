@@ -3,7 +3,7 @@
 use rebound_serve::{Addresses, ClientReport};
 
 use super::ServeReport;
-use crate::render::figures::{count, counts, grouped, long_row, row, short_span, wrapped};
+use crate::render::text::format::{count, counts, grouped, long_row, row, short_span, wrapped};
 
 /// From how far behind the clock it is said that the servers were late.
 const LATE_NS: u64 = 100_000_000;

@@ -7,15 +7,15 @@ use rebound_sim::results::{CheckId, MODEL};
 
 use super::over::Over;
 use super::text::{seeds_done, story_worth, verdicts, worst};
-use crate::arguments::stored::model_notice;
 use crate::render::ci::{Case, Checked, Ending, Place, Shown, Subject};
-use crate::render::figures::judged_checks;
-use crate::render::figures::{
+use crate::render::report::{Document, page};
+use crate::render::text::baseline;
+use crate::render::text::format::judged_checks;
+use crate::render::text::format::model_notice;
+use crate::render::text::format::{
     bounced_clients, commands, count, counts, grouped, redirects, share, writes,
 };
-use crate::render::report::Document;
-use crate::render::since;
-use crate::render::summary::step_count;
+use crate::render::text::summary::step_count;
 
 /// Adds the sweep.
 pub fn add(checked: &mut Checked, over: &Over<'_>) {
@@ -28,7 +28,8 @@ pub fn add(checked: &mut Checked, over: &Over<'_>) {
     );
     checked.figures = figures(over);
     let report = Document::Sweep(Box::new(over.report.clone()));
-    checked.page = Some((report, over.followed.clone()));
+    let followed = over.followed.clone();
+    checked.page = Some(Box::new(move || page(&report, &followed)));
     let checks = judged_checks(over.report.real_servers.as_ref());
     let checks = checks.filter(|check| over.plan.is_none_or(|plan| plan.checks.enabled(*check)));
     checked.cases.extend(checks.map(|check| over.check(check)));
@@ -41,7 +42,7 @@ fn figures(over: &Over<'_>) -> Vec<(&'static str, String)> {
     // What is new is read first.
     let followed = over.followed.iter();
     let mut figures: Vec<_> = followed
-        .map(|one| (one.course.name(), since::line(one)))
+        .map(|one| (one.course.name(), baseline::line(one)))
         .collect();
     figures.extend([
         ("seeds", seeds_done(report, over.seeds)),
@@ -78,7 +79,7 @@ impl Over<'_> {
         // The worst of them, in a word.
         let course = self.followed(check).map(|one| one.course).min();
         let since = self.followed(check);
-        let since = since.map(|one| (one.course.name(), since::line(one)));
+        let since = since.map(|one| (one.course.name(), baseline::line(one)));
         if findings == 0 {
             return Case {
                 ending: Ending::Passed,

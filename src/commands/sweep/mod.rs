@@ -19,12 +19,13 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
+use crate::arguments::baseline::Since;
+use crate::arguments::ci::Formats;
 use crate::arguments::{Jobs, SeedArguments, Source, TargetArguments};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::ci::{self, Case, Checked, Place, Subject};
-use crate::render::since::Since;
+use crate::render::ci::{Case, Checked, Place, Subject};
 use swarm::SwarmArguments;
 
 /// Arguments of `rebound sweep`.
@@ -56,7 +57,7 @@ pub struct Arguments {
     swarm: SwarmArguments,
     /// The formats for build servers.
     #[command(flatten)]
-    formats: ci::Formats,
+    formats: Formats,
 }
 
 /// Runs the sweep, and writes the formats that are asked for however that ends.

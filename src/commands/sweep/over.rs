@@ -10,11 +10,11 @@ use rebound_sim::scenario::{Plan, replay_command};
 use rebound_sim::valkey::Behaviour;
 
 use super::{TimedReport, cases, text};
-use crate::arguments::stored::model_notice;
+use crate::arguments::baseline::{self, Since};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::ci::Checked;
-use crate::render::since::{self, Since};
+use crate::render::text::format::model_notice;
 
 /// A sweep that is over, with what it was of.
 pub struct Over<'a> {
@@ -51,7 +51,7 @@ impl<'a> Over<'a> {
             seeds: &options.seeds,
             report,
             progress,
-            followed: since::followed(earlier, report),
+            followed: baseline::followed(earlier, report),
             timing: false,
         }
     }
@@ -65,7 +65,7 @@ impl<'a> Over<'a> {
             seeds: &sweep.seeds,
             report: &sweep.report,
             progress: None,
-            followed: since::followed(earlier, &sweep.report),
+            followed: baseline::followed(earlier, &sweep.report),
             timing: false,
         }
     }

@@ -12,11 +12,11 @@ use super::Arguments;
 use super::over::Over;
 use super::text::summary;
 use crate::arguments::load;
-use crate::arguments::server_options;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::figures::{count, grouped, long_row, verdict, wrapped};
+use crate::render::text::format::server_options;
+use crate::render::text::format::{count, grouped, long_row, verdict, wrapped};
 
 /// The options of a search.
 #[derive(Args)]
@@ -134,7 +134,7 @@ fn text(out: &Output, arguments: &Arguments, over: &Over<'_>, report: &SwarmRepo
     if !out.quiet() {
         text.push_str(&summary(out, over));
         text.push_str(&coverage(&report.coverage));
-        text.push_str(&crate::render::since::text(&over.followed));
+        text.push_str(&crate::render::text::baseline::text(&over.followed));
     }
     text.push_str(&finds(&report.finds, arguments, over));
     text
@@ -178,7 +178,7 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
                 text.push_str(&format!(
                     "rebound run {path} --seed {}{}\n",
                     way.run_seed,
-                    server_options(over.behaviour.name)
+                    server_options(over.behaviour)
                 ));
             }
         }

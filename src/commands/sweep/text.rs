@@ -12,13 +12,13 @@ use rebound_sim::trace::NoTrace;
 use super::over::Over;
 use crate::commands::run;
 use crate::output::{Output, Style};
-use crate::render::figures::{
+use crate::render::text::format::{
     Figures, count, figure_rows, from_source, grouped, long_row, not_judged_row, rate, row, share,
     verdict,
 };
-use crate::render::summary::warnings::{self, Versions};
-use crate::render::summary::{Answer, paragraph};
-use crate::render::{service, since, width};
+use crate::render::text::summary::warnings::{self, Versions};
+use crate::render::text::summary::{Answer, paragraph};
+use crate::render::text::{baseline, latency, width};
 
 /// The whole report; the last line of a flagged one is the command that tells the story of its
 /// worst seed.
@@ -86,15 +86,15 @@ fn body(out: &Output, over: &Over<'_>) -> String {
     }
     text.extend(warnings.iter().map(|warning| warnings::text(out, warning)));
     text += &findings(out, report);
-    text += &since::text(&over.followed);
+    text += &baseline::text(&over.followed);
     text.push('\n');
     text += &figures(out, over);
     if out.verbose() {
-        text += &service::table(&report.groups);
+        text += &latency::table(&report.groups);
         text += &longest_chains(report);
         text.push('\n');
     } else {
-        text += &service::outages(&report.groups);
+        text += &latency::outages(&report.groups);
         text += &long_row("more", "--verbose prints all figures");
     }
     text + &hashes(out, report)

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use rebound_batch::across::{Course, Followed};
+use rebound_batch::across::Course;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::plain;
 
@@ -10,8 +10,7 @@ use super::place::Place;
 use super::rule::Rule;
 use super::story::{Shown, Story};
 use crate::exit::Failure;
-use crate::render::figures::count;
-use crate::render::report::Document;
+use crate::render::text::format::count;
 
 /// Everything that a command checked.
 pub struct Checked {
@@ -25,8 +24,8 @@ pub struct Checked {
     pub figures: Vec<(&'static str, String)>,
     /// What was checked, in the command's order.
     pub cases: Vec<Case>,
-    /// The report, once there is one, and what has become of its findings, for the page.
-    pub page: Option<(Document, Vec<Followed>)>,
+    /// Renders the HTML page. `None` until there is a result.
+    pub page: Option<Box<dyn Fn() -> String>>,
     /// What the command is about, for mistakes without a place of their own.
     about: Place,
 }

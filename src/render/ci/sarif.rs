@@ -11,7 +11,7 @@ use super::checked::{Case, Checked, Ending};
 use super::place::Place;
 use super::rule::{Level, Rule};
 use super::story::Story;
-use crate::render::figures::instant;
+use crate::render::text::format::instant;
 
 /// The schema that the log says it follows.
 const SCHEMA: &str =

@@ -15,7 +15,7 @@ use rebound_view::{Filter, Run, Story as Condensed, StoryKind, StoryLine};
 
 use super::place::Place;
 use super::written;
-use crate::render::figures::{about_whom, grouped, instant};
+use crate::render::text::format::{about_whom, grouped, instant};
 
 /// A run that shows a problem.
 #[derive(Clone, Debug)]

@@ -2,7 +2,7 @@
 
 use super::checked::{Case, Checked, Ending, Subject};
 use super::markdown::{block, table, words};
-use crate::render::figures::{count, grouped};
+use crate::render::text::format::{count, grouped};
 
 /// Bytes of a step's summary that GitHub takes are 1 MiB, with other summaries of the same step.
 const LIMIT: usize = 1_000_000;

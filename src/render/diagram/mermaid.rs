@@ -30,7 +30,7 @@ pub fn draw(diagram: &Diagram) -> String {
         length = longer;
     }
     if left_out > 0 {
-        let rows = crate::render::figures::count(left_out, "more row");
+        let rows = crate::render::text::format::count(left_out, "more row");
         let all = all(diagram);
         text.push_str(&format!(
             "    Note over {all}: … {rows} left out: select with --from, --until, --limit\n"

@@ -12,10 +12,9 @@ use rebound_sim::valkey::{GateVerdict, Note as NodeNote};
 use rebound_view::Filter;
 use rebound_view::diagram::{Diagram, Recorder};
 
-use crate::arguments::Format;
 use crate::exit::Failure;
+use crate::output::Format;
 use crate::output::Output;
-use crate::progress;
 use rebound_batch::verify::{Case, mismatch};
 
 /// How a diagram is drawn.
@@ -45,7 +44,7 @@ pub fn draw(
     out: &mut Output,
 ) -> Result<(), Failure> {
     let mut recorder = Recorder::new(&case.plan, case.behaviour, filter);
-    let again = progress::alone(&case.title(), out, || case.run(&mut recorder))?;
+    let again = out.with_spinner(&case.title(), || case.run(&mut recorder))?;
     if again != *first {
         let (first, again) = (&first.trace_hash, &again.trace_hash);
         return Err(Failure::nondeterminism(mismatch(case.seed, first, again)));
@@ -95,9 +94,9 @@ fn closing(diagram: &Diagram, report: &RunReport, out: &Output) -> String {
     }
     format!(
         "\n{} of {}; {}\n",
-        crate::render::figures::count(diagram.rows.len() as u64, "row"),
-        crate::render::figures::count(report.events, "event"),
-        crate::render::figures::verdict(out, report.verdict),
+        crate::render::text::format::count(diagram.rows.len() as u64, "row"),
+        crate::render::text::format::count(report.events, "event"),
+        crate::render::text::format::verdict(out, report.verdict),
     )
 }
 
@@ -106,7 +105,7 @@ fn left_out(diagram: &Diagram) -> Option<String> {
     (diagram.cut > 0).then(|| {
         format!(
             "{} left out: select with --from, --until, --limit",
-            crate::render::figures::count(diagram.cut, "more row")
+            crate::render::text::format::count(diagram.cut, "more row")
         )
     })
 }

@@ -488,7 +488,7 @@ fn description(diagram: &Diagram) -> String {
     format!(
         "Sequence diagram of {}: {}, {} of them bounces.",
         names.collect::<Vec<_>>().join(", "),
-        crate::render::figures::count(diagram.rows.len() as u64, "row"),
+        crate::render::text::format::count(diagram.rows.len() as u64, "row"),
         bounces.count()
     )
 }

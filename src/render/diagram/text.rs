@@ -8,7 +8,7 @@ use super::place::{centred, lines};
 use super::{Drawing, left_out};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
-use crate::render::width;
+use crate::render::text::width;
 
 /// Columns that are used where there is no terminal.
 const PIPED: usize = 80;

@@ -4,7 +4,7 @@ use std::fmt::{self, Display, Write};
 
 use rebound_sim::scenario::is_unseen;
 
-use crate::render::visible;
+use crate::output::sanitize;
 
 /// HTML or SVG. [`markup!`](macro@crate::render::html::markup) makes it from fixed words and from values,
 /// each of which is escaped unless it is markup already: no text that comes from a file can become
@@ -38,7 +38,7 @@ impl Markup {
     /// JSON for use in a `<script>` element, which no text in it can end.
     pub fn data(json: &str) -> Markup {
         // JSON has this character in strings only, where an escape means the same.
-        Markup(visible::json(json).replace('<', "\\u003c"))
+        Markup(sanitize::json(json).replace('<', "\\u003c"))
     }
 
     /// Adds what follows.

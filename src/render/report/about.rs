@@ -9,10 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::document::Document;
 use super::{check, sweep};
-use crate::commands::check::totals;
-use crate::render::figures::{count, found_by, grouped};
+use crate::output::sanitize;
 use crate::render::html::markup;
-use crate::render::visible;
+use crate::render::text::format::{check_totals, count, found_by, grouped};
 
 /// The name of the element that says it.
 const NAME: &str = "rebound-page";
@@ -79,7 +78,7 @@ impl About {
         let said = markup!(
             "<meta name=\"{}\" content=\"{}\">\n",
             NAME,
-            &*visible::json(&json)
+            &*sanitize::json(&json)
         );
         // No text comes before the title.
         page.replacen("<title>", &format!("{}<title>", said.into_text()), 1)
@@ -138,7 +137,7 @@ fn of_check(kind: String, report: &CheckReport) -> About {
     About {
         kind,
         verdict: Some(check::verdict(report).0),
-        result: totals(&report.totals),
+        result: check_totals(&report.totals),
         seeds: String::new(),
         behaviours: behaviours.into_iter().cloned().collect(),
     }

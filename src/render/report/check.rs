@@ -3,9 +3,9 @@
 use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, CheckReport, Verdict};
 
 use super::look;
-use crate::render::figures::{count, grouped};
 use crate::render::html::chart::{Part, share_bar};
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
+use crate::render::text::format::{count, grouped};
 
 /// The page, as HTML.
 pub fn page(report: &CheckReport) -> String {

@@ -3,7 +3,7 @@
 use rebound_batch::across::Followed;
 
 use crate::render::html::{Cell, Markup, Table, markup};
-use crate::render::since;
+use crate::render::text::baseline;
 
 /// The section; nothing if there is no earlier report.
 pub fn section(followed: &[Followed]) -> Markup {
@@ -18,7 +18,7 @@ pub fn section(followed: &[Followed]) -> Markup {
         table.row(vec![
             Cell::text(&one.same.to_string()),
             Cell::text(one.course.name()),
-            Cell::text(&since::how_often(one)),
+            Cell::text(&baseline::how_often(one)),
         ]);
     }
     markup!(

@@ -18,6 +18,6 @@ pub fn about(command: &str, (path, scenario): (&str, &str), seed: &str, behaviou
         "rebound {command} {} --seed {} {}",
         shell_path(&file),
         shell_word(seed),
-        crate::arguments::options_for(behaviour)
+        crate::render::text::format::behaviour_options(behaviour)
     )
 }

@@ -10,7 +10,7 @@ use super::findings::Found;
 use super::keys::{Edit, KEYS, Order, Zoom};
 use super::prompt::{Prompt, Question, Typed};
 use super::recording::{Recording, Told};
-use crate::render::figures::{count, grouped};
+use crate::render::text::format::{count, grouped};
 
 /// Everything that is shown.
 pub struct App<'a> {

@@ -6,7 +6,7 @@ use rebound_sim::results::Finding;
 use super::app::App;
 use super::cursor::Place;
 use super::text::{Palette, Text, Tone};
-use crate::render::figures::{about, count, grouped, instant};
+use crate::render::text::format::{about, count, grouped, instant};
 
 /// A finding of the report.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use super::breakpoints::FORMS;
 use super::panes::LONGEST;
 use super::prompt::Question;
 use super::text::{Palette, Text, Tone, columns};
-use crate::render::figures::{count, grouped};
+use crate::render::text::format::{count, grouped};
 
 /// What is asked or said, and below it where one is.
 pub fn lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {

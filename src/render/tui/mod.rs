@@ -18,53 +18,29 @@ mod tests;
 mod text;
 mod view;
 
-use clap::Args;
+use rebound_batch::verify::Case;
+use rebound_sim::client::ClientId;
+use rebound_view::StoryLine;
 use signal_hook::consts::SIGINT;
 
-use crate::arguments::{SeededRun, WindowArguments};
-use crate::commands::cause;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use app::{App, Next};
-use recording::{Recording, Window};
+use recording::Recording;
+pub use recording::Window;
+pub use terminal::check as check_terminal;
 use terminal::{Input, Screen};
 use text::Palette;
 
-/// Arguments of `rebound tui`.
-#[derive(Args)]
-pub struct Arguments {
-    #[command(flatten)]
-    run: SeededRun,
-    /// Follow this client, such as app/3 [default: that of the most important finding]
-    #[arg(long, value_name = "CLIENT")]
-    client: Option<String>,
-    #[command(flatten)]
-    window: WindowArguments,
-    /// Mark the turning points that `rebound cause` finds
-    #[arg(long)]
-    cause: bool,
-}
-
-/// Shows the run until somebody has seen enough of it.
-pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    if out.json_wanted() {
-        return Err(Failure::usage(
-            "tui draws on a terminal and prints no JSON: rebound replay --state does",
-        ));
-    }
-    let case = arguments.run.case()?;
-    let chosen = arguments.client.as_deref();
-    let chosen = chosen.map(|client| case.names().client_named(client));
-    let chosen = chosen.transpose().map_err(Failure::usage)?;
-    let (from, until) = arguments.window.times()?;
-    let window = Window { from, until };
-    terminal::check()?;
-    let marks = if arguments.cause {
-        cause::of(&case, out)?.marks()
-    } else {
-        Vec::new()
-    };
-    let recording = Recording::new(&case, window)?.marked(marks);
+/// Opens the viewer on the run of `case`, following `chosen`, until the user quits.
+pub fn open(
+    case: &Case,
+    chosen: Option<ClientId>,
+    window: Window,
+    marks: Vec<StoryLine>,
+    out: &Output,
+) -> Result<Exit, Failure> {
+    let recording = Recording::new(case, window)?.marked(marks);
     if recording.records().is_empty() {
         return Err(Failure::usage(format!(
             "nothing happens from {} until {}",

@@ -9,7 +9,7 @@ use rebound_view::{Changed, NodeState, Run};
 
 use super::app::App;
 use super::text::{Palette, Text, Tone, columns};
-use crate::render::figures::{count, grouped};
+use crate::render::text::format::{count, grouped};
 
 /// Columns from which lines need not be short.
 pub const ROOMY: usize = 60;

@@ -7,7 +7,7 @@ use super::app::{App, Telling};
 use super::cursor::Place;
 use super::panes::{LONGEST, ROOMY};
 use super::text::{Palette, Text, Tone};
-use crate::render::figures::instant;
+use crate::render::text::format::instant;
 
 /// The title above the records.
 pub fn title(app: &App<'_>) -> String {

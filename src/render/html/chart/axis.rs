@@ -2,8 +2,8 @@
 
 use rebound_engine::Duration;
 
-use crate::render::figures::grouped;
 use crate::render::html::svg::{Anchor, Svg, text_width};
+use crate::render::text::format::grouped;
 
 /// What a number on an axis is.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

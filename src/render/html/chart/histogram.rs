@@ -2,8 +2,8 @@
 
 use super::Width;
 use super::axis::{self, Unit};
-use crate::render::figures::{grouped, short_span};
 use crate::render::html::svg::{Anchor, Svg};
+use crate::render::text::format::{grouped, short_span};
 
 /// A column: values from `from` up to but not including `to`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

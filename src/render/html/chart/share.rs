@@ -1,9 +1,9 @@
 //! Parts of a whole as one stacked bar, with words and numbers below it.
 
 use super::Width;
-use crate::render::figures::{grouped, share};
 use crate::render::html::svg::Svg;
 use crate::render::html::{Markup, markup};
+use crate::render::text::format::{grouped, share};
 
 /// A part.
 pub struct Part<'a> {

@@ -2,9 +2,9 @@
 
 use rebound_batch::compare::{Course, ScenarioComparison};
 
-use crate::render::figures::short_span;
 use crate::render::html::chart::{Strip, Unit, label, strip};
 use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::text::format::short_span;
 
 /// What is drawn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

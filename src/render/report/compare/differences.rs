@@ -3,10 +3,10 @@
 
 use rebound_batch::compare::{Difference, IntervalMethod, Metric, ScenarioComparison, Unit};
 
-use crate::commands::compare::cells::{change, difference, spread};
-use crate::commands::compare::decision::NEGLIGIBLE;
 use crate::render::html::chart::{Interval, intervals};
 use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::text::comparison::conclusion::NEGLIGIBLE;
+use crate::render::text::comparison::rows::{change, difference, spread};
 
 /// A panel for each figure in which any behaviour differs.
 pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup {

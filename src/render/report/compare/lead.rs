@@ -3,10 +3,10 @@
 
 use rebound_batch::compare::{CheckFound, CompareReport, ScenarioComparison};
 
-use crate::commands::compare::decision::{checks, conclusion, sentences};
-use crate::render::figures::{grouped, share};
 use crate::render::html::{self, Cell, Markup, Table, anchor, command, markup};
 use crate::render::report::replay;
+use crate::render::text::comparison::conclusion::{checks, conclusion, sentences};
+use crate::render::text::format::{grouped, share};
 
 /// All scenarios at a glance, if there are several: how many runs are flagged under each behaviour.
 pub fn scenarios(report: &CompareReport) -> Markup {

@@ -8,8 +8,8 @@ mod remedies;
 use rebound_batch::compare::{CompareReport, ScenarioComparison};
 
 use super::look;
-use crate::render::figures::{grouped, unconfirmed};
 use crate::render::html::{self, Markup, Page, markup};
+use crate::render::text::format::{grouped, unconfirmed};
 
 /// The page, as HTML.
 pub fn page(report: &CompareReport) -> String {

@@ -2,9 +2,9 @@
 
 use rebound_batch::compare::ScenarioComparison;
 
-use crate::commands::compare::cells::{Row, figures};
-use crate::render::figures::count;
 use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::text::comparison::rows::{Row, figures};
+use crate::render::text::format::count;
 
 /// Every figure of every behaviour. Bars are relative to the longest of their row.
 pub fn table(scenario: &ScenarioComparison) -> Markup {

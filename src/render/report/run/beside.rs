@@ -8,9 +8,9 @@ use rebound_view::{Parting, Picture, Told, Window};
 use super::drawn::{Drawn, draw, story};
 use super::{about, diagram, facts, in_diagram, lead};
 use crate::exit::Failure;
-use crate::render::figures::instant;
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
 use crate::render::report::look;
+use crate::render::text::format::instant;
 
 /// The runs, that under the first behaviour first.
 pub struct Beside {

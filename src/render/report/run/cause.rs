@@ -3,8 +3,8 @@
 use rebound_batch::CauseReport;
 
 use super::in_diagram;
-use crate::render::figures::{count, instant};
 use crate::render::html::{Markup, markup};
+use crate::render::text::format::{count, instant};
 
 /// The instants at which it was decided, each of which leads to its place in the diagram, and the
 /// steps without which the run would not show it.

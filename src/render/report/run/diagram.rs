@@ -8,8 +8,8 @@ use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use rebound_view::Picture;
 
-use crate::render::figures::{grouped, instant};
 use crate::render::html::{Markup, markup};
+use crate::render::text::format::{grouped, instant};
 
 /// Styles of the diagram.
 pub const STYLE: &str = include_str!("assets/run.css");

@@ -1,11 +1,8 @@
 //! The picture of a run: taken while it runs or, for a run that was reported before, by running
 //! it again.
 
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
-
 use rebound_batch::CauseReport;
-use rebound_engine::{Duration, Time};
+use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
@@ -13,11 +10,9 @@ use rebound_sim::trace::{Record, Sending, Sink, Wants};
 use rebound_view::{Painter, Picture, Window};
 
 use super::logs::ServerLogs;
-use crate::arguments::{WindowArguments, behaviour_named, load};
-use crate::commands::run;
 use crate::exit::Failure;
-use crate::library::BuiltIn;
 use crate::render::diagram::{self, FirstTroubled};
+use crate::render::text::summary::warnings;
 use rebound_batch::verify::Case;
 
 /// A run's report, and what can be shown of it.
@@ -56,18 +51,6 @@ pub struct Story {
     pub wide: bool,
 }
 
-/// The part of the run's time that is drawn.
-///
-/// # Errors
-/// If there is nothing in it.
-pub fn window(arguments: WindowArguments) -> Result<Window, Failure> {
-    let (from, _) = arguments.times()?;
-    Ok(Window {
-        from: from.nanos(),
-        until: arguments.until.map(Duration::as_nanos),
-    })
-}
-
 /// Makes the run of `case` and draws it.
 ///
 /// # Errors
@@ -85,7 +68,7 @@ pub fn draw(case: &Case, window: Window) -> Result<Drawn, Failure> {
     let shown = Shown {
         description: written("description"),
         source: written("source"),
-        warnings: run::warnings(case, None, &report),
+        warnings: warnings::of_run(case, None, &report),
         story: story(case, client, &report)?,
         picture: with_main_finding(case, painter.finish(&report), &report)?,
         logs,
@@ -172,101 +155,4 @@ impl Sink for Both<'_> {
     fn log(&mut self, at: Time, host: HostId, line: &str) {
         self.2(at, host, line);
     }
-}
-
-/// Draws a run that was reported before, if its scenario can be found: the one named, or the one of
-/// that name next to the report, in `scenarios/` or in the built-in library with the same contents.
-///
-/// # Errors
-/// If a scenario is named and is another one, or the model panics.
-pub fn again(
-    report: RunReport,
-    source: &Path,
-    named: Option<&Path>,
-    window: Window,
-) -> Result<Drawn, Failure> {
-    let built_in = BuiltIn::find(&report.scenario).and_then(|scenario| scenario.load().ok());
-    let plan = match named {
-        Some(path) => {
-            let (plan, _) = load(path, None)?;
-            let hash = format!("{:032x}", plan.hash);
-            if hash != report.scenario_hash {
-                return Err(Failure::usage(format!(
-                    "{} is not the scenario of this run: its hash is {hash}, and the run's {}",
-                    path.display(),
-                    report.scenario_hash
-                )));
-            }
-            Some(plan)
-        }
-        None => candidates(&report.scenario, source)
-            .iter()
-            .filter_map(|path| load(path, None).ok())
-            .map(|(plan, _)| plan)
-            .chain(built_in.map(Arc::new))
-            .find(|plan| format!("{:032x}", plan.hash) == report.scenario_hash),
-    };
-    let Some(plan) = plan else {
-        let why = format!(
-            "The scenario ({}.json, hash {}) was found neither next to the report nor in \
-             scenarios/: name it with --scenario FILE to draw the run.",
-            report.scenario, report.scenario_hash
-        );
-        return Ok(Drawn {
-            report,
-            shown: Err(why),
-            cause: None,
-        });
-    };
-    let (Ok(behaviour), Ok(seed)) = (
-        behaviour_named(&report.behaviour),
-        report.seed.parse::<u64>(),
-    ) else {
-        let why = format!(
-            "This Rebound has no behaviour {} or cannot read seed {}.",
-            report.behaviour, report.seed
-        );
-        return Ok(Drawn {
-            report,
-            shown: Err(why),
-            cause: None,
-        });
-    };
-    let case = Case {
-        plan,
-        behaviour,
-        seed,
-        schedule: None,
-    };
-    let drawn = draw(&case, window)?;
-    if drawn.report.trace_hash != report.trace_hash {
-        let why = format!(
-            "Under this build, seed {} gives a different run (trace {} instead of {}), or the run \
-             followed a \
-             schedule: it is not drawn.",
-            report.seed, drawn.report.trace_hash, report.trace_hash
-        );
-        return Ok(Drawn {
-            report,
-            shown: Err(why),
-            cause: None,
-        });
-    }
-    Ok(Drawn {
-        report,
-        shown: drawn.shown,
-        cause: None,
-    })
-}
-
-/// Where the scenario of this name may be.
-fn candidates(name: &str, source: &Path) -> Vec<PathBuf> {
-    // A name is no path: it comes from a file of somebody's.
-    if name.contains(['/', '\\']) {
-        return Vec::new();
-    }
-    let file = format!("{name}.json");
-    let beside = source.parent().map(|folder| folder.join(&file));
-    let shipped = Some(Path::new("scenarios").join(&file));
-    [beside, shipped].into_iter().flatten().collect()
 }

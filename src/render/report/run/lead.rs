@@ -7,9 +7,9 @@ use rebound_sim::results::{Alike, Finding, RunReport, Verdict};
 
 use super::drawn::{Drawn, Story};
 use super::link;
-use crate::render::figures::{about_whom, count, instant};
 use crate::render::html::{self, Markup, command, markup};
-use crate::render::summary::Answer;
+use crate::render::text::format::{about_whom, count, instant};
+use crate::render::text::summary::Answer;
 
 /// Findings of one cause that are linked to.
 const LINKED: usize = 4;

@@ -4,8 +4,8 @@ use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::scenario::{Names, plain};
 
-use crate::render::figures::{count, instant};
 use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::text::format::{count, instant};
 
 /// A page shows this many lines. `rebound replay --kind log` prints all of them.
 const MOST_LINES: usize = 5_000;

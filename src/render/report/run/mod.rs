@@ -10,18 +10,18 @@ mod logs;
 
 pub use beside::{Beside, page as pages_beside};
 use drawn::Shown;
-pub use drawn::{Drawn, again, draw, window};
+pub use drawn::{Drawn, draw};
 
 use rebound_batch::across::Followed;
 use rebound_engine::Duration;
 use rebound_sim::results::{ChainHop, Finding, RunReport};
 
 use super::{followed, look};
-use crate::render::figures::{
+use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
+use crate::render::text::format::{
     self, bounced_clients, commands, count, counts, found_by, grouped, instant, redirects,
     unconfirmed, writes,
 };
-use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
 
 /// The page, as HTML.
 pub fn page(run: &Drawn, since: &[Followed]) -> String {
@@ -119,7 +119,7 @@ fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
         ("trace", code(&report.trace_hash)),
     ];
     if let Some(real) = &report.real_servers {
-        facts.push(("not judged", text(figures::not_judged(real))));
+        facts.push(("not judged", text(format::not_judged(real))));
     }
     if let Some(what) = &report.not_compared {
         facts.push(("from source", text(unconfirmed(what))));
@@ -151,7 +151,7 @@ fn findings(report: &RunReport, drawn: bool) -> Markup {
 }
 
 fn tell(finding: &Finding, drawn: bool) -> Markup {
-    let who: Markup = figures::about(finding)
+    let who: Markup = format::about(finding)
         .map(|part| markup!(", {}", part))
         .collect();
     let mut html = markup!(

@@ -3,9 +3,9 @@
 use rebound_batch::compare::{Metric, Unit};
 use rebound_sim::results::{FigureApart, SweepReport};
 
-use crate::render::figures::{grouped, short_span};
 use crate::render::html::{Cell, Markup, Table, command, markup};
 use crate::render::report::replay;
+use crate::render::text::format::{grouped, short_span};
 
 /// By how many standard deviations chance alone would have to be off. With as many figures as there are,
 /// it is for one of them in less than one sweep of a hundred.

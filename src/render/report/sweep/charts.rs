@@ -5,11 +5,11 @@ use rebound_sim::scenario::{shell_path, shell_word};
 use serde::Serialize;
 
 use super::summary::told;
-use crate::render::figures::{grouped, share, short_span};
 use crate::render::html::chart::{
     Axes, Column, Columns, Figure, Heat, Part, Unit, figure, heat_map, histogram, range, share_bar,
 };
 use crate::render::html::{Cell, Markup, Table, command, markup};
+use crate::render::text::format::{grouped, share, short_span};
 
 /// Runs by verdict.
 pub fn verdicts(report: &SweepReport) -> Markup {
@@ -196,7 +196,7 @@ pub fn without_detail(report: &SweepReport) -> Markup {
             "rebound report {} --seeds {} {}",
             shell_path(&path),
             shell_word(&format!("{}..{}", report.seeds.from, report.seeds.to)),
-            crate::arguments::options_for(&report.behaviour)
+            crate::render::text::format::behaviour_options(&report.behaviour)
         ))
     )
 }

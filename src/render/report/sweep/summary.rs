@@ -2,12 +2,12 @@
 
 use rebound_sim::results::{SeedList, SweepReport, Verdict};
 
-use crate::render::figures::{
-    bounced_clients, commands, counts, grouped, redirects, share, unconfirmed, writes,
-};
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::replay;
-use crate::render::summary::{Answer, step_count};
+use crate::render::text::format::{
+    bounced_clients, commands, counts, grouped, redirects, share, unconfirmed, writes,
+};
+use crate::render::text::summary::{Answer, step_count};
 
 /// The window's title.
 pub fn title(report: &SweepReport) -> String {
@@ -82,7 +82,10 @@ pub fn facts(report: &SweepReport) -> Markup {
             .map(|step| ("step", text(step_count(step)))),
     );
     if let Some(real) = &report.real_servers {
-        facts.push(("not judged", text(crate::render::figures::not_judged(real))));
+        facts.push((
+            "not judged",
+            text(crate::render::text::format::not_judged(real)),
+        ));
     }
     if let Some(what) = &report.not_compared {
         facts.push(("from source", text(unconfirmed(what))));

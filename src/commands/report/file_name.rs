@@ -1,7 +1,7 @@
 //! What a page's file is called if nobody says: after what it is of, so that pages of different
 //! things do not replace each other.
 
-use super::document::Document;
+use crate::render::report::Document;
 
 /// The longest name, in characters, without its ending.
 const LONGEST: usize = 120;

@@ -8,7 +8,7 @@ use rebound_sim::results::{
     StepReport, StepSummary, SweepReport, Writes,
 };
 
-use crate::render::figures::{count, counts, grouped, share, short_span};
+use crate::render::text::format::{count, counts, grouped, share, short_span};
 
 /// The most steps that an answer explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;

@@ -1,14 +1,18 @@
 //! Standard output: text or JSON, coloured or not, and quiet about a pipe that closes. Nothing that a
 //! terminal would obey leaves the program, colours aside.
 
+mod options;
+pub mod sanitize;
+mod spinner;
+
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Stdout, Write};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde::Serialize;
 
-use crate::arguments::{Color, Format, Global};
 use crate::exit::Failure;
-use crate::render::visible;
+use options::Color;
+pub use options::{Format, Global};
 
 /// Where a command prints its results.
 ///
@@ -143,7 +147,7 @@ impl Output {
             return Ok(());
         }
         let codes: &[&str] = if self.color { &CODES } else { &[] };
-        let text = visible::lines(text, codes);
+        let text = sanitize::lines(text, codes);
         let written = self.to.write_all(text.as_bytes());
         self.judge(written)
     }
@@ -169,7 +173,7 @@ impl Output {
             return Ok(());
         }
         let json = json.map_err(|error| Failure::usage(format!("cannot write JSON: {error}")))?;
-        let written = writeln!(self.to, "{}", visible::json(&json));
+        let written = writeln!(self.to, "{}", sanitize::json(&json));
         self.judge(written)
     }
 
@@ -206,11 +210,11 @@ pub fn unless_left(result: io::Result<()>) -> Result<(), Failure> {
 
 /// Prints the program's message on standard error. A closed standard error is no error.
 pub fn complain(message: &str) {
-    let _ = writeln!(io::stderr(), "rebound: {}", visible::message(message));
+    let _ = writeln!(io::stderr(), "rebound: {}", sanitize::message(message));
 }
 
 /// Prints a message that has several lines of its own.
 pub fn complain_at_length(message: &str) {
-    let lines: Vec<String> = message.lines().map(visible::message).collect();
+    let lines: Vec<String> = message.lines().map(sanitize::message).collect();
     let _ = writeln!(io::stderr(), "rebound: {}", lines.join("\n"));
 }

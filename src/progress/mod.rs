@@ -1,12 +1,7 @@
 //! What takes long says how far it is on a terminal, and batches are stopped by Ctrl-C.
 
-use std::convert::Infallible;
-use std::io::IsTerminal;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
-use std::thread;
-use std::time::Duration;
 
 use indicatif::ProgressBar;
 use rebound_batch::check::{CheckError, CheckProgress, Checks};
@@ -23,42 +18,9 @@ use rebound_sim::valkey::Behaviour;
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::{Output, complain};
-use crate::render::figures::{count, rate};
+use crate::render::text::format::{count, rate};
 
 mod title_bar;
-
-/// How long a single run takes before a terminal shows that it goes on.
-const SOON: Duration = Duration::from_millis(500);
-
-/// Does what has no steps to count, such as a single run.
-pub fn alone<T>(what: &str, out: &Output, work: impl FnOnce() -> T) -> T {
-    if out.quiet() || !std::io::stderr().is_terminal() {
-        return work();
-    }
-    thread::scope(|scope| {
-        let (working, ended) = channel();
-        scope.spawn(move || spin(what, &ended));
-        let result = work();
-        drop(working);
-        result
-    })
-}
-
-/// Whether work goes on after this time; its end drops the sender.
-fn goes_on(ended: &Receiver<Infallible>, after: Duration) -> bool {
-    ended.recv_timeout(after) == Err(RecvTimeoutError::Timeout)
-}
-
-fn spin(what: &str, ended: &Receiver<Infallible>) {
-    if goes_on(ended, SOON) {
-        let spinner = ProgressBar::new_spinner();
-        spinner.set_message(what.to_owned());
-        while goes_on(ended, SOON / 5) {
-            spinner.tick();
-        }
-        spinner.finish_and_clear();
-    }
-}
 
 /// Sweeps; the first Ctrl-C ends it after the seeds in hand.
 ///

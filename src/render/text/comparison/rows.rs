@@ -6,7 +6,7 @@ use rebound_batch::compare::{
 
 use rebound_sim::results::{GroupReport, ServiceReport};
 
-use crate::render::figures::{grouped, share, short_span};
+use crate::render::text::format::{grouped, share, short_span};
 
 /// A row: what it is, and a cell for each behaviour.
 pub struct Row {

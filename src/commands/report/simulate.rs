@@ -8,13 +8,13 @@ use rebound_batch::{CheckOptions, CompareOptions, Seeds, SweepOptions};
 use rebound_sim::results::Verdict;
 
 use super::Arguments;
-use super::document::Document;
-use super::run::{Beside, Drawn, draw, window};
 use crate::arguments::{OneRun, SeedRange, load};
 use crate::commands::{cause, compare};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
+use crate::render::report::Document;
+use crate::render::report::run::{Beside, Drawn, draw};
 
 /// Runs `scenarios` as the arguments want it.
 ///
@@ -166,7 +166,7 @@ fn beside(
             names.join(",")
         )));
     }
-    let part = window(arguments.window)?;
+    let part = arguments.window.window()?;
     let seed = arguments.seed.unwrap_or(OneRun::SEED);
     let (plan, _) = load(scenario, None)?;
     let cases = behaviours.into_iter().map(|behaviour| Case {
@@ -176,7 +176,7 @@ fn beside(
         schedule: None,
     });
     let cases: Vec<Case> = cases.collect();
-    progress::alone(&cases[0].title(), out, || {
+    out.with_spinner(&cases[0].title(), || {
         Ok(Document::Beside(Box::new(Beside::new(&cases, part)?)))
     })
 }
@@ -190,13 +190,13 @@ fn one(arguments: &Arguments, scenario: PathBuf, out: &Output) -> Result<Documen
         stop_at: None,
     };
     let case = run.case(arguments.seed)?;
-    let part = window(arguments.window)?;
+    let part = arguments.window.window()?;
     let cause = if arguments.cause {
         Some(cause::of(&case, out)?)
     } else {
         None
     };
-    progress::alone(&case.title(), out, || {
+    out.with_spinner(&case.title(), || {
         let drawn = Drawn {
             cause,
             ..draw(&case, part)?

@@ -3,8 +3,8 @@
 
 use rebound_sim::results::{GroupReport, ServiceReport};
 
-use crate::render::figures::{count, counts, grouped, long_row, short_span};
-use crate::render::width;
+use crate::render::text::format::{count, counts, grouped, long_row, short_span};
+use crate::render::text::width;
 
 /// The table, for the summary of a run or a sweep. Groups without a command are left out.
 pub fn table(groups: &[GroupReport]) -> String {

@@ -1,14 +1,15 @@
 //! Warnings about valid scenarios that probably do not simulate what their author meant.
 
+use rebound_batch::verify::Case;
 use rebound_sim::client::{Preset, preset};
-use rebound_sim::results::{GroupReport, Writes};
+use rebound_sim::results::{GroupReport, RunReport, Writes};
 use rebound_sim::scenario::{Action, ClientGroup, Plan};
 use rebound_sim::valkey::{Behaviour, Command};
 use serde_json::Value;
 
 use crate::output::{Output, Style};
-use crate::render::figures::count;
-use crate::render::summary::paragraph;
+use crate::render::text::format::count;
+use crate::render::text::summary::paragraph;
 
 /// The versions that a command simulates.
 #[derive(Copy, Clone)]
@@ -17,6 +18,17 @@ pub struct Versions<'a> {
     pub simulated: &'a [&'static Behaviour],
     /// Their names on the command line. Empty if the scenario chose the behaviour.
     pub requested: &'a [String],
+}
+
+/// Returns the warnings about a run. `requested` is the behaviour that the command line named.
+pub fn of_run(case: &Case, requested: Option<&String>, report: &RunReport) -> Vec<String> {
+    let versions = Versions {
+        simulated: &[case.behaviour],
+        requested: requested.map_or(&[], std::slice::from_ref),
+    };
+    let mut all = of_scenario(&case.plan, versions);
+    all.extend(of_result(&case.plan, &report.groups, &report.writes));
+    all
 }
 
 /// Returns the warnings that follow from the scenario alone.

@@ -1,7 +1,7 @@
 //! Fits a text report on one screen by leaving out its least important parts.
 
-use crate::render::figures::wrapped_to;
-use crate::render::width;
+use crate::render::text::format::wrapped_to;
+use crate::render::text::width;
 
 /// The width for which the height of a report is calculated.
 const COLUMNS: usize = 80;

@@ -6,12 +6,14 @@ use std::collections::BTreeMap;
 use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
-    Bounces, ChainHop, CheckId, Clients, Commands, Finding, Hops, Resyncs, RunReport, Verdict,
-    Writes,
+    Bounces, ChainHop, CheckId, CheckTotals, Clients, Commands, Finding, Hops, MODEL, Resyncs,
+    RunReport, Verdict, Writes,
 };
+use rebound_sim::scenario::{cut, plain, shell_word};
+use rebound_sim::valkey::Behaviour;
 
 use crate::output::{Output, Style};
-use crate::render::width;
+use crate::render::text::width;
 
 /// `1234567` as `1,234,567`.
 pub fn grouped(n: u64) -> String {
@@ -425,6 +427,49 @@ pub fn not_judged(real: &RealServersReport) -> String {
         "{} (not visible from outside a real server)",
         names.join(", ")
     )
+}
+
+/// Returns the predicate of a sentence about a result of model version `model`, or `None` if that
+/// is the current version.
+pub fn model_notice(model: &str) -> Option<String> {
+    (model != MODEL).then(|| {
+        format!(
+            "is from model version {}, and this Rebound has version {MODEL}: its seeds may give \
+             other runs now",
+            plain(&cut(model, 20))
+        )
+    })
+}
+
+/// How many items ended how.
+pub fn check_totals(totals: &CheckTotals) -> String {
+    let not_judged = match totals.not_judged {
+        0 => String::new(),
+        some => format!(", {} not judged", grouped(some)),
+    };
+    format!(
+        "{} passed, {} drifted, {} failed{not_judged}",
+        grouped(totals.passed),
+        grouped(totals.drifted),
+        grouped(totals.failed)
+    )
+}
+
+/// Returns [`Behaviour::options`] for the behaviour that a report names. A report of another
+/// Rebound version may name an unknown one.
+pub fn behaviour_options(name: &str) -> String {
+    Behaviour::of_results(name).map_or_else(
+        |_| format!("--behaviour {}", shell_word(name)),
+        Behaviour::options,
+    )
+}
+
+/// Returns the `--server` options, with a leading space, that a generated scenario needs in order
+/// to run under `behaviour`. A scenario can name a modelled version, but never a binary.
+pub fn server_options(behaviour: &Behaviour) -> String {
+    behaviour
+        .binaries()
+        .map_or_else(String::new, |_| format!(" {}", behaviour.options()))
 }
 
 #[cfg(test)]

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison, Unit};
 use rebound_sim::results::Verdicts;
 
-use super::cells::{Row, change, spread, sum};
-use crate::render::figures::{count, counts, grouped};
-use crate::render::summary::step_count;
+use super::rows::{Row, change, spread, sum};
+use crate::render::text::format::{count, counts, grouped};
+use crate::render::text::summary::step_count;
 
 /// Of a figure's mean, so much makes no difference to anybody.
 pub const NEGLIGIBLE: f64 = 0.01;

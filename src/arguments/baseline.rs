@@ -5,11 +5,10 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use rebound_batch::across::{Course, Followed, Sightings, are_of, follow};
 use rebound_sim::results::SweepReport;
-use rebound_sim::scenario::plain;
 
+use super::input::{Found, find};
 use crate::exit::Failure;
-use crate::render::figures::{count, grouped, wrapped};
-use crate::render::report::{Document, Found, find};
+use crate::render::report::Document;
 
 /// The options of commands that judge a sweep.
 #[derive(Args, Clone)]
@@ -104,35 +103,4 @@ pub fn of_document(document: &Document, path: &Path) -> Result<Sightings, Failur
             )))
         }
     }
-}
-
-/// How often a finding is there or was, in words.
-pub fn how_often(one: &Followed) -> String {
-    let seen = &one.seen;
-    let share = format!("{} of {}", grouped(seen.runs), count(seen.of, "run"));
-    match one.missed_by_chance() {
-        None => format!("{share}, first seed {}", seen.seed),
-        Some(missed) if missed < 1.0 => format!("was in {share}"),
-        Some(missed) => {
-            format!("was in {share}, and would be missed by chance {missed:.0} % of the time")
-        }
-    }
-}
-
-/// A finding and how often it is there, on one line.
-pub fn line(one: &Followed) -> String {
-    plain(&format!("{}: {}", one.same, how_often(one)))
-}
-
-/// All findings, for a terminal.
-pub fn text(followed: &[Followed]) -> String {
-    if followed.is_empty() {
-        return String::new();
-    }
-    let mut text = "\n  since the last report\n".to_owned();
-    for one in followed {
-        let told = wrapped(&line(one), "               ");
-        text.push_str(&format!("    {:<11}{}\n", one.course.name(), told.trim()));
-    }
-    text
 }

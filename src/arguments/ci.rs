@@ -1,0 +1,224 @@
+//! The options that write results in formats for CI systems.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+
+use crate::exit::{Exit, Failure};
+use crate::output::{Output, complain};
+use crate::render::ci::{Checked, annotations, junit, sarif, summary};
+use rebound_batch::files;
+
+/// The option that every command with a verdict has.
+#[derive(Args, Clone, Default)]
+#[command(next_help_heading = "For CI")]
+pub struct SummaryArgument {
+    /// Write a summary in Markdown; it is appended if FILE is what GITHUB_STEP_SUMMARY names
+    #[arg(long, value_name = "FILE")]
+    summary: Option<PathBuf>,
+}
+
+/// The formats that are asked for.
+#[derive(Args, Clone, Default)]
+#[command(next_help_heading = "For CI")]
+pub struct Formats {
+    /// Write the results as JUnit XML
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Write problems as SARIF 2.1.0
+    #[arg(long, value_name = "FILE")]
+    sarif: Option<PathBuf>,
+    /// Write the results as an HTML report
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+    #[command(flatten)]
+    summary: SummaryArgument,
+    /// Print problems as GitHub annotations, on standard error
+    #[arg(long)]
+    annotations: bool,
+}
+
+impl Formats {
+    /// Whether any is asked for.
+    pub fn given(&self) -> bool {
+        self.outputs().next().is_some() || self.annotations
+    }
+
+    /// Whether the page is asked for.
+    pub fn has_page(&self) -> bool {
+        self.html.is_some()
+    }
+}
+
+impl SummaryArgument {
+    /// Tries whether the summary can be written.
+    ///
+    /// # Errors
+    /// A message that names the file.
+    pub fn probe(&self) -> Result<(), Failure> {
+        match self.summary.as_deref() {
+            None => Ok(()),
+            Some(path) if is_step_summary(path) => appendable(path).map(drop),
+            Some(path) => Ok(files::probe(path)?),
+        }
+    }
+
+    /// Writes `text`, made only if it is wanted.
+    ///
+    /// # Errors
+    /// A message that names the file.
+    pub fn write(&self, text: impl FnOnce() -> String) -> Result<(), Failure> {
+        let Some(path) = self.summary.as_deref() else {
+            return Ok(());
+        };
+        let text = summary::within_limit(text());
+        if is_step_summary(path) {
+            return append(path, &text);
+        }
+        Ok(files::write(path, text.as_bytes())?)
+    }
+}
+
+impl Formats {
+    /// The summary, which is all that there is of a comparison.
+    ///
+    /// # Errors
+    /// If another format is wanted.
+    pub fn summary_alone(&self) -> Result<&SummaryArgument, Failure> {
+        let other = self.outputs().find(|(option, _)| *option != "--summary");
+        let other = other.map(|(option, _)| option);
+        match other.or(self.annotations.then_some("--annotations")) {
+            None => Ok(&self.summary),
+            Some(option) => Err(Failure::usage(format!(
+                "{option}: a comparison has no verdict; expected only --summary"
+            ))),
+        }
+    }
+
+    /// The files to be written, each with its option.
+    fn outputs(&self) -> impl Iterator<Item = (&'static str, &Path)> {
+        [
+            ("--junit", &self.junit),
+            ("--sarif", &self.sarif),
+            ("--html", &self.html),
+            ("--summary", &self.summary.summary),
+        ]
+        .into_iter()
+        .filter_map(|(option, path)| Some((option, path.as_deref()?)))
+    }
+
+    /// Tries whether everything can be written, before any work is done.
+    ///
+    /// # Errors
+    /// A message that names the file.
+    pub fn probe(&self) -> Result<(), Failure> {
+        self.probe_with(None)
+    }
+
+    /// The same, with a further file and the option that names it.
+    ///
+    /// # Errors
+    /// A message that names the file.
+    pub fn probe_with(&self, further: Option<(&'static str, &Path)>) -> Result<(), Failure> {
+        let own = [&self.junit, &self.sarif, &self.html].into_iter().flatten();
+        for path in own
+            .map(PathBuf::as_path)
+            .chain(further.map(|(_, path)| path))
+        {
+            files::probe(path)?;
+        }
+        self.summary.probe()?;
+        let outputs: Vec<_> = self.outputs().chain(further).collect();
+        for (place, (option, path)) in outputs.iter().enumerate() {
+            let same = |(_, other): &&(&str, &Path)| files::are_same(other, path);
+            if let Some((other, _)) = outputs[..place].iter().find(same) {
+                return Err(Failure::usage(format!(
+                    "{other} and {option} both name {}: expected a file for each",
+                    path.display()
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes everything, however the command ended: what stopped it stands among the cases.
+    ///
+    /// # Errors
+    /// What the command ended with; a message that names the file if one cannot be written.
+    pub fn finish(
+        &self,
+        mut checked: Checked,
+        ended: Result<Exit, Failure>,
+        out: &mut Output,
+    ) -> Result<Exit, Failure> {
+        if !self.given() {
+            return ended;
+        }
+        let told = checked.tell_stories();
+        let ended = ended.and_then(|exit| told.map(|()| exit));
+        if let Err(failure) = &ended {
+            checked.stopped_by(failure);
+        }
+        // Annotations come after the results, on a terminal and in a log.
+        let flushed = out.flush();
+        let written = self.write(&checked);
+        match (ended, flushed.and(written)) {
+            (Ok(exit), Ok(())) => Ok(exit),
+            (Ok(_), Err(failure)) => Err(failure),
+            (Err(first), Ok(())) => Err(first),
+            (Err(first), Err(second)) => {
+                complain(&second.message);
+                Err(first)
+            }
+        }
+    }
+
+    /// Writes all of it; one that cannot be written keeps no other from being written.
+    fn write(&self, checked: &Checked) -> Result<(), Failure> {
+        let junit = self.junit.as_deref().map_or(Ok(()), |path| {
+            Ok(files::write(path, junit::document(checked)?.as_bytes())?)
+        });
+        let sarif = self.sarif.as_deref().map_or(Ok(()), |path| {
+            Ok(files::write_json(path, &sarif::log(checked))?)
+        });
+        let html = match (&self.html, &checked.page) {
+            (Some(path), Some(page)) => {
+                files::write(path, page().as_bytes()).map_err(Failure::from)
+            }
+            // Without a result there is nothing to draw.
+            (Some(_), None) | (None, _) => Ok(()),
+        };
+        let summary = self.summary.write(|| summary::of(checked));
+        if self.annotations {
+            let lines = annotations::lines(checked);
+            // A closed standard error is no error.
+            let _ = std::io::stderr().write_all(lines.as_bytes());
+        }
+        junit.and(sarif).and(html).and(summary)
+    }
+}
+
+/// Whether `path` is the file that GitHub's runner collects a step's summaries in.
+fn is_step_summary(path: &Path) -> bool {
+    std::env::var_os("GITHUB_STEP_SUMMARY")
+        .is_some_and(|named| !named.is_empty() && files::are_same(Path::new(&named), path))
+}
+
+fn appendable(path: &Path) -> Result<File, Failure> {
+    File::options()
+        .append(true)
+        .create(true)
+        .open(path)
+        .map_err(|error| {
+            let error = std::io::Error::from(error.kind());
+            Failure::usage(format!("cannot write {}: {error}", path.display()))
+        })
+}
+
+fn append(path: &Path, text: &str) -> Result<(), Failure> {
+    appendable(path)?
+        .write_all(text.as_bytes())
+        .map_err(|error| Failure::usage(format!("cannot write {}: {error}", path.display())))
+}

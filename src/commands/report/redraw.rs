@@ -1,0 +1,110 @@
+//! The diagram for a stored run report, obtained by repeating the run.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use rebound_batch::verify::Case;
+use rebound_sim::results::RunReport;
+use rebound_view::Window;
+
+use crate::arguments::{behaviour_named, load};
+use crate::exit::Failure;
+use crate::library::BuiltIn;
+use crate::render::report::run::{Drawn, draw};
+
+/// Draws a run that was reported before, if its scenario can be found: the one named, or the one of
+/// that name next to the report, in `scenarios/` or in the built-in library with the same contents.
+///
+/// # Errors
+/// If a scenario is named and is another one, or the model panics.
+pub fn again(
+    report: RunReport,
+    source: &Path,
+    named: Option<&Path>,
+    window: Window,
+) -> Result<Drawn, Failure> {
+    let built_in = BuiltIn::find(&report.scenario).and_then(|scenario| scenario.load().ok());
+    let plan = match named {
+        Some(path) => {
+            let (plan, _) = load(path, None)?;
+            let hash = format!("{:032x}", plan.hash);
+            if hash != report.scenario_hash {
+                return Err(Failure::usage(format!(
+                    "{} is not the scenario of this run: its hash is {hash}, and the run's {}",
+                    path.display(),
+                    report.scenario_hash
+                )));
+            }
+            Some(plan)
+        }
+        None => candidates(&report.scenario, source)
+            .iter()
+            .filter_map(|path| load(path, None).ok())
+            .map(|(plan, _)| plan)
+            .chain(built_in.map(Arc::new))
+            .find(|plan| format!("{:032x}", plan.hash) == report.scenario_hash),
+    };
+    let Some(plan) = plan else {
+        let why = format!(
+            "The scenario ({}.json, hash {}) was found neither next to the report nor in \
+             scenarios/: name it with --scenario FILE to draw the run.",
+            report.scenario, report.scenario_hash
+        );
+        return Ok(Drawn {
+            report,
+            shown: Err(why),
+            cause: None,
+        });
+    };
+    let (Ok(behaviour), Ok(seed)) = (
+        behaviour_named(&report.behaviour),
+        report.seed.parse::<u64>(),
+    ) else {
+        let why = format!(
+            "This Rebound has no behaviour {} or cannot read seed {}.",
+            report.behaviour, report.seed
+        );
+        return Ok(Drawn {
+            report,
+            shown: Err(why),
+            cause: None,
+        });
+    };
+    let case = Case {
+        plan,
+        behaviour,
+        seed,
+        schedule: None,
+    };
+    let drawn = draw(&case, window)?;
+    if drawn.report.trace_hash != report.trace_hash {
+        let why = format!(
+            "Under this build, seed {} gives a different run (trace {} instead of {}), or the run \
+             followed a \
+             schedule: it is not drawn.",
+            report.seed, drawn.report.trace_hash, report.trace_hash
+        );
+        return Ok(Drawn {
+            report,
+            shown: Err(why),
+            cause: None,
+        });
+    }
+    Ok(Drawn {
+        report,
+        shown: drawn.shown,
+        cause: None,
+    })
+}
+
+/// Where the scenario of this name may be.
+fn candidates(name: &str, source: &Path) -> Vec<PathBuf> {
+    // A name is no path: it comes from a file of somebody's.
+    if name.contains(['/', '\\']) {
+        return Vec::new();
+    }
+    let file = format!("{name}.json");
+    let beside = source.parent().map(|folder| folder.join(&file));
+    let shipped = Some(Path::new("scenarios").join(&file));
+    [beside, shipped].into_iter().flatten().collect()
+}

@@ -1,0 +1,46 @@
+//! `rebound tui`: steps through a run in a terminal, forward and back.
+
+use clap::Args;
+
+use crate::arguments::{SeededRun, WindowArguments};
+use crate::commands::cause;
+use crate::exit::{Exit, Failure};
+use crate::output::Output;
+use crate::render::tui::{self, Window};
+
+/// Arguments of `rebound tui`.
+#[derive(Args)]
+pub struct Arguments {
+    #[command(flatten)]
+    run: SeededRun,
+    /// Follow this client, such as app/3 [default: that of the most important finding]
+    #[arg(long, value_name = "CLIENT")]
+    client: Option<String>,
+    #[command(flatten)]
+    window: WindowArguments,
+    /// Mark the turning points that `rebound cause` finds
+    #[arg(long)]
+    cause: bool,
+}
+
+/// Shows the run until somebody has seen enough of it.
+pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
+    if out.json_wanted() {
+        return Err(Failure::usage(
+            "tui draws on a terminal and prints no JSON: rebound replay --state does",
+        ));
+    }
+    let case = arguments.run.case()?;
+    let chosen = arguments.client.as_deref();
+    let chosen = chosen.map(|client| case.names().client_named(client));
+    let chosen = chosen.transpose().map_err(Failure::usage)?;
+    let (from, until) = arguments.window.times()?;
+    let window = Window { from, until };
+    tui::check_terminal()?;
+    let marks = if arguments.cause {
+        cause::of(&case, out)?.marks()
+    } else {
+        Vec::new()
+    };
+    tui::open(&case, chosen, window, marks, out)
+}

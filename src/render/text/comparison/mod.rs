@@ -1,0 +1,4 @@
+//! The text of a comparison, shared by the terminal, Markdown and HTML outputs.
+
+pub mod conclusion;
+pub mod rows;

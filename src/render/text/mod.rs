@@ -1,0 +1,8 @@
+//! Plain-text formatting that the commands and the other renderers share.
+
+pub mod baseline;
+pub mod comparison;
+pub mod format;
+pub mod latency;
+pub mod summary;
+pub mod width;
