@@ -12,6 +12,8 @@ use crate::arguments::{Jobs, SeededRun, checks, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::text::format::{instant, row, wrapped};
+use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::table::TextTable;
 
 /// Arguments of `rebound cause`.
 #[derive(Args)]
@@ -101,10 +103,11 @@ fn decided(report: &CauseReport) -> String {
 
 /// The share of futures, over the run's time.
 fn curve(report: &CauseReport) -> String {
-    let mut text = format!(
+    let heading = format!(
         "\nrandom continuations that reproduce it, out of {}\n",
         report.futures
     );
+    let mut table = TextTable::new(2, [Left, Right, Left]).min_widths(&[14, 3]);
     let mut last: Option<u64> = None;
     for (place, point) in report.curve.iter().enumerate() {
         // A few futures are a small sample: only what differs much from the last line is another.
@@ -121,10 +124,9 @@ fn curve(report: &CauseReport) -> String {
             Some(from) => format!("from {}", instant(from)),
         };
         let bar = "█".repeat(point.alike as usize);
-        // Writing to a string does not fail.
-        let _ = writeln!(text, "  {from:<16}{:>3}  {bar}", point.alike);
+        table.push([from, point.alike.to_string(), bar]);
     }
-    text
+    heading + &table.render()
 }
 
 fn turned(turn: &Turn, futures: u64) -> String {

@@ -11,6 +11,8 @@ use serde_json::Value;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::wrapped;
+use crate::render::text::table::Align::Left;
+use crate::render::text::table::TextTable;
 
 /// Arguments of `rebound policies`.
 #[derive(Args)]
@@ -172,14 +174,12 @@ fn faint(out: &Output, text: &str) -> String {
 fn detail(out: &Output, preset: &Preset) -> String {
     let mut text = description(out, preset);
     text.push('\n');
-    let parameters = preset.parameters();
-    let width = parameters.iter().map(|parameter| parameter.name.len());
-    let width = width.max().unwrap_or(0);
+    let mut table = TextTable::new(2, [Left, Left]);
     for Parameter {
         name,
         value,
         origin,
-    } in &parameters
+    } in preset.parameters()
     {
         let origin = match origin {
             Origin::Read(place) => place,
@@ -190,11 +190,10 @@ fn detail(out: &Output, preset: &Preset) -> String {
         let value = value
             .as_str()
             .map_or_else(|| value.to_string(), str::to_owned);
-        text.push_str(&format!("  {name:<width$}  {value}"));
-        text.push_str(&out.paint(Style::Faint, &format!("  ({origin})")));
-        text.push('\n');
+        let origin = out.paint(Style::Faint, &format!("  ({origin})"));
+        table.push([name, value + &origin]);
     }
-    text
+    text + &table.render()
 }
 
 #[cfg(test)]

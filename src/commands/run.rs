@@ -216,15 +216,7 @@ fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Con
         layout.optional(0, warnings::text(out, warning));
     }
     layout.required("\n");
-    let figures = Figures {
-        clients: &report.clients,
-        commands: &report.commands,
-        writes: &report.writes,
-        hops: &report.hops,
-        bounces: &report.bounces,
-        errors: &report.errors,
-        resyncs: &report.resyncs,
-    };
+    let figures = Figures::of_run(report);
     layout.optional(3, figure_rows(out.verbose(), &figures));
     layout.required(from_source(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));

@@ -10,6 +10,8 @@ use crate::exit::{Exit, Failure};
 use crate::library::BuiltIn;
 use crate::output::{Output, Style};
 use crate::render::text::format::wrapped;
+use crate::render::text::table::Align::Left;
+use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
 /// Arguments of `rebound scenarios`.
@@ -177,10 +179,12 @@ fn render(list: &ScenarioList, out: &Output) -> String {
         let name_width = names.max().unwrap_or(0);
         // Two columns of indentation, two after the name, and one for an ellipsis.
         let summary_width = width::table().saturating_sub(name_width + 5);
+        let mut table = TextTable::new(2, [Left, Left]);
         for entry in group {
             let summary = cut(first_sentence(&entry.description), summary_width);
-            text.push_str(&format!("  {:name_width$}  {summary}\n", entry.name));
+            table.push([entry.name, &*summary]);
         }
+        text += &table.render();
         text.push('\n');
     }
     let usage = "`rebound run NAME` runs a scenario. `rebound scenarios NAME > my.json` saves a \

@@ -271,8 +271,8 @@ fn a_combination_has_one_name() {
     let detail = lab.run(&["behaviours", "--behaviour", written]).stdout;
     assert!(detail.starts_with(canonical), "{detail}");
     for part in [
-        "failover target    hold",
-        "answer again",
+        "failover target              hold",
+        "repeated PSYNC FAILOVER      accept",
         "target-holds (on 8.0.0-rc1, 8.0.1, 8.0.9, 8.1.1, 8.1, 9.0, 9.1, 9.2)",
     ] {
         assert!(detail.contains(part), "{part}: {detail}");

@@ -1,26 +1,25 @@
 //! `rebound behaviours`: the server versions that can be simulated, side by side, and the remedies
 //! that can be added.
 
-mod cluster;
-mod redis;
 mod remedies;
+mod rules;
 
 use std::collections::BTreeMap;
+use std::iter::{once, repeat_n};
 
 use clap::Args;
-use rebound_sim::valkey::{
-    BEHAVIOURS, Behaviour, BlockedClients, ClientGuard, Demotion, DualChannelReply, EmptyStream,
-    FailoverTarget, Gate, PostponedUnblock, Promotion, RedirectEpoch, RedirectInMulti, Remedy,
-    SnapshotReader, WhileInProgress,
-};
+use rebound_sim::valkey::{BEHAVIOURS, Behaviour, Gate, Remedies, Remedy};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::remedies::RemedyEntry;
+use self::rules::{CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, Rule, STANDALONE};
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::wrapped;
+use crate::render::text::table::Align::Left;
+use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
 /// Arguments of `rebound behaviours`.
@@ -104,6 +103,12 @@ struct BehaviourEntry {
 
 impl From<&'static Behaviour> for BehaviourEntry {
     fn from(behaviour: &'static Behaviour) -> BehaviourEntry {
+        let values = |rules: &[Rule]| {
+            rules
+                .iter()
+                .map(|rule| (rule.key, (rule.value)(behaviour)))
+                .collect()
+        };
         BehaviourEntry {
             name: behaviour.name,
             aliases: behaviour.aliases.to_vec(),
@@ -113,21 +118,21 @@ impl From<&'static Behaviour> for BehaviourEntry {
             remedies: behaviour.remedies.iter().map(Remedy::name).collect(),
             gates: behaviour.gates.iter().map(|gate| gate.name()).collect(),
             capa: behaviour.capa,
-            while_in_progress: while_in_progress(behaviour),
-            redirect_in_multi: redirect_in_multi(behaviour),
-            blocked_clients: blocked_clients(behaviour),
-            failover_target: failover_target(behaviour),
-            demotion: demotion(behaviour),
-            promotion: promotion(behaviour),
-            redirect_epoch: redirect_epoch(behaviour),
-            client_guard: client_guard(behaviour),
+            while_in_progress: rules::while_in_progress(behaviour),
+            redirect_in_multi: rules::redirect_in_multi(behaviour),
+            blocked_clients: rules::blocked_clients(behaviour),
+            failover_target: rules::failover_target(behaviour),
+            demotion: rules::demotion(behaviour),
+            promotion: rules::promotion(behaviour),
+            redirect_epoch: rules::redirect_epoch(behaviour),
+            client_guard: rules::client_guard(behaviour),
             replconf_version: behaviour.replconf_version,
-            postponed_unblock: postponed_unblock(behaviour),
-            dual_channel_reply: dual_channel_reply(behaviour),
-            snapshot_load: snapshot_load(behaviour),
-            empty_stream: empty_stream(behaviour),
-            redis: redis::rules(behaviour).collect(),
-            cluster: cluster::rules(behaviour).collect(),
+            postponed_unblock: rules::postponed_unblock(behaviour),
+            dual_channel_reply: rules::dual_channel_reply(behaviour),
+            snapshot_load: rules::snapshot_load(behaviour),
+            empty_stream: rules::empty_stream(behaviour),
+            redis: values(REDIS),
+            cluster: values(CLUSTER),
         }
     }
 }
@@ -178,83 +183,69 @@ fn gate_rows(behaviours: &[&Behaviour]) -> Vec<Gate> {
     rows
 }
 
-fn rows(behaviours: &[&Behaviour]) -> Vec<(String, Vec<String>)> {
-    let gate_row = |gate: Gate| {
-        let index = |b: &&Behaviour| {
-            let index = b.gates.iter().position(|known| *known == gate);
-            index.map_or("-".to_owned(), |index| (index + 1).to_string())
-        };
-        let indices = behaviours.iter().map(index).collect();
-        (gate.name().to_owned(), indices)
-    };
-    let rule = |label: &str, of: fn(&Behaviour) -> &'static str| {
-        let cells = behaviours.iter().map(|b| of(b).to_owned()).collect();
-        (label.to_owned(), cells)
-    };
-    let mut rows: Vec<_> = gate_rows(behaviours).into_iter().map(gate_row).collect();
-    rows.push(rule("", |_| ""));
-    rows.push(rule("while in progress", while_in_progress));
-    rows.push(rule("redirect in MULTI", redirect_in_multi));
-    rows.push(rule("blocked clients", blocked_clients));
-    rows.push(rule("CLIENT CAPA", |b| yes_or_no(b.capa)));
-    rows.push(rule("REPLCONF version", |b| yes_or_no(b.replconf_version)));
-    rows.push(rule("CLIENT UNBLOCK", postponed_unblock));
-    rows.push(rule("DUALCHANNELSYNC", dual_channel_reply));
-    rows.push(rule("snapshot loaded", snapshot_load));
-    rows.push(rule("empty stream", empty_stream));
-    rows
-}
-
 fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
-    let mut text = "The order of the gates, and other rules:\n".to_owned();
-    text.push_str(&columns(out, behaviours, &rows(behaviours)));
-    let different = cluster::different(behaviours);
-    text.push('\n');
-    text.push_str(&wrapped(
-        "In cluster mode (a version that is not named follows the rules of the next one):",
-        "",
-    ));
-    text.push_str(&columns(out, &different, &cluster::rows(&different)));
-    text.push_str(&wrapped(cluster::NOTES, ""));
-    let different = redis::different(behaviours);
-    text.push_str("\nWhat Redis 7.0 changed (later versions follow its rules):\n");
-    text.push_str(&columns(out, &different, &redis::rows(&different)));
-    for behaviour in behaviours {
-        text.push('\n');
-        text.push_str(&description(out, behaviour));
+    let mut standalone = new_table(behaviours);
+    for gate in gate_rows(behaviours) {
+        let positions = behaviours.iter().map(|behaviour| {
+            let index = behaviour.gates.iter().position(|other| *other == gate);
+            index.map_or("-".to_owned(), |index| (index + 1).to_string())
+        });
+        standalone.push(once(gate.name().to_owned()).chain(positions));
     }
-    text
-}
-
-/// Rows with a cell for each behaviour, in as many tables as the terminal's width asks for.
-fn columns(out: &Output, behaviours: &[&Behaviour], rows: &[(String, Vec<String>)]) -> String {
-    let label = rows.iter().map(|(label, _)| label.len()).max().unwrap_or(0);
-    let widths: Vec<usize> = behaviours
-        .iter()
-        .enumerate()
-        .map(|(column, behaviour)| {
-            let cells = rows.iter().map(|(_, cells)| cells[column].len());
-            cells.chain([behaviour.name.len()]).max().unwrap_or(0)
-        })
-        .collect();
-    let mut text = String::new();
-    for shown in width::tables(label, &widths, width::text()) {
-        let line = |label_text: &str, cell: &dyn Fn(usize) -> String| {
-            let cells: String = shown
-                .clone()
-                .map(|column| format!("  {:<width$}", cell(column), width = widths[column]))
-                .collect();
-            format!("{label_text:<label$}{cells}").trim_end().to_owned() + "\n"
-        };
-        text.push('\n');
-        let heading = line("", &|column| behaviours[column].name.to_owned());
-        text.push_str(&out.paint(Style::Bold, heading.trim_end()));
-        text.push('\n');
-        for (name, cells) in rows {
-            text.push_str(&line(name, &|column| cells[column].clone()));
+    standalone.push([""]);
+    // Each distinct set of cluster rules is listed under its last version, and each distinct set
+    // of Redis rules under its first.
+    let (mut cluster, mut redis): (Vec<&Behaviour>, Vec<&Behaviour>) = (Vec::new(), Vec::new());
+    for version in behaviours.iter().filter(|b| b.remedies == Remedies::NONE) {
+        cluster.retain(|other| other.cluster != version.cluster);
+        cluster.push(version);
+        if redis.iter().all(|other| other.redis != version.redis) {
+            redis.push(version);
         }
     }
-    text
+    let section = |heading: &str, mut table: TextTable, rules: &[Rule], columns: &[&Behaviour]| {
+        push_rules(&mut table, rules, columns);
+        format!(
+            "{}\n{}",
+            wrapped(heading, ""),
+            table.render_split(out, width::text())
+        )
+    };
+    let mut sections = vec![
+        section(
+            "The order of the gates, and other rules:",
+            standalone,
+            STANDALONE,
+            behaviours,
+        ),
+        section(
+            "In cluster mode (a version that is not named follows the rules of the next one):",
+            new_table(&cluster),
+            CLUSTER,
+            &cluster,
+        ) + &wrapped(CLUSTER_NOTES, ""),
+        section(
+            "What Redis 7.0 changed (later versions follow its rules):",
+            new_table(&redis),
+            REDIS,
+            &redis,
+        ),
+    ];
+    sections.extend(behaviours.iter().map(|b| description(out, b)));
+    sections.join("\n")
+}
+
+/// Returns a table with a header that names each behaviour.
+fn new_table(behaviours: &[&Behaviour]) -> TextTable {
+    let mut table = TextTable::new(0, repeat_n(Left, 1 + behaviours.len()));
+    table.push(once("").chain(behaviours.iter().map(|b| b.name)));
+    table
+}
+
+fn push_rules(table: &mut TextTable, rules: &[Rule], behaviours: &[&Behaviour]) {
+    for rule in rules {
+        table.push(once(rule.label).chain(behaviours.iter().map(|b| rule.display(b))));
+    }
 }
 
 fn description(out: &Output, behaviour: &Behaviour) -> String {
@@ -276,131 +267,17 @@ fn detail(out: &Output, behaviour: &Behaviour) -> String {
     for (index, gate) in behaviour.gates.iter().enumerate() {
         text.push_str(&format!("  {}. {}\n", index + 1, gate.name()));
     }
-    text.push('\n');
-    for (label, value) in [
-        ("while in progress", while_in_progress(behaviour)),
-        ("redirect in MULTI", redirect_in_multi(behaviour)),
-        ("blocked clients", blocked_clients(behaviour)),
-        ("failover target", failover_target(behaviour)),
-        ("demotion", demotion(behaviour)),
-        ("repeated promotion", promotion(behaviour)),
-        ("redirect's epoch", yes_or_no(redirect_epoch(behaviour))),
-        ("clients' guard", yes_or_no(client_guard(behaviour))),
-        ("CLIENT CAPA", yes_or_no(behaviour.capa)),
-        ("REPLCONF version", yes_or_no(behaviour.replconf_version)),
-        ("CLIENT UNBLOCK", postponed_unblock(behaviour)),
-        ("DUALCHANNELSYNC", dual_channel_reply(behaviour)),
-        ("snapshot loaded", snapshot_load(behaviour)),
-        ("empty stream", empty_stream(behaviour)),
-    ] {
-        text.push_str(&format!("  {label:<19}{value}\n"));
-    }
-    for (label, value) in redis::rules(behaviour) {
-        text.push_str(&format!("  {label:<19}{value}\n"));
-    }
-    text.push_str("\nIn cluster mode:\n");
-    for (label, value) in cluster::rules(behaviour) {
-        text.push_str(&format!("  {label:<21}{value}\n"));
-    }
-    text.push_str(&wrapped(cluster::NOTES, ""));
-    text
-}
-
-fn while_in_progress(behaviour: &Behaviour) -> &'static str {
-    if !behaviour.gates.contains(&Gate::StandaloneRedirect) {
-        return "-";
-    }
-    match behaviour.while_in_progress {
-        WhileInProgress::Redirect => "redirect",
-        WhileInProgress::FallThrough => "go on",
-        WhileInProgress::Postpone => "postpone",
-    }
-}
-
-fn redirect_in_multi(behaviour: &Behaviour) -> &'static str {
-    if !behaviour.gates.contains(&Gate::StandaloneRedirect) {
-        return "-";
-    }
-    match behaviour.redirect_in_multi {
-        RedirectInMulti::LeaveUntouched => "leave",
-        RedirectInMulti::Spoil => "spoil",
-    }
-}
-
-fn blocked_clients(behaviour: &Behaviour) -> &'static str {
-    match behaviour.blocked_clients {
-        BlockedClients::UnblockAtDemotion => "demotion",
-        BlockedClients::UnblockAtCompletion => "completion",
-        BlockedClients::RedirectAtCompletion => "redirect",
-    }
-}
-
-fn failover_target(behaviour: &Behaviour) -> &'static str {
-    match behaviour.failover_target {
-        FailoverTarget::Redirects => "redirect",
-        FailoverTarget::Holds => "hold",
-    }
-}
-
-fn demotion(behaviour: &Behaviour) -> &'static str {
-    match behaviour.demotion {
-        Demotion::BeforeDialling => "before dialling",
-        Demotion::WhenConnected => "when connected",
-    }
-}
-
-fn promotion(behaviour: &Behaviour) -> &'static str {
-    match behaviour.promotion {
-        Promotion::Once => "refuse",
-        Promotion::Idempotent => "answer again",
-    }
-}
-
-fn redirect_epoch(behaviour: &Behaviour) -> bool {
-    match behaviour.redirect_epoch {
-        RedirectEpoch::Absent => false,
-        RedirectEpoch::Carried => true,
-    }
-}
-
-fn client_guard(behaviour: &Behaviour) -> bool {
-    match behaviour.client_guard {
-        ClientGuard::AsLibrary => false,
-        ClientGuard::Everywhere => true,
-    }
-}
-
-fn postponed_unblock(behaviour: &Behaviour) -> &'static str {
-    match behaviour.postponed_unblock {
-        PostponedUnblock::Panics => "panic",
-        PostponedUnblock::Refused => "refuse",
-    }
-}
-
-fn dual_channel_reply(behaviour: &Behaviour) -> &'static str {
-    if !behaviour.dual_channel {
-        return "-";
-    }
-    match behaviour.dual_channel_reply {
-        DualChannelReply::Refuses => "abort",
-        DualChannelReply::Accepts => "success",
-    }
-}
-
-fn snapshot_load(behaviour: &Behaviour) -> &'static str {
-    match behaviour.snapshot_reader {
-        SnapshotReader::EventLoop => "at once",
-        SnapshotReader::Thread => "by the cron",
-    }
-}
-
-fn empty_stream(behaviour: &Behaviour) -> &'static str {
-    match behaviour.empty_stream {
-        EmptyStream::Silent => "by the cron",
-        EmptyStream::Ping => "at once",
-    }
-}
-
-fn yes_or_no(yes: bool) -> &'static str {
-    if yes { "yes" } else { "no" }
+    let list = |groups: &[&[Rule]]| {
+        let mut table = TextTable::new(2, [Left, Left]);
+        for rules in groups {
+            push_rules(&mut table, rules, &[behaviour]);
+        }
+        table.render()
+    };
+    format!(
+        "{text}\n{}\nIn cluster mode:\n{}{}",
+        list(&[STANDALONE, REMEDIED, REDIS]),
+        list(&[CLUSTER]),
+        wrapped(CLUSTER_NOTES, "")
+    )
 }

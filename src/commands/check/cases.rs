@@ -33,7 +33,6 @@ pub fn add(checked: &mut Checked, items: &[(Item, Judged)]) {
 fn broken(item: &Item, error: &Error) -> Case {
     Case {
         ending: Ending::Broken,
-        expected: String::new(),
         found: error.to_string(),
         ..blank(item)
     }
@@ -87,8 +86,11 @@ fn blank(item: &Item) -> Case {
     };
     Case {
         scenario: Place::of(&item.plan.path).file,
-        behaviour: Some(item.behaviour.name.to_owned()),
-        seeds: Some(seeds),
-        ..Case::broken(subject, Place::from(&item.location), String::new())
+        ..Case::pending(
+            subject,
+            Place::from(&item.location),
+            item.behaviour.name,
+            seeds,
+        )
     }
 }

@@ -1,5 +1,7 @@
 //! The report of a comparison for people, for documents and for spreadsheets.
 
+use std::iter::{once, repeat_n};
+
 use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison};
 use rebound_sim::results::SeedList;
 
@@ -9,6 +11,8 @@ use crate::render::ci::markdown::words;
 use crate::render::text::comparison::conclusion::{flagged_by, sentences};
 use crate::render::text::comparison::rows::{Row, differences, figures};
 use crate::render::text::format::{grouped, share, wrapped};
+use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
 /// What is said under the differences.
@@ -122,47 +126,13 @@ fn first_seeds(seeds: &SeedList) -> String {
 /// Rows with their cells one under the other, right-aligned; `names` is the head. There are as many
 /// tables as the terminal's width asks for.
 pub(super) fn aligned(out: &Output, corner: &str, names: &[&str], rows: &[Row]) -> String {
-    let label = rows.iter().map(|row| row.label.chars().count());
-    let label = label.chain([corner.chars().count()]).max().unwrap_or(0);
     let columns = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..columns)
-        .map(|index| {
-            let cells = rows.iter().filter_map(|row| row.cells.get(index));
-            let name = names.get(index).map_or(0, |name| name.chars().count());
-            cells
-                .map(|cell| cell.chars().count())
-                .max()
-                .unwrap_or(0)
-                .max(name)
-        })
-        .collect();
-    let mut text = String::new();
-    for shown in width::tables(2 + label, &widths, width::table()) {
-        let line = |start: &str, cell: &dyn Fn(usize) -> String| {
-            let mut line = format!("  {start:<label$}");
-            for column in shown.clone() {
-                line.push_str(&format!(
-                    "  {:>width$}",
-                    cell(column),
-                    width = widths[column]
-                ));
-            }
-            line
-        };
-        if shown.start > 0 {
-            text.push('\n');
-        }
-        let head = line(corner, &|column| {
-            names.get(column).copied().unwrap_or_default().to_owned()
-        });
-        text.push_str(&out.paint(Style::Bold, head.trim_end()));
-        text.push('\n');
-        for row in rows {
-            text.push_str(&line(&row.label, &|column| row.cells[column].clone()));
-            text.push('\n');
-        }
+    let mut table = TextTable::new(2, once(Left).chain(repeat_n(Right, columns)));
+    table.push(once(corner).chain(names.iter().copied()));
+    for row in rows {
+        table.push(once(&row.label).chain(&row.cells));
     }
-    text
+    table.render_split(out, width::table())
 }
 
 /// For a document.

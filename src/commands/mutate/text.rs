@@ -5,7 +5,7 @@ use rebound_batch::mutate::{Mutated, Outcome, Tried};
 use rebound_sim::valkey::Defect;
 
 use crate::output::{Output, Style};
-use crate::render::text::format::{count, wrapped};
+use crate::render::text::format::{count, labelled, wrapped};
 
 /// All that is to be said of one scenario, or who notices what of several.
 pub fn text(out: &Output, report: &MutateReport) -> String {
@@ -143,13 +143,7 @@ fn part(out: &Output, heading: &str, lines: &str) -> String {
 
 /// A defect, and beside it what is said of it.
 fn entry(defect: &str, words: &str) -> String {
-    const BESIDE: usize = 31;
-    let words = wrapped(words, &" ".repeat(BESIDE));
-    format!(
-        "  {defect:<width$}{}",
-        words.trim_start(),
-        width = BESIDE - 2
-    )
+    labelled(&format!("  {defect}"), 31, words)
 }
 
 fn list(names: &[&str]) -> String {

@@ -11,6 +11,8 @@ use rebound_view::{ClientState, Filter, NodeState, Run, StateReport};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped, instant};
+use crate::render::text::table::Align::Left;
+use crate::render::text::table::TextTable;
 use rebound_batch::verify::{Case, mismatch};
 
 /// Runs the case again, and prints its state right before the filter's end: the nodes and the
@@ -92,34 +94,22 @@ fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> Str
         .clients
         .iter()
         .partition(|client| !all || flagged.contains(&*client.client));
-    let nodes = state.nodes.iter().map(|node| node.node.chars().count());
-    let clients = told.iter().map(|client| client.client.chars().count());
-    let width = nodes.chain(clients).max().unwrap_or(0);
+    let mut table = TextTable::new(0, [Left, Left]);
     for node in &state.nodes {
-        text.push_str(&line(out, &node.node, width, node_style(node), node));
+        let state = match node_style(node) {
+            Some(style) => out.paint(style, &node.to_string()),
+            None => node.to_string(),
+        };
+        table.push([&*node.node, &state]);
     }
     for client in &told {
-        let words = Figures(client);
-        text.push_str(&line(out, &client.client, width, None, &words));
+        table.push([&*client.client, &describe_client(client)]);
     }
+    text += &table.render();
     if !others.is_empty() {
         text.push_str(&counted(&others, told.is_empty()));
     }
     text
-}
-
-fn line(
-    out: &Output,
-    name: &str,
-    width: usize,
-    style: Option<Style>,
-    words: &impl std::fmt::Display,
-) -> String {
-    let words = match style {
-        Some(style) => out.paint(style, &words.to_string()),
-        None => words.to_string(),
-    };
-    format!("{name:<width$}  {words}\n")
 }
 
 /// A node with a fault, or that is not there, stands out; so does one that is about to change.
@@ -133,21 +123,14 @@ fn node_style(node: &NodeState) -> Option<Style> {
     }
 }
 
-/// A client in full: what it does, and what it has had.
-struct Figures<'a>(&'a ClientState);
-
-impl std::fmt::Display for Figures<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let client = self.0;
-        write!(
-            f,
-            "{client}; so far {} served, {} failed, {}, {}",
-            grouped(client.served),
-            grouped(client.failed),
-            count(client.hops, "redirect"),
-            count(client.bounces, "bounce")
-        )
-    }
+fn describe_client(client: &ClientState) -> String {
+    format!(
+        "{client}; so far {} served, {} failed, {}, {}",
+        grouped(client.served),
+        grouped(client.failed),
+        count(client.hops, "redirect"),
+        count(client.bounces, "bounce")
+    )
 }
 
 /// Clients that are not listed one by one.

@@ -6,8 +6,7 @@ use rebound_batch::verify;
 use rebound_sim::results::{CheckId, RunReport};
 
 use crate::render::ci::{Case, Checked, Ending, Place, Shown, Subject};
-use crate::render::text::format::judged_checks;
-use crate::render::text::format::{bounced_clients, commands, count, counts, redirects, writes};
+use crate::render::text::format::{Figures, count, judged_checks};
 
 /// Adds the session.
 pub fn add(checked: &mut Checked, run: &verify::Case, report: &RunReport) {
@@ -16,44 +15,34 @@ pub fn add(checked: &mut Checked, run: &verify::Case, report: &RunReport) {
         "{} under {}, with real clients: {verdict}",
         report.scenario, report.behaviour
     );
-    checked.figures = vec![
-        ("clients", bounced_clients(&report.clients)),
-        ("commands", commands(&report.commands)),
-        ("writes", writes(&report.writes)),
-        ("redirects", redirects(&report.hops, &report.bounces)),
-        ("errors", counts(&report.errors)),
-    ];
-    let case = |subject, ending, expected: &str, found, checks: &[CheckId]| Case {
-        behaviour: Some(report.behaviour.clone()),
-        seeds: Some(format!("seed {}", run.seed)),
-        ending,
-        expected: expected.to_owned(),
-        shown_by: (ending != Ending::Passed).then(|| Shown {
+    checked.figures = Figures::of_run(report).named();
+    let place = Place::of(&run.plan.path);
+    let base = Case::pending(
+        Subject::Verdict,
+        place,
+        &report.behaviour,
+        format!("seed {}", run.seed),
+    );
+    let mut push = |case: Case, checks: &[CheckId]| {
+        let shown_by = (case.ending != Ending::Passed).then(|| Shown {
             seed: run.seed,
             plan: Arc::clone(&run.plan),
             behaviour: run.behaviour,
             checks: checks.to_vec(),
-        }),
-        ..Case::broken(subject, Place::of(&run.plan.path), found)
+        });
+        checked.cases.push(Case { shown_by, ..case });
     };
-    let checks =
-        judged_checks(report.real_servers.as_ref()).filter(|check| run.plan.checks.enabled(*check));
-    checked.cases.extend(checks.map(|check| {
+    let checks = judged_checks(report.real_servers.as_ref());
+    for check in checks.filter(|check| run.plan.checks.enabled(*check)) {
         let findings = report.findings_total.get(check.name());
-        let ending = match findings {
-            None => Ending::Passed,
-            Some(_) if check == CheckId::BudgetExceeded => Ending::Inconclusive,
-            Some(_) => Ending::Failed,
-        };
-        let found = findings.map_or("none".to_owned(), |n| count(*n, "finding"));
-        case(Subject::Check(check), ending, "no finding", found, &[check])
-    }));
-    let (ending, found) = (report.verdict.into(), verdict.to_owned());
-    checked.cases.push(case(
-        Subject::Verdict,
-        ending,
-        "clean",
-        found,
-        &CheckId::ALL,
-    ));
+        let found = findings.map(|total| count(*total, "finding"));
+        push(base.for_check(check, found), &[check]);
+    }
+    let overall = Case {
+        ending: report.verdict.into(),
+        expected: "clean".to_owned(),
+        found: verdict.to_owned(),
+        ..base
+    };
+    push(overall, &CheckId::ALL);
 }

@@ -2,19 +2,16 @@
 
 use std::sync::Arc;
 
-use rebound_batch::across::Followed;
 use rebound_sim::results::{CheckId, MODEL};
 
 use super::over::Over;
 use super::text::{seeds_done, story_worth, verdicts, worst};
-use crate::render::ci::{Case, Checked, Ending, Place, Shown, Subject};
+use crate::render::ci::{Case, Checked, Place, Shown, Subject};
 use crate::render::report::{Document, page};
 use crate::render::text::baseline;
 use crate::render::text::format::judged_checks;
 use crate::render::text::format::model_notice;
-use crate::render::text::format::{
-    bounced_clients, commands, count, counts, grouped, redirects, share, writes,
-};
+use crate::render::text::format::{Figures, count, grouped, share};
 use crate::render::text::summary::step_count;
 
 /// Adds the sweep.
@@ -47,12 +44,8 @@ fn figures(over: &Over<'_>) -> Vec<(&'static str, String)> {
     figures.extend([
         ("seeds", seeds_done(report, over.seeds)),
         ("verdicts", verdicts(report)),
-        ("clients", bounced_clients(&report.clients)),
-        ("commands", commands(&report.commands)),
-        ("writes", writes(&report.writes)),
-        ("redirects", redirects(&report.hops, &report.bounces)),
-        ("errors", counts(&report.errors)),
     ]);
+    figures.extend(Figures::of_sweep(report).named());
     if let Some(worst) = worst(report) {
         figures.push(("worst", worst));
     }
@@ -74,61 +67,31 @@ impl Over<'_> {
         let first = first.and_then(|seed| seed.parse().ok());
         // The longest chain tells more than the first one.
         let longest = story_worth(self.report).filter(|_| check == CheckId::Bounce);
-        let blank = self.blank(Subject::Check(check));
-        let expected = "no finding".to_owned();
-        // The worst of them, in a word.
-        let course = self.followed(check).map(|one| one.course).min();
-        let since = self.followed(check);
-        let since = since.map(|one| (one.course.name(), baseline::line(one)));
-        if findings == 0 {
-            return Case {
-                ending: Ending::Passed,
-                expected,
-                found: "none".to_owned(),
-                details: since.collect(),
-                course,
-                ..blank
-            };
-        }
-        let flagged = of(&self.report.finding_seeds);
-        Case {
-            ending: match check {
-                CheckId::BudgetExceeded => Ending::Inconclusive,
-                CheckId::ServerCrash
-                | CheckId::Bounce
-                | CheckId::LostWrite
-                | CheckId::DuplicateWrite
-                | CheckId::LostMessage
-                | CheckId::UndoneMigration
-                | CheckId::TwoInOneEpoch
-                | CheckId::UnvotedElection
-                | CheckId::TwoPrimaries
-                | CheckId::NoPrimary
-                | CheckId::StuckClient
-                | CheckId::ErrorSurfaced
-                | CheckId::ConnectionStorm
-                | CheckId::StaleRedirect
-                | CheckId::ThunderingHerd
-                | CheckId::EarlyUnblock
-                | CheckId::StaleRead
-                | CheckId::OrphanedReplica
-                | CheckId::Linearizability => Ending::Failed,
-            },
-            expected,
-            found: format!(
+        let (flagged, runs) = (of(&self.report.finding_seeds), self.report.seeds.done);
+        let found = (findings > 0).then(|| {
+            format!(
                 "{} in {} of {} ({})",
                 count(findings, "finding"),
                 grouped(flagged),
-                count(self.report.seeds.done, "run"),
-                share(flagged, self.report.seeds.done)
-            ),
-            details: self.worst(check).into_iter().chain(since).collect(),
-            course,
-            shown_by: longest
+                count(runs, "run"),
+                share(flagged, runs)
+            )
+        });
+        let mut case = self.blank().for_check(check, found);
+        if findings > 0 {
+            if matches!(check, CheckId::Bounce | CheckId::StaleRedirect) {
+                case.details.extend(worst(self.report).map(worst_line));
+            }
+            case.shown_by = longest
                 .or(first)
-                .and_then(|seed| self.shown(seed, vec![check])),
-            ..blank
+                .and_then(|seed| self.shown(seed, vec![check]));
         }
+        let followed = self.followed.iter().filter(|one| one.same.check == check);
+        // Statuses are ordered with the most serious first.
+        case.course = followed.clone().map(|one| one.course).min();
+        case.details
+            .extend(followed.map(|one| (one.course.name(), baseline::line(one))));
+        case
     }
 
     fn verdict(&self) -> Case {
@@ -147,40 +110,7 @@ impl Over<'_> {
                 .chain(failed_steps.map(|step| ("step", step_count(step))))
                 .collect(),
             shown_by: seed.and_then(|seed| self.shown(seed, CheckId::ALL.to_vec())),
-            ..self.blank(Subject::Verdict)
-        }
-    }
-
-    /// What has become of a check's findings since earlier reports.
-    fn followed(&self, check: CheckId) -> impl Iterator<Item = &Followed> {
-        let followed = self.followed.iter();
-        followed.filter(move |one| one.same.check == check)
-    }
-
-    /// The longest chains, where redirects are the matter.
-    fn worst(&self, check: CheckId) -> Vec<(&'static str, String)> {
-        match check {
-            CheckId::Bounce | CheckId::StaleRedirect => {
-                worst(self.report).map(worst_line).into_iter().collect()
-            }
-            CheckId::LostWrite
-            | CheckId::DuplicateWrite
-            | CheckId::LostMessage
-            | CheckId::UndoneMigration
-            | CheckId::TwoInOneEpoch
-            | CheckId::UnvotedElection
-            | CheckId::TwoPrimaries
-            | CheckId::NoPrimary
-            | CheckId::StuckClient
-            | CheckId::ErrorSurfaced
-            | CheckId::ConnectionStorm
-            | CheckId::ThunderingHerd
-            | CheckId::EarlyUnblock
-            | CheckId::StaleRead
-            | CheckId::Linearizability
-            | CheckId::OrphanedReplica
-            | CheckId::ServerCrash
-            | CheckId::BudgetExceeded => Vec::new(),
+            ..self.blank()
         }
     }
 
@@ -195,12 +125,9 @@ impl Over<'_> {
         })
     }
 
-    fn blank(&self, subject: Subject) -> Case {
-        Case {
-            behaviour: Some(self.behaviour.name.to_owned()),
-            seeds: Some(format!("seeds {}", self.seeds)),
-            ..Case::broken(subject, Place::of(self.path()), String::new())
-        }
+    fn blank(&self) -> Case {
+        let (place, seeds) = (Place::of(self.path()), format!("seeds {}", self.seeds));
+        Case::pending(Subject::Verdict, place, self.behaviour.name, seeds)
     }
 }
 

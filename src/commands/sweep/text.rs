@@ -1,5 +1,6 @@
 //! A sweep's report for people.
 
+use std::iter::once;
 use std::sync::Arc;
 
 use rebound_batch::verify::Case;
@@ -18,6 +19,8 @@ use crate::render::text::format::{
 };
 use crate::render::text::summary::warnings::{self, Versions};
 use crate::render::text::summary::{Answer, paragraph};
+use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::table::TextTable;
 use crate::render::text::{baseline, latency, width};
 
 /// The whole report; the last line of a flagged one is the command that tells the story of its
@@ -133,15 +136,7 @@ fn figures(out: &Output, over: &Over<'_>) -> String {
         done = out.paint(Style::Doubtful, &done);
     }
     let speed = over.progress.filter(|progress| progress.seeds > 0);
-    let figures = Figures {
-        clients: &report.clients,
-        commands: &report.commands,
-        writes: &report.writes,
-        hops: &report.hops,
-        bounces: &report.bounces,
-        errors: &report.errors,
-        resyncs: &report.resyncs,
-    };
+    let figures = Figures::of_sweep(report);
     let steps = report.steps.iter().map(|step| {
         let (applied, runs) = (grouped(step.applied), count(step.runs, "seed"));
         let text = format!("{}: took effect in {applied} of {runs}", step.action);
@@ -219,31 +214,35 @@ pub fn worst(report: &SweepReport) -> Option<String> {
 }
 
 fn findings(out: &Output, report: &SweepReport) -> String {
-    let mut text = String::new();
-    if !report.findings.is_empty() {
-        text.push_str(&format!(
-            "\n  {:<18}{:>8}{:>8}{:>12}  first seed\n",
-            "check", "seeds", "", "findings"
-        ));
-    }
+    let mut table =
+        TextTable::new(2, [Left, Right, Right, Right, Left]).min_widths(&[18, 6, 6, 10]);
+    table.push(["check", "seeds", "", "findings", "first seed"]);
+    let mut push = |label: &str, seeds, findings, first_seed: &str| {
+        let share = share(seeds, report.seeds.done);
+        table.push([
+            label,
+            &grouped(seeds),
+            &share,
+            &grouped(findings),
+            first_seed,
+        ]);
+    };
     for (check, findings) in &report.findings {
         let seeds = report.finding_seeds.get(check).copied().unwrap_or(0);
-        text.push_str(&format!(
-            "  {check:<18}{:>8}{:>8}{:>12}  {}\n",
-            grouped(seeds),
-            share(seeds, report.seeds.done),
-            grouped(*findings),
-            report.finding_first.get(check).map_or("", String::as_str)
-        ));
-        for (cause, swept) in report.causes.get(check).into_iter().flatten() {
-            text.push_str(&format!(
-                "    {cause:<16}{:>8}{:>8}{:>12}  {}\n",
-                grouped(swept.runs),
-                share(swept.runs, report.seeds.done),
-                grouped(swept.findings),
-                swept.first_seed
-            ));
+        let first_seed = report.finding_first.get(check).map_or("", String::as_str);
+        push(check, seeds, *findings, first_seed);
+        for (cause, tally) in report.causes.get(check).into_iter().flatten() {
+            push(
+                &format!("  {cause}"),
+                tally.runs,
+                tally.findings,
+                &tally.first_seed,
+            );
         }
+    }
+    let mut text = String::new();
+    if !report.findings.is_empty() {
+        text = format!("\n{}", table.render());
     }
     let mut lists = list("flagged", &report.flagged_seeds);
     lists.push_str(&list("inconclusive", &report.inconclusive_seeds));
@@ -267,34 +266,29 @@ fn longest_chains(report: &SweepReport) -> String {
         (from, to) if from == to => grouped(from),
         (from, to) => format!("{} to {}", grouped(from), grouped(to)),
     };
-    let chains = report.longest_chains.iter();
-    let rows: Vec<_> = chains
-        .map(|lengths| {
-            let part = share(lengths.seeds, report.seeds.done);
-            let seeds = lengths.seeds;
-            (label(lengths), grouped(seeds), part, seeds)
-        })
-        .collect();
-    let Some(most) = rows.iter().map(|row| row.3).max() else {
+    let chains = &report.longest_chains;
+    let Some(most) = chains.iter().map(|lengths| lengths.seeds).max() else {
         return String::new();
     };
-    let labels = rows.iter().map(|row| row.0.len());
-    let left = labels.max().unwrap_or(0).max("redirects".len());
-    let counts = rows.iter().map(|row| row.1.len());
-    let middle = counts.max().unwrap_or(0).max("seeds".len());
+    let mut table = TextTable::new(2, [Right; 3]).min_widths(&[0, 0, 6]);
+    table.push(["redirects", "seeds"]);
+    for lengths in chains {
+        table.push([
+            label(lengths),
+            grouped(lengths.seeds),
+            share(lengths.seeds, report.seeds.done),
+        ]);
+    }
     let columns = HISTOGRAM.min(width::text());
-    let room = columns.saturating_sub(left + middle + 14).max(1);
-    let mut text = format!(
-        "\n  the longest chain of each seed\n  {:>left$}  {:>middle$}\n",
-        "redirects", "seeds"
-    );
-    for (label, seeds, part, number) in &rows {
-        // However few there are, there is something to see.
-        let length = u128::from(*number) * room as u128 / u128::from(most.max(1));
-        let bar = "█".repeat((length as usize).max(1));
-        text.push_str(&format!(
-            "  {label:>left$}  {seeds:>middle$}  {part:>6}  {bar}\n"
-        ));
+    let room = columns.saturating_sub(table.width() + 2).max(1);
+    let bars = chains.iter().map(|lengths| {
+        let length = u128::from(lengths.seeds) * room as u128 / u128::from(most.max(1));
+        // Even the smallest bucket gets a visible bar.
+        format!("  {}", "█".repeat((length as usize).max(1)))
+    });
+    let mut text = "\n  the longest chain of each seed\n".to_owned();
+    for (line, bar) in table.render().lines().zip(once(String::new()).chain(bars)) {
+        text += &format!("{line}{bar}\n");
     }
     text
 }

@@ -179,6 +179,15 @@ impl Ending {
 }
 
 impl Case {
+    /// Returns a case about the runs of `seeds` under `behaviour`, whose result the caller fills in.
+    pub fn pending(subject: Subject, place: Place, behaviour: &str, seeds: String) -> Case {
+        Case {
+            behaviour: Some(behaviour.to_owned()),
+            seeds: Some(seeds),
+            ..Case::broken(subject, place, String::new())
+        }
+    }
+
     /// Something that could not be checked, and why.
     pub fn broken(subject: Subject, place: Place, why: String) -> Case {
         Case {
@@ -194,6 +203,22 @@ impl Case {
             details: Vec::new(),
             shown_by: None,
             story: None,
+        }
+    }
+
+    /// Returns the case of `check` in the runs that `self` describes. `found` describes the
+    /// check's findings, if it has any.
+    pub fn for_check(&self, check: CheckId, found: Option<String>) -> Case {
+        Case {
+            subject: Subject::Check(check),
+            ending: match found {
+                None => Ending::Passed,
+                Some(_) if check == CheckId::BudgetExceeded => Ending::Inconclusive,
+                Some(_) => Ending::Failed,
+            },
+            expected: "no finding".to_owned(),
+            found: found.unwrap_or_else(|| "none".to_owned()),
+            ..self.clone()
         }
     }
 

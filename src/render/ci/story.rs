@@ -16,6 +16,8 @@ use rebound_view::{Filter, Run, Story as Condensed, StoryKind, StoryLine};
 use super::place::Place;
 use super::written;
 use crate::render::text::format::{about_whom, grouped, instant};
+use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::table::TextTable;
 
 /// A run that shows a problem.
 #[derive(Clone, Debug)]
@@ -337,13 +339,11 @@ impl Story {
 
     /// The steps, a line each.
     pub fn lines(&self) -> Vec<String> {
-        let names = self.steps.iter().map(|step| step.who.chars().count());
-        let width = names.max().unwrap_or_default();
-        let line = |step: &Step| {
-            let (at, who) = (instant(step.at_ns), &step.who);
-            format!("{at:>12}  {who:<width$}  {}", step.words)
-        };
-        self.steps.iter().map(line).collect()
+        let mut table = TextTable::new(0, [Right, Left, Left]).min_widths(&[12]);
+        for step in &self.steps {
+            table.push([&instant(step.at_ns), &step.who, &step.words]);
+        }
+        table.render().lines().map(str::to_owned).collect()
     }
 }
 

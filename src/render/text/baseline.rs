@@ -3,7 +3,7 @@
 use rebound_batch::across::Followed;
 use rebound_sim::scenario::plain;
 
-use super::format::{count, grouped, wrapped};
+use super::format::{count, grouped, labelled};
 
 /// How often a finding is there or was, in words.
 pub fn how_often(one: &Followed) -> String {
@@ -30,8 +30,7 @@ pub fn text(followed: &[Followed]) -> String {
     }
     let mut text = "\n  since the last report\n".to_owned();
     for one in followed {
-        let told = wrapped(&line(one), "               ");
-        text.push_str(&format!("    {:<11}{}\n", one.course.name(), told.trim()));
+        text += &labelled(&format!("    {}", one.course.name()), 15, &line(one));
     }
     text
 }

@@ -7,11 +7,13 @@ use rebound_engine::Duration;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     Bounces, ChainHop, CheckId, CheckTotals, Clients, Commands, Finding, Hops, MODEL, Resyncs,
-    RunReport, Verdict, Writes,
+    RunReport, SweepReport, Verdict, Writes,
 };
 use rebound_sim::scenario::{cut, plain, shell_word};
 use rebound_sim::valkey::Behaviour;
+use textwrap::core::display_width;
 
+use super::table::Align::Left;
 use crate::output::{Output, Style};
 use crate::render::text::width;
 
@@ -37,7 +39,7 @@ pub fn wrapped(text: &str, indent: &str) -> String {
 /// terminal it stays one line, because programs read it by lines.
 pub fn hanging(text: &str, behind: usize) -> Cow<'_, str> {
     let room = width::table().saturating_sub(behind);
-    if room < SOME_WORDS || text.len() <= room || text.chars().count() <= room {
+    if room < SOME_WORDS || text.len() <= room || display_width(text) <= room {
         Cow::Borrowed(text)
     } else {
         Cow::Owned(wrapped_to(text, "", room))
@@ -47,22 +49,16 @@ pub fn hanging(text: &str, behind: usize) -> Cow<'_, str> {
 /// In fewer columns, lines would be single words.
 const SOME_WORDS: usize = 24;
 
-/// Breaks `text` into indented lines of at most `width` columns.
+/// Wraps `text` into indented lines of at most `width` columns. A longer word, such as a path, is
+/// never broken.
 pub fn wrapped_to(text: &str, indent: &str, width: usize) -> String {
-    let mut lines = String::new();
-    let mut line = indent.to_owned();
-    for word in text.split_whitespace() {
-        if line.len() > indent.len() && line.chars().count() + 1 + word.chars().count() > width {
-            lines.push_str(&line);
-            lines.push('\n');
-            line = indent.to_owned();
-        }
-        if line.len() > indent.len() {
-            line.push(' ');
-        }
-        line.push_str(word);
-    }
-    lines + &line + "\n"
+    let options = textwrap::Options::new(width)
+        .initial_indent(indent)
+        .subsequent_indent(indent)
+        .break_words(false)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    let words: Vec<&str> = text.split_whitespace().collect();
+    textwrap::wrap(&words.join(" "), options).join("\n") + "\n"
 }
 
 /// A rate with three digits: `12.3k`, `4.56M`.
@@ -107,13 +103,18 @@ const LABEL: usize = 15;
 
 /// One aligned line of a summary.
 pub fn row(label: &str, value: &str) -> String {
-    format!("  {label:<width$}{value}\n", width = LABEL - 2)
+    format!("  {}{value}\n", Left.pad(label, LABEL - 2))
 }
 
 /// An aligned entry of a summary whose value may be longer than a line.
 pub fn long_row(label: &str, value: &str) -> String {
-    let lines = wrapped(value, &" ".repeat(LABEL));
-    row(label, lines.trim())
+    labelled(&format!("  {label}"), LABEL, value)
+}
+
+/// Returns `label`, followed by `value` wrapped so that its lines start at `column`.
+pub fn labelled(label: &str, column: usize, value: &str) -> String {
+    let lines = wrapped(value, &" ".repeat(column));
+    format!("{}{}\n", Left.pad(label, column), lines.trim())
 }
 
 /// Returns the rows of a run's or a sweep's figures. Unless `all` is set, rows of zeros are left out.
@@ -164,13 +165,50 @@ pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
 
 /// The figures that a run and a sweep have in common.
 pub struct Figures<'a> {
-    pub clients: &'a Clients,
-    pub commands: &'a Commands,
-    pub writes: &'a Writes,
-    pub hops: &'a Hops,
-    pub bounces: &'a Bounces,
-    pub errors: &'a BTreeMap<String, u64>,
-    pub resyncs: &'a BTreeMap<String, Resyncs>,
+    clients: &'a Clients,
+    commands: &'a Commands,
+    writes: &'a Writes,
+    hops: &'a Hops,
+    bounces: &'a Bounces,
+    errors: &'a BTreeMap<String, u64>,
+    resyncs: &'a BTreeMap<String, Resyncs>,
+}
+
+impl<'a> Figures<'a> {
+    pub fn of_run(report: &'a RunReport) -> Figures<'a> {
+        Figures {
+            clients: &report.clients,
+            commands: &report.commands,
+            writes: &report.writes,
+            hops: &report.hops,
+            bounces: &report.bounces,
+            errors: &report.errors,
+            resyncs: &report.resyncs,
+        }
+    }
+
+    pub fn of_sweep(report: &'a SweepReport) -> Figures<'a> {
+        Figures {
+            clients: &report.clients,
+            commands: &report.commands,
+            writes: &report.writes,
+            hops: &report.hops,
+            bounces: &report.bounces,
+            errors: &report.errors,
+            resyncs: &report.resyncs,
+        }
+    }
+
+    /// Returns the labelled figures of a CI summary.
+    pub fn named(&self) -> Vec<(&'static str, String)> {
+        vec![
+            ("clients", bounced_clients(self.clients)),
+            ("commands", commands(self.commands)),
+            ("writes", writes(self.writes)),
+            ("redirects", redirects(self.hops, self.bounces)),
+            ("errors", counts(self.errors)),
+        ]
+    }
 }
 
 /// Whose rules no real server has confirmed; nothing if all were compared.
@@ -362,16 +400,13 @@ const SHOWN: (usize, usize) = (6, 3);
 
 /// A chain of redirects as a small table; the middle of a long one is left out.
 pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
-    let node = hops
-        .iter()
-        .map(|hop| hop.what.node.chars().count())
-        .max()
-        .unwrap_or(0);
-    let to = hops
-        .iter()
-        .map(|hop| hop.what.to.chars().count())
-        .max()
-        .unwrap_or(0);
+    let widest = |of: fn(&ChainHop) -> &str| {
+        hops.iter()
+            .map(|hop| display_width(of(hop)))
+            .max()
+            .unwrap_or(0)
+    };
+    let (node, to) = (widest(|hop| &hop.what.node), widest(|hop| &hop.what.to));
     let line = |hop: &ChainHop| {
         let mark = if hop.what.bounce {
             out.paint(Style::Bad, "BOUNCE")
@@ -382,12 +417,14 @@ pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
             Some(via) => format!("{via:<11}  "),
             None => String::new(),
         };
-        let who = format!("{:<node$} → {:<to$}", hop.what.node, hop.what.to);
+        let route = format!(
+            "{} → {}",
+            Left.pad(&hop.what.node, node),
+            Left.pad(&hop.what.to, to)
+        );
         let (at, belief) = (instant(hop.at_ns), &hop.what.belief);
-        let used = 4 + 12 + 2 + who.chars().count() + 2 + via.len() + "BOUNCE".len() + 2;
-        // What has no room stands below.
-        let line = format!("    {at:>12}  {who}  {via}{mark}");
-        if used + belief.chars().count() > width::text() {
+        let line = format!("    {at:>12}  {route}  {via}{mark}");
+        if display_width(&line) + 2 + display_width(belief) > width::text() {
             format!("{}\n{:18}{belief}\n", line.trim_end(), "")
         } else {
             format!("{line}  {belief}\n")

@@ -4,38 +4,36 @@
 use rebound_sim::results::{GroupReport, ServiceReport};
 
 use crate::render::text::format::{count, counts, grouped, long_row, short_span};
+use crate::render::text::table::Align::{Left, Right};
+use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
 /// The table, for the summary of a run or a sweep. Groups without a command are left out.
 pub fn table(groups: &[GroupReport]) -> String {
-    let mut rows =
-        vec![["", "commands", "p50", "p99", "p99.9", "max", "outage", ""].map(str::to_owned)];
+    let mut table = TextTable::new(2, [Left, Right, Right, Right, Right, Right, Right, Left]);
+    table.push(["", "commands", "p50", "p99", "p99.9", "max", "outage"]);
+    let mut is_empty = true;
     for group in groups {
         for (kind, service) in [("reads", &group.reads), ("writes", &group.writes)] {
             if service.latency.count > 0 || service.clients_with_outage > 0 {
-                rows.push(row(group, kind, service));
+                table.push(row(group, kind, service));
+                is_empty = false;
             }
         }
     }
-    if rows.len() == 1 {
+    if is_empty {
         return String::new();
     }
-    // Where all has no room, outages have a table of their own.
-    let all = [&[0, 1, 2, 3, 4, 5, 6, 7][..]];
-    let parts = [&[0, 1, 2, 3, 4, 5][..], &[0, 6, 7]];
-    let tables = if wide(&rows, all[0]) <= width::text() {
-        &all[..]
+    // On a narrow terminal, the outages get a table of their own.
+    let body = if table.width() <= width::text() {
+        table.render()
     } else {
-        &parts
+        table.render_columns(1..6) + &table.render_columns(6..8)
     };
-    let mut text = "\n  latencies and longest outages\n".to_owned();
-    for columns in tables {
-        for row in &rows {
-            text.push_str(&line(&rows, row, columns));
-        }
-    }
-    text.push_str(&errors(groups));
-    text
+    format!(
+        "\n  latencies and longest outages\n{body}{}",
+        errors(groups)
+    )
 }
 
 /// Returns a row for each group of clients that had an outage.
@@ -65,33 +63,7 @@ pub fn outages(groups: &[GroupReport]) -> String {
     text
 }
 
-type Row = [String; 8];
-
-/// The widest cell of a column.
-fn widest(rows: &[Row], column: usize) -> usize {
-    let cells = rows.iter().map(|row| row[column].chars().count());
-    cells.max().unwrap_or(0)
-}
-
-/// The length of lines with these columns.
-fn wide(rows: &[Row], columns: &[usize]) -> usize {
-    columns.iter().map(|column| 2 + widest(rows, *column)).sum()
-}
-
-fn line(rows: &[Row], row: &Row, columns: &[usize]) -> String {
-    let mut line = String::new();
-    for column in columns {
-        let (cell, width) = (&row[*column], widest(rows, *column));
-        // The first says who, and the last is a remark.
-        line.push_str(&match column {
-            0 | 7 => format!("  {cell:<width$}"),
-            _ => format!("  {cell:>width$}"),
-        });
-    }
-    line.trim_end().to_owned() + "\n"
-}
-
-fn row(group: &GroupReport, kind: &str, service: &ServiceReport) -> Row {
+fn row(group: &GroupReport, kind: &str, service: &ServiceReport) -> [String; 8] {
     let latency = &service.latency;
     let (outage, of) = match service.clients_with_outage {
         0 => ("none".to_owned(), String::new()),

@@ -5,4 +5,5 @@ pub mod comparison;
 pub mod format;
 pub mod latency;
 pub mod summary;
+pub mod table;
 pub mod width;

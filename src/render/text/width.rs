@@ -1,6 +1,5 @@
 //! How wide what is printed is: one source for every command.
 
-use std::ops::Range;
 use std::sync::OnceLock;
 
 /// Columns of text where no terminal says how many there are.
@@ -27,22 +26,4 @@ pub fn text() -> usize {
 /// How many columns a table has: what nobody looks at, but a program or a pager, is not broken.
 pub fn table() -> usize {
     terminal().map_or(usize::MAX, |columns| columns.max(*READABLE.start()))
-}
-
-/// Which columns stand beside each other, each two spaces from the last, where there is room for this much
-/// behind a label: as many tables as it takes.
-pub fn tables(label: usize, columns: &[usize], room: usize) -> Vec<Range<usize>> {
-    let mut tables = Vec::new();
-    let mut first = 0;
-    while first < columns.len() {
-        let mut used = label;
-        let fits = |width: &&usize| {
-            used += 2 + **width;
-            used <= room
-        };
-        let some = columns[first..].iter().take_while(fits).count().max(1);
-        tables.push(first..first + some);
-        first += some;
-    }
-    tables
 }

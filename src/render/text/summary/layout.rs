@@ -1,5 +1,7 @@
 //! Fits a text report on one screen by leaving out its least important parts.
 
+use textwrap::core::display_width;
+
 use crate::render::text::format::wrapped_to;
 use crate::render::text::width;
 
@@ -53,16 +55,8 @@ impl Layout {
 /// Returns the lines that `text` takes on a terminal of 80 columns.
 fn height(text: &str) -> usize {
     text.lines()
-        .map(|line| columns(line).div_ceil(COLUMNS).max(1))
+        .map(|line| display_width(line).div_ceil(COLUMNS).max(1))
         .sum()
-}
-
-/// Returns the width of a line without its colour codes.
-fn columns(line: &str) -> usize {
-    let mut pieces = line.split('\x1b');
-    let first = pieces.next().unwrap_or_default();
-    let others = pieces.map(|piece| piece.split_once('m').map_or(piece, |(_, text)| text));
-    others.chain([first]).map(|text| text.chars().count()).sum()
 }
 
 #[cfg(test)]
@@ -78,10 +72,5 @@ mod tests {
         layout.optional(3, "no room left\n");
         layout.required(format!("{}\n", "x".repeat(81)));
         assert_eq!(layout.fit(4), format!("c\na\n{}\n", "x".repeat(81)));
-    }
-
-    #[test]
-    fn colours_take_no_room() {
-        assert_eq!(columns("a \x1b[1;31mmad\x1b[0m b"), 7);
     }
 }

@@ -1,0 +1,413 @@
+//! The rules in which server versions differ, with their JSON names and their display names.
+
+use rebound_sim::valkey::{
+    Behaviour, BlockedClients, ClientGuard, CountedRefusals, Demotion, DualChannelReply,
+    ElectionDelay, EmptyStream, FailoverTarget, FailureReports, Gate, GossipChoice, LostElection,
+    News, PostponedUnblock, Promotion, RedirectEpoch, RedirectInMulti, SnapshotReader,
+    StalePackets, WhileInProgress,
+};
+
+/// One row of `rebound behaviours`.
+pub(super) struct Rule {
+    /// The JSON key. It is part of the released format.
+    pub key: &'static str,
+    /// The name in the text output.
+    pub label: &'static str,
+    /// Returns the JSON value, which is also part of the released format.
+    pub value: fn(&Behaviour) -> &'static str,
+}
+
+const fn rule(
+    key: &'static str,
+    label: &'static str,
+    value: fn(&Behaviour) -> &'static str,
+) -> Rule {
+    Rule { key, label, value }
+}
+
+impl Rule {
+    /// Returns the value for the text output, which replaces the JSON values that are cryptic.
+    pub fn display(&self, behaviour: &Behaviour) -> &'static str {
+        match (self.value)(behaviour) {
+            "go on" => "next gate",
+            "leave" => "stays open",
+            "spoil" => "aborted",
+            "demotion" => "at demotion",
+            "completion" => "at completion",
+            "before dialling" => "before connecting",
+            "answer again" => "accept",
+            "by the cron" => "next cron",
+            "each its own" => "one per purpose",
+            "one for all" => "shared",
+            "kept until it loads" => "kept until RDB load",
+            "left at demotion" => "dropped at demotion",
+            "old history too" => "restored from RDB",
+            "new history" => "new only",
+            "no matter" => "-",
+            "by numbers" => "by counts",
+            "at reports" => "on reports",
+            "at PFAIL too" => "also on PFAIL",
+            "of voters" => "voters only",
+            "by second" => "whole seconds",
+            "if silent" => "no traffic",
+            "one by one" => "random",
+            "in a row" => "consecutive",
+            "nobody's" => "unowned",
+            "in its place" => "old offset",
+            "as the last" => "ranked last",
+            "to wait" => "after sync",
+            "by either" => "either node",
+            "by winner" => "new primary",
+            "half read" => "partly used",
+            "the slot" => "slot",
+            "the role" => "role",
+            "its last" => "kept",
+            "of all nodes" => "all nodes",
+            "of one node" => "one node",
+            "told later" => "yes, gossiped",
+            "told at once" => "yes, broadcast",
+            "for slots" => "yes",
+            "for nothing" => "no",
+            value => value,
+        }
+    }
+}
+
+/// The rules of `FAILOVER` and replication in which the listed versions differ.
+pub(super) const STANDALONE: &[Rule] = &[
+    rule(
+        "while_in_progress",
+        "redirect in FAILOVER",
+        while_in_progress,
+    ),
+    rule(
+        "redirect_in_multi",
+        "MULTI after redirect",
+        redirect_in_multi,
+    ),
+    rule("blocked_clients", "blocked clients freed", blocked_clients),
+    rule("capa", "CLIENT CAPA", |b| yes_or_no(b.capa)),
+    rule("replconf_version", "REPLCONF version", |b| {
+        yes_or_no(b.replconf_version)
+    }),
+    rule(
+        "postponed_unblock",
+        "CLIENT UNBLOCK in pause",
+        postponed_unblock,
+    ),
+    rule(
+        "dual_channel_reply",
+        "+DUALCHANNELSYNC reply",
+        dual_channel_reply,
+    ),
+    rule("snapshot_load", "RDB loaded", snapshot_load),
+    rule("empty_stream", "PING on empty stream", empty_stream),
+];
+
+/// The rules that only remedies change.
+pub(super) const REMEDIED: &[Rule] = &[
+    rule("failover_target", "failover target", failover_target),
+    rule("demotion", "demotion", demotion),
+    rule("promotion", "repeated PSYNC FAILOVER", promotion),
+    rule("redirect_epoch", "epoch in redirects", |b| {
+        yes_or_no(redirect_epoch(b))
+    }),
+    rule("client_guard", "client bounce guard", |b| {
+        yes_or_no(client_guard(b))
+    }),
+];
+
+/// The rules that changed between Redis 6.2 and 7.0.
+pub(super) const REDIS: &[Rule] = &[
+    rule("pauses", "client pauses", |b| {
+        either(b.redis.pauses_are_apart, "each its own", "one for all")
+    }),
+    rule("its replicas", "sub-replicas", |b| {
+        either(
+            b.redis.history_is_kept,
+            "kept until it loads",
+            "left at demotion",
+        )
+    }),
+    rule("restarted primary", "replication ID on restart", |b| {
+        either(b.redis.history_is_loaded, "old history too", "new history")
+    }),
+    rule("diskless sync", "diskless sync by default", |b| {
+        yes_or_no(b.redis.diskless_sync)
+    }),
+    rule("CLUSTER FAILOVER", "CLUSTER FAILOVER", |b| {
+        either(
+            b.redis.manual_failover_unpauses,
+            "unpauses at its end",
+            "pauses for 10 s",
+        )
+    }),
+    rule("SHUTDOWN waits", "SHUTDOWN waits for replicas", |b| {
+        yes_or_no(b.redis.shutdown_waits)
+    }),
+    rule("scripts declare", "script flags", |b| {
+        yes_or_no(b.redis.scripts_declare)
+    }),
+    rule("flags of 7.0", "command flags of 7.0", |b| {
+        yes_or_no(b.redis.newer_flags)
+    }),
+    rule("half-moved keys", "partly migrated keys", |b| {
+        either(b.redis.half_moved_waits, "TRYAGAIN", "ASK")
+    }),
+    rule("cluster hostnames", "cluster hostnames", |b| {
+        yes_or_no(b.redis.cluster_hostnames)
+    }),
+];
+
+/// The rules of cluster mode.
+pub(super) const CLUSTER: &[Rule] = &[
+    rule("election delay", "election delay", |b| {
+        match b.cluster.election_delay {
+            ElectionDelay::HalfASecond => "0.5-1 s",
+            ElectionDelay::ByNodeTimeout { survives_zero } => {
+                either(survives_zero, "T/30", "T/30 (*)")
+            }
+        }
+    }),
+    rule("failed-primary rank", "failed-primary rank", |b| {
+        yes_or_no(b.cluster.failed_primary_rank)
+    }),
+    rule("best replica", "best replica asks for votes", |b| {
+        either(b.cluster.best_replica_at_once, "at once", "waits")
+    }),
+    rule("stale FAIL flag", "stale FAIL flag", |b| {
+        yes_or_no(b.cluster.stale_fail_flag)
+    }),
+    rule("planned", "election scheduled", |b| {
+        either(b.cluster.planned_at_fail, "at FAIL", "by the cron")
+    }),
+    rule("reset by epoch", "epoch clash resets election", |b| {
+        yes_or_no(b.cluster.reset_by_foreign_epoch)
+    }),
+    rule("votes once in 2T", "one vote per 2T", |b| {
+        yes_or_no(b.cluster.votes_are_rationed)
+    }),
+    rule("refusal: UPDATE", "UPDATE on denied vote", |b| {
+        yes_or_no(b.cluster.refusal_with_update)
+    }),
+    rule("refusal: NACK", "NACK on denied vote", |b| {
+        yes_or_no(b.cluster.refusal_is_told)
+    }),
+    rule("refusals count", "NACKs counted", |b| {
+        match (b.cluster.refusal_is_told, b.cluster.counted_refusals) {
+            (false, _) => "no",
+            (true, CountedRefusals::All) => "all",
+            (true, CountedRefusals::Curable) => "curable",
+        }
+    }),
+    rule("votes in reach", "lost election detected", |b| {
+        match (b.cluster.refusal_is_told, b.cluster.lost_election) {
+            (false, _) => "no matter",
+            (true, LostElection::ByNumbers) => "by numbers",
+            (true, LostElection::ByVoter) => "by voter",
+        }
+    }),
+    rule("late votes count", "late votes count", |b| {
+        yes_or_no(b.cluster.late_votes)
+    }),
+    rule("restarted: votes", "votes right after restart", |b| {
+        yes_or_no(b.cluster.restarted_votes)
+    }),
+    rule("manual resets", "manual: resets election", |b| {
+        yes_or_no(b.cluster.manual_resets_election)
+    }),
+    rule("manual: turns", "manual: event loop turns", |b| {
+        either(b.cluster.manual_in_one_turn, "1", "2")
+    }),
+    rule("manual: time-out", "manual: timeout", |b| {
+        either(b.cluster.manual_timeout_option, "option", "5 s")
+    }),
+    rule("FAIL checked", "FAIL quorum checked", |b| {
+        either(
+            b.cluster.fail_checked_at_pfail,
+            "at PFAIL too",
+            "at reports",
+        )
+    }),
+    rule("reports", "failure reports", |b| {
+        match b.cluster.failure_reports {
+            FailureReports::OfAll => "all",
+            FailureReports::OfVoters => "of voters",
+            FailureReports::BySecond => "by second",
+        }
+    }),
+    rule("dials rationed", "reconnects throttled", |b| {
+        yes_or_no(b.cluster.dials_are_rationed)
+    }),
+    rule("link renewed", "link reset after", |b| {
+        either(b.cluster.renewed_despite_data, "no PONG", "if silent")
+    }),
+    rule("gossip chosen", "gossip selection", |b| {
+        match b.cluster.gossip_choice {
+            GossipChoice::OneByOne => "one by one",
+            GossipChoice::InARow => "in a row",
+        }
+    }),
+    rule("gossip about lost", "gossip revives lost node", |b| {
+        yes_or_no(b.cluster.gossip_about_lost)
+    }),
+    rule("news", "role change announced", |b| match b.cluster.news {
+        News::WithNextPing => "next ping",
+        News::AtOnce | News::AlsoOfSubReplicas => "at once",
+    }),
+    rule("demoted: slots", "demoted primary's slots", |b| {
+        either(b.cluster.slots_outlive_role, "until claimed", "nobody's")
+    }),
+    rule("joins a shard", "candidacy in a new shard", |b| {
+        match (b.cluster.keeps_old_place, b.cluster.stands_when_synced) {
+            (true, _) => "in its place",
+            (false, false) => "as the last",
+            (false, true) => "to wait",
+        }
+    }),
+    rule("slots move", "slot move announced by", |b| {
+        either(b.cluster.slots_by_old_primary, "by either", "by winner")
+    }),
+    rule("stale packets", "stale packets", |b| {
+        match b.cluster.stale_packets {
+            StalePackets::Believed => "half read",
+            StalePackets::DroppedByPrimary => "dropped",
+            StalePackets::DroppedByEither => "dropped (2)",
+        }
+    }),
+    rule("keyless redirect", "keyless redirect", |b| {
+        yes_or_no(b.cluster.keyless_redirect)
+    }),
+    rule("scripts ask for", "first check in scripts", |b| {
+        either(b.cluster.script_slots_first, "the slot", "the role")
+    }),
+    rule("replica's epoch", "replica epoch on restart", |b| {
+        either(b.cluster.replicas_keep_epochs, "its last", "none")
+    }),
+    rule("FORGET", "CLUSTER FORGET affects", |b| {
+        either(b.cluster.forgotten_by_all, "of all nodes", "of one node")
+    }),
+    rule("forgotten greets", "forgotten node sends MEET", |b| {
+        yes_or_no(b.cluster.greets_again)
+    }),
+    rule("MIGRATESLOTS", "MIGRATESLOTS", |b| {
+        match (
+            b.cluster.atomic_slot_migration,
+            b.cluster.slots_told_at_once,
+        ) {
+            (false, _) => "no",
+            (true, false) => "told later",
+            (true, true) => "told at once",
+        }
+    }),
+    rule("failover waits", "failover awaits migration", |b| {
+        either(b.cluster.failover_after_slots, "for slots", "for nothing")
+    }),
+];
+
+/// The footnotes of [`CLUSTER`].
+pub(super) const CLUSTER_NOTES: &str = "T is cluster-node-timeout. (*) The server crashes if T is \
+    below 30 ms. (2) Also if only the sender's epoch is newer. See docs/reference/server-model.md.";
+
+pub(super) fn while_in_progress(behaviour: &Behaviour) -> &'static str {
+    if !behaviour.gates.contains(&Gate::StandaloneRedirect) {
+        return "-";
+    }
+    match behaviour.while_in_progress {
+        WhileInProgress::Redirect => "redirect",
+        WhileInProgress::FallThrough => "go on",
+        WhileInProgress::Postpone => "postpone",
+    }
+}
+
+pub(super) fn redirect_in_multi(behaviour: &Behaviour) -> &'static str {
+    if !behaviour.gates.contains(&Gate::StandaloneRedirect) {
+        return "-";
+    }
+    match behaviour.redirect_in_multi {
+        RedirectInMulti::LeaveUntouched => "leave",
+        RedirectInMulti::Spoil => "spoil",
+    }
+}
+
+pub(super) fn blocked_clients(behaviour: &Behaviour) -> &'static str {
+    match behaviour.blocked_clients {
+        BlockedClients::UnblockAtDemotion => "demotion",
+        BlockedClients::UnblockAtCompletion => "completion",
+        BlockedClients::RedirectAtCompletion => "redirect",
+    }
+}
+
+pub(super) fn failover_target(behaviour: &Behaviour) -> &'static str {
+    match behaviour.failover_target {
+        FailoverTarget::Redirects => "redirect",
+        FailoverTarget::Holds => "hold",
+    }
+}
+
+pub(super) fn demotion(behaviour: &Behaviour) -> &'static str {
+    match behaviour.demotion {
+        Demotion::BeforeDialling => "before dialling",
+        Demotion::WhenConnected => "when connected",
+    }
+}
+
+pub(super) fn promotion(behaviour: &Behaviour) -> &'static str {
+    match behaviour.promotion {
+        Promotion::Once => "refuse",
+        Promotion::Idempotent => "answer again",
+    }
+}
+
+pub(super) fn redirect_epoch(behaviour: &Behaviour) -> bool {
+    match behaviour.redirect_epoch {
+        RedirectEpoch::Absent => false,
+        RedirectEpoch::Carried => true,
+    }
+}
+
+pub(super) fn client_guard(behaviour: &Behaviour) -> bool {
+    match behaviour.client_guard {
+        ClientGuard::AsLibrary => false,
+        ClientGuard::Everywhere => true,
+    }
+}
+
+pub(super) fn postponed_unblock(behaviour: &Behaviour) -> &'static str {
+    match behaviour.postponed_unblock {
+        PostponedUnblock::Panics => "panic",
+        PostponedUnblock::Refused => "refuse",
+    }
+}
+
+pub(super) fn dual_channel_reply(behaviour: &Behaviour) -> &'static str {
+    if !behaviour.dual_channel {
+        return "-";
+    }
+    match behaviour.dual_channel_reply {
+        DualChannelReply::Refuses => "abort",
+        DualChannelReply::Accepts => "success",
+    }
+}
+
+pub(super) fn snapshot_load(behaviour: &Behaviour) -> &'static str {
+    match behaviour.snapshot_reader {
+        SnapshotReader::EventLoop => "at once",
+        SnapshotReader::Thread => "by the cron",
+    }
+}
+
+pub(super) fn empty_stream(behaviour: &Behaviour) -> &'static str {
+    match behaviour.empty_stream {
+        EmptyStream::Silent => "by the cron",
+        EmptyStream::Ping => "at once",
+    }
+}
+
+fn either(condition: bool, yes: &'static str, no: &'static str) -> &'static str {
+    if condition { yes } else { no }
+}
+
+fn yes_or_no(condition: bool) -> &'static str {
+    either(condition, "yes", "no")
+}

@@ -1,0 +1,121 @@
+//! Aligned columns for a terminal.
+
+use textwrap::core::display_width;
+
+use crate::output::{Output, Style};
+
+/// Spaces between columns.
+const GAP: usize = 2;
+
+/// The side of its column that a cell touches.
+#[derive(Copy, Clone)]
+pub enum Align {
+    Left,
+    Right,
+}
+
+impl Align {
+    /// Pads `text` to `width` terminal columns. Colour codes take no room.
+    pub fn pad(self, text: &str, width: usize) -> String {
+        let spaces = " ".repeat(width.saturating_sub(display_width(text)));
+        match self {
+            Align::Left => format!("{text}{spaces}"),
+            Align::Right => format!("{spaces}{text}"),
+        }
+    }
+}
+
+/// A table in which each column is as wide as its widest cell.
+pub struct TextTable {
+    indent: usize,
+    aligns: Vec<Align>,
+    widths: Vec<usize>,
+    rows: Vec<Vec<String>>,
+}
+
+impl TextTable {
+    /// Creates an empty table with one column for each of `aligns`.
+    pub fn new(indent: usize, aligns: impl IntoIterator<Item = Align>) -> TextTable {
+        let aligns: Vec<Align> = aligns.into_iter().collect();
+        TextTable {
+            indent,
+            widths: vec![0; aligns.len()],
+            aligns,
+            rows: Vec::new(),
+        }
+    }
+
+    /// Sets the minimum widths of the first columns. Call this before adding rows.
+    pub fn min_widths(mut self, widths: &[usize]) -> TextTable {
+        self.widths[..widths.len()].copy_from_slice(widths);
+        self
+    }
+
+    /// Adds a row. Missing cells are empty.
+    pub fn push(&mut self, cells: impl IntoIterator<Item = impl Into<String>>) {
+        let mut row: Vec<String> = cells.into_iter().map(Into::into).collect();
+        row.resize(self.widths.len(), String::new());
+        for (width, cell) in self.widths.iter_mut().zip(&row) {
+            *width = display_width(cell).max(*width);
+        }
+        self.rows.push(row);
+    }
+
+    /// Returns the width of the whole table, including its indentation.
+    pub fn width(&self) -> usize {
+        self.indent + self.widths.iter().map(|width| width + GAP).sum::<usize>() - GAP
+    }
+
+    /// Renders all columns.
+    pub fn render(&self) -> String {
+        self.render_columns(1..self.widths.len())
+    }
+
+    /// Renders the first column, followed by `columns`.
+    pub fn render_columns(&self, columns: impl Iterator<Item = usize> + Clone) -> String {
+        let line = |row: &Vec<String>| {
+            let mut line = " ".repeat(self.indent);
+            for column in std::iter::once(0).chain(columns.clone()) {
+                line += &self.aligns[column].pad(&row[column], self.widths[column]);
+                line += &" ".repeat(GAP);
+            }
+            line.trim_end().to_owned() + "\n"
+        };
+        self.rows.iter().map(line).collect()
+    }
+
+    /// Renders as many tables of at most `max_width` columns as it takes, with the first row in
+    /// bold. Each repeats the first column and has at least one more.
+    pub fn render_split(&self, out: &Output, max_width: usize) -> String {
+        let mut tables = Vec::new();
+        let mut start = 1;
+        while start < self.widths.len() {
+            let mut used = self.indent + self.widths[0];
+            let fits = |width: &&usize| {
+                used += GAP + **width;
+                used <= max_width
+            };
+            let end = start + self.widths[start..].iter().take_while(fits).count().max(1);
+            let table = self.render_columns(start..end);
+            let (header, body) = table.split_once('\n').unwrap_or_default();
+            tables.push(format!("{}\n{body}", out.paint(Style::Bold, header)));
+            start = end;
+        }
+        tables.join("\n")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cells_are_measured_in_terminal_columns() {
+        let mut table = TextTable::new(1, [Align::Left, Align::Right]);
+        table.push(["節点", "1"]);
+        table.push(["\x1b[1ma\x1b[0m", "100"]);
+        table.push(["b"]);
+        assert_eq!(table.render(), " 節点    1\n \x1b[1ma\x1b[0m     100\n b\n");
+        assert_eq!(table.width(), 10);
+    }
+}
