@@ -11,7 +11,7 @@ use crate::commands::{
     merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink, sweep, tui,
 };
 use crate::exit::{Exit, Failure};
-use crate::output::{Format, Global, complain, complain_at_length, unless_left};
+use crate::output::{Format, GlobalOptions, ignore_broken_pipe, print_message, print_multiline};
 
 /// A deterministic simulator of Valkey failovers
 #[derive(Parser)]
@@ -26,7 +26,7 @@ use crate::output::{Format, Global, complain, complain_at_length, unless_left};
 pub struct Cli {
     /// The options that every command has.
     #[command(flatten)]
-    pub global: Global,
+    pub global: GlobalOptions,
     /// The command.
     #[command(subcommand)]
     pub command: Command,
@@ -114,8 +114,8 @@ impl Command {
     ///
     /// # Errors
     /// A message that says which command can.
-    pub fn prints(&self, format: Format) -> Result<(), Failure> {
-        let drawn = match format {
+    pub fn check_format(&self, format: Format) -> Result<(), Failure> {
+        let name = match format {
             Format::Text | Format::Json => return Ok(()),
             Format::Mermaid => "mermaid",
             Format::Svg => "svg",
@@ -143,7 +143,7 @@ impl Command {
             | Command::Policies(_)
             | Command::Schema(_)
             | Command::Completions(_) => Err(Failure::usage(format!(
-                "`rebound {}` has no --format {drawn}, only text and json: `rebound replay` \
+                "`rebound {}` has no --format {name}, only text and json: `rebound replay` \
                  draws runs",
                 self.name()
             ))),
@@ -153,7 +153,7 @@ impl Command {
 
 /// What is wrong with the command line, or its help. What the standard library says of numbers is put
 /// in words of ours.
-fn told(error: &clap::Error) -> String {
+fn render_error(error: &clap::Error) -> String {
     let text = error.render().to_string();
     let source = std::error::Error::source(error);
     let Some(number) = source.and_then(|source| source.downcast_ref::<ParseIntError>()) else {
@@ -182,10 +182,10 @@ pub fn parse() -> Result<Cli, ExitCode> {
     let matches = command().try_get_matches();
     let cli = matches.and_then(|matches| Cli::from_arg_matches(&matches));
     cli.map_err(|error| {
-        let text = told(&error);
+        let text = render_error(&error);
         if error.use_stderr() {
             let text = text.trim_end();
-            complain_at_length(text.strip_prefix("error: ").unwrap_or(text));
+            print_multiline(text.strip_prefix("error: ").unwrap_or(text));
             return if std::env::args_os().any(|argument| argument == "--git-bisect") {
                 Exit::Usage.for_git_bisect()
             } else {
@@ -196,10 +196,10 @@ pub fn parse() -> Result<Cli, ExitCode> {
         let printed = stdout
             .write_all(text.as_bytes())
             .and_then(|()| stdout.flush());
-        match unless_left(printed) {
+        match ignore_broken_pipe(printed) {
             Ok(()) => Exit::Clean.into(),
             Err(failure) => {
-                complain(&failure.message);
+                print_message(&failure.message);
                 failure.exit.into()
             }
         }

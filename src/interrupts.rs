@@ -3,14 +3,14 @@
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use crate::exit::Failure;
-use crate::output::complain;
+use crate::output::print_message;
 
 static INTERRUPTS: AtomicU32 = AtomicU32::new(0);
 /// Whether the running command looks at [`interrupted`].
-static ORDERLY: AtomicBool = AtomicBool::new(false);
+static GRACEFUL: AtomicBool = AtomicBool::new(false);
 
 /// The exit code of a program that was interrupted, as shells give it.
-const ABORTED: i32 = 130;
+const EXIT_INTERRUPTED: i32 = 130;
 
 /// Whether there was one.
 pub fn interrupted() -> bool {
@@ -21,9 +21,9 @@ pub fn interrupted() -> bool {
 ///
 /// # Errors
 /// If the system does not allow it.
-pub fn listen() -> Result<(), Failure> {
-    ORDERLY.store(true, Ordering::Relaxed);
-    exit_with_a_message()
+pub fn enable_graceful_stop() -> Result<(), Failure> {
+    GRACEFUL.store(true, Ordering::Relaxed);
+    install_handler()
 }
 
 /// Makes an interrupt end the program with a message, until [`listen`] is called. The kernel then
@@ -31,16 +31,18 @@ pub fn listen() -> Result<(), Failure> {
 ///
 /// # Errors
 /// If the system does not allow it.
-pub fn exit_with_a_message() -> Result<(), Failure> {
+pub fn install_handler() -> Result<(), Failure> {
     let installed = ctrlc::set_handler(|| {
-        if !ORDERLY.load(Ordering::Relaxed) {
-            complain("interrupted before there was a result");
-            std::process::exit(ABORTED);
+        if !GRACEFUL.load(Ordering::Relaxed) {
+            print_message("interrupted before there was a result");
+            std::process::exit(EXIT_INTERRUPTED);
         }
         if INTERRUPTS.fetch_add(1, Ordering::Relaxed) > 0 {
-            std::process::exit(ABORTED);
+            std::process::exit(EXIT_INTERRUPTED);
         }
-        complain("stopping after the seeds in progress; press Ctrl-C again to stop immediately");
+        print_message(
+            "stopping after the seeds in progress; press Ctrl-C again to stop immediately",
+        );
     });
     match installed {
         Ok(()) | Err(ctrlc::Error::MultipleHandlers) => Ok(()),

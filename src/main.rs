@@ -16,22 +16,22 @@ use std::process::ExitCode;
 
 use cli::{Cli, Command};
 use exit::{Exit, Failure};
-use output::{Output, complain};
+use output::{Output, print_message};
 
 fn main() -> ExitCode {
-    if let Some(code) = rebound_conform::live::become_server::if_asked(complain) {
+    if let Some(code) = rebound_conform::live::become_server::if_asked(print_message) {
         return code.into();
     }
     let Cli { global, command } = match cli::parse() {
         Ok(cli) => cli,
         Err(code) => return code,
     };
-    panic::listen();
+    panic::install_hook();
     let mut out = Output::new(&global);
-    let outcome = panic::guard(
+    let outcome = panic::catch(
         || "outside of any run".to_owned(),
         || {
-            command.prints(global.format)?;
+            command.check_format(global.format)?;
             dispatch(command, &mut out)
         },
     )
@@ -41,7 +41,7 @@ fn main() -> ExitCode {
     let exit = match outcome.and_then(|exit| flushed.map(|()| exit)) {
         Ok(exit) => exit,
         Err(failure) => {
-            complain(&failure.message);
+            print_message(&failure.message);
             failure.exit
         }
     };

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, complain};
-use crate::render::ci::{Checked, annotations, junit, sarif, summary};
+use crate::output::{Output, print_message};
+use crate::render::ci::{CiReport, annotations, junit, sarif, summary};
 use rebound_batch::files;
 
 /// The option that every command with a verdict has.
@@ -23,7 +23,7 @@ pub struct SummaryArgument {
 /// The formats that are asked for.
 #[derive(Args, Clone, Default)]
 #[command(next_help_heading = "For CI")]
-pub struct Formats {
+pub struct CiArguments {
     /// Write the results as JUnit XML
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -40,9 +40,9 @@ pub struct Formats {
     annotations: bool,
 }
 
-impl Formats {
+impl CiArguments {
     /// Whether any is asked for.
-    pub fn given(&self) -> bool {
+    pub fn is_given(&self) -> bool {
         self.outputs().next().is_some() || self.annotations
     }
 
@@ -60,7 +60,7 @@ impl SummaryArgument {
     pub fn probe(&self) -> Result<(), Failure> {
         match self.summary.as_deref() {
             None => Ok(()),
-            Some(path) if is_step_summary(path) => appendable(path).map(drop),
+            Some(path) if is_step_summary(path) => open_for_append(path).map(drop),
             Some(path) => Ok(files::probe(path)?),
         }
     }
@@ -73,7 +73,7 @@ impl SummaryArgument {
         let Some(path) = self.summary.as_deref() else {
             return Ok(());
         };
-        let text = summary::within_limit(text());
+        let text = summary::truncate(text());
         if is_step_summary(path) {
             return append(path, &text);
         }
@@ -81,12 +81,12 @@ impl SummaryArgument {
     }
 }
 
-impl Formats {
+impl CiArguments {
     /// The summary, which is all that there is of a comparison.
     ///
     /// # Errors
     /// If another format is wanted.
-    pub fn summary_alone(&self) -> Result<&SummaryArgument, Failure> {
+    pub fn summary_only(&self) -> Result<&SummaryArgument, Failure> {
         let other = self.outputs().find(|(option, _)| *option != "--summary");
         let other = other.map(|(option, _)| option);
         match other.or(self.annotations.then_some("--annotations")) {
@@ -121,19 +121,19 @@ impl Formats {
     ///
     /// # Errors
     /// A message that names the file.
-    pub fn probe_with(&self, further: Option<(&'static str, &Path)>) -> Result<(), Failure> {
-        let own = [&self.junit, &self.sarif, &self.html].into_iter().flatten();
-        for path in own
+    pub fn probe_with(&self, extra: Option<(&'static str, &Path)>) -> Result<(), Failure> {
+        let paths = [&self.junit, &self.sarif, &self.html].into_iter().flatten();
+        for path in paths
             .map(PathBuf::as_path)
-            .chain(further.map(|(_, path)| path))
+            .chain(extra.map(|(_, path)| path))
         {
             files::probe(path)?;
         }
         self.summary.probe()?;
-        let outputs: Vec<_> = self.outputs().chain(further).collect();
-        for (place, (option, path)) in outputs.iter().enumerate() {
+        let outputs: Vec<_> = self.outputs().chain(extra).collect();
+        for (index, (option, path)) in outputs.iter().enumerate() {
             let same = |(_, other): &&(&str, &Path)| files::are_same(other, path);
-            if let Some((other, _)) = outputs[..place].iter().find(same) {
+            if let Some((other, _)) = outputs[..index].iter().find(same) {
                 return Err(Failure::usage(format!(
                     "{other} and {option} both name {}: expected a file for each",
                     path.display()
@@ -149,50 +149,50 @@ impl Formats {
     /// What the command ended with; a message that names the file if one cannot be written.
     pub fn finish(
         &self,
-        mut checked: Checked,
-        ended: Result<Exit, Failure>,
+        mut ci_report: CiReport,
+        outcome: Result<Exit, Failure>,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
-        if !self.given() {
-            return ended;
+        if !self.is_given() {
+            return outcome;
         }
-        let told = checked.tell_stories();
-        let ended = ended.and_then(|exit| told.map(|()| exit));
-        if let Err(failure) = &ended {
-            checked.stopped_by(failure);
+        let explained = ci_report.explain_problems();
+        let outcome = outcome.and_then(|exit| explained.map(|()| exit));
+        if let Err(failure) = &outcome {
+            ci_report.record_failure(failure);
         }
         // Annotations come after the results, on a terminal and in a log.
         let flushed = out.flush();
-        let written = self.write(&checked);
-        match (ended, flushed.and(written)) {
+        let written = self.write(&ci_report);
+        match (outcome, flushed.and(written)) {
             (Ok(exit), Ok(())) => Ok(exit),
             (Ok(_), Err(failure)) => Err(failure),
             (Err(first), Ok(())) => Err(first),
             (Err(first), Err(second)) => {
-                complain(&second.message);
+                print_message(&second.message);
                 Err(first)
             }
         }
     }
 
     /// Writes all of it; one that cannot be written keeps no other from being written.
-    fn write(&self, checked: &Checked) -> Result<(), Failure> {
+    fn write(&self, ci_report: &CiReport) -> Result<(), Failure> {
         let junit = self.junit.as_deref().map_or(Ok(()), |path| {
-            Ok(files::write(path, junit::document(checked)?.as_bytes())?)
+            Ok(files::write(path, junit::document(ci_report)?.as_bytes())?)
         });
         let sarif = self.sarif.as_deref().map_or(Ok(()), |path| {
-            Ok(files::write_json(path, &sarif::log(checked))?)
+            Ok(files::write_json(path, &sarif::log(ci_report))?)
         });
-        let html = match (&self.html, &checked.page) {
+        let html = match (&self.html, &ci_report.page) {
             (Some(path), Some(page)) => {
                 files::write(path, page().as_bytes()).map_err(Failure::from)
             }
             // Without a result there is nothing to draw.
             (Some(_), None) | (None, _) => Ok(()),
         };
-        let summary = self.summary.write(|| summary::of(checked));
+        let summary = self.summary.write(|| summary::render(ci_report));
         if self.annotations {
-            let lines = annotations::lines(checked);
+            let lines = annotations::lines(ci_report);
             // A closed standard error is no error.
             let _ = std::io::stderr().write_all(lines.as_bytes());
         }
@@ -203,10 +203,10 @@ impl Formats {
 /// Whether `path` is the file that GitHub's runner collects a step's summaries in.
 fn is_step_summary(path: &Path) -> bool {
     std::env::var_os("GITHUB_STEP_SUMMARY")
-        .is_some_and(|named| !named.is_empty() && files::are_same(Path::new(&named), path))
+        .is_some_and(|summary| !summary.is_empty() && files::are_same(Path::new(&summary), path))
 }
 
-fn appendable(path: &Path) -> Result<File, Failure> {
+fn open_for_append(path: &Path) -> Result<File, Failure> {
     File::options()
         .append(true)
         .create(true)
@@ -218,7 +218,7 @@ fn appendable(path: &Path) -> Result<File, Failure> {
 }
 
 fn append(path: &Path, text: &str) -> Result<(), Failure> {
-    appendable(path)?
+    open_for_append(path)?
         .write_all(text.as_bytes())
         .map_err(|error| Failure::usage(format!("cannot write {}: {error}", path.display())))
 }

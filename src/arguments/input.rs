@@ -15,7 +15,7 @@ use crate::render::report::run::Drawn;
 use crate::render::report::{Document, Kind};
 
 /// Other files of Rebound that carry a schema, and what they are.
-const OTHERS: [(&str, &str); 10] = [
+const OTHER_SCHEMAS: [(&str, &str); 10] = [
     (
         "rebound.serve",
         "the output of serve, whose page --html writes",
@@ -39,7 +39,7 @@ const EXPECTED: &str =
     "expected a scenario, or JSON that run, sweep, compare or check wrote with --format json";
 
 /// What a file holds.
-pub enum Found {
+pub enum ReportInput {
     /// A scenario or a session, to be read by its own rules.
     Scenario,
     /// A folder, whose scenarios are to be checked.
@@ -49,19 +49,19 @@ pub enum Found {
 }
 
 /// Largest file that is read.
-const LARGEST: u64 = 256 << 20;
+const MAX_BYTES: u64 = 256 << 20;
 
 /// Looks what `path` holds; `-` is standard input.
 ///
 /// # Errors
 /// A message that says what the file is instead of a report or a scenario.
-pub fn find(path: &Path) -> Result<Found, Failure> {
+pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
     let piped = path == Path::new("-");
     if path.is_dir() {
-        return Ok(Found::Folder);
+        return Ok(ReportInput::Folder);
     }
-    if session::is_one(path) {
-        return Ok(Found::Scenario);
+    if session::is_session(path) {
+        return Ok(ReportInput::Scenario);
     }
     let name = if piped {
         "standard input".to_owned()
@@ -69,7 +69,7 @@ pub fn find(path: &Path) -> Result<Found, Failure> {
         path.display().to_string()
     };
     let found = if is_checkpoint(path) {
-        Found::Document(match inspect(path, &find_scenario)? {
+        ReportInput::Document(match inspect(path, &find_scenario)? {
             Stored::Sweep(sweep) => Document::Sweep(Box::new(sweep.report)),
             Stored::Comparison(report) => Document::Compare(report),
             _ => return Err(unsupported()),
@@ -77,23 +77,23 @@ pub fn find(path: &Path) -> Result<Found, Failure> {
     } else {
         read_and_recognise(path, piped, &name)?
     };
-    if let Found::Document(document) = &found {
+    if let ReportInput::Document(document) = &found {
         warn_if_other_model(&name, document.model());
     }
     Ok(found)
 }
 
-fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<Found, Failure> {
+fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInput, Failure> {
     let bytes = read(path, piped)
         .map_err(|error| Failure::usage(format!("cannot read {name}: {error}")))?;
-    if bytes.len() as u64 > LARGEST {
+    if bytes.len() as u64 > MAX_BYTES {
         return Err(Failure::usage(format!(
             "{name} has more than {} MiB: {EXPECTED}",
-            LARGEST >> 20
+            MAX_BYTES >> 20
         )));
     }
     match recognise(&bytes) {
-        Ok(Found::Scenario) if piped => Err(Failure::usage(
+        Ok(ReportInput::Scenario) if piped => Err(Failure::usage(
             "standard input has a scenario: name its file instead, since a page says which command \
              runs it again",
         )),
@@ -105,37 +105,44 @@ fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<Found, Fai
 fn read(path: &Path, piped: bool) -> std::io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     if piped {
-        std::io::stdin().take(LARGEST + 1).read_to_end(&mut bytes)?;
+        std::io::stdin()
+            .take(MAX_BYTES + 1)
+            .read_to_end(&mut bytes)?;
     } else {
         let file = std::fs::File::open(path)?;
-        file.take(LARGEST + 1).read_to_end(&mut bytes)?;
+        file.take(MAX_BYTES + 1).read_to_end(&mut bytes)?;
     }
     Ok(bytes)
 }
 
 /// What the bytes are; else the end of a sentence that begins with the file's name.
-fn recognise(bytes: &[u8]) -> Result<Found, String> {
+fn recognise(bytes: &[u8]) -> Result<ReportInput, String> {
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     if bytes.iter().all(u8::is_ascii_whitespace) {
         return Err(format!("is empty: {EXPECTED}"));
     }
     let value: Value = match serde_json::from_slice(bytes) {
         Ok(value) => value,
-        Err(error) => return Err(no_json(bytes, &error)),
+        Err(error) => return Err(describe_syntax_error(bytes, &error)),
     };
     let Some(object) = value.as_object() else {
-        return Err(format!("has {}: {EXPECTED}", article(&value)));
+        return Err(format!("has {}: {EXPECTED}", describe_type(&value)));
     };
     match object.get("schema") {
-        Some(Value::String(schema)) => by_schema(bytes, schema),
-        Some(other) => Err(format!("has {} as \"schema\": {EXPECTED}", article(other))),
+        Some(Value::String(schema)) => parse_by_schema(bytes, schema),
+        Some(other) => Err(format!(
+            "has {} as \"schema\": {EXPECTED}",
+            describe_type(other)
+        )),
         None if ["nodes", "clients"]
             .iter()
             .any(|key| object.contains_key(*key)) =>
         {
-            Ok(Found::Scenario)
+            Ok(ReportInput::Scenario)
         }
-        None if object.contains_key("words") && object.contains_key("at_ns") => Err(replayed()),
+        None if object.contains_key("words") && object.contains_key("at_ns") => {
+            Err(describe_replay_output())
+        }
         None if object.contains_key("$schema") && object.contains_key("properties") => {
             Err(format!("is a JSON Schema: {EXPECTED}"))
         }
@@ -143,7 +150,7 @@ fn recognise(bytes: &[u8]) -> Result<Found, String> {
     }
 }
 
-fn by_schema(bytes: &[u8], schema: &str) -> Result<Found, String> {
+fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
     let shown: String = schema.chars().take(80).collect();
     let (stem, version) = match schema.rsplit_once('/') {
         Some((stem, version)) => (stem, version.parse::<u64>().ok()),
@@ -152,27 +159,27 @@ fn by_schema(bytes: &[u8], schema: &str) -> Result<Found, String> {
     let kind = Kind::ALL.into_iter().find(|kind| {
         kind.schema()
             .rsplit_once('/')
-            .is_some_and(|(own, _)| own == stem)
+            .is_some_and(|(known, _)| known == stem)
     });
     if let Some(kind) = kind {
         if schema == kind.schema() {
-            return parse(bytes, kind).map(Found::Document);
+            return parse(bytes, kind).map(ReportInput::Document);
         }
-        let own = kind.schema();
+        let known = kind.schema();
         return Err(match version {
             Some(0) => format!(
-                "has schema {shown:?}, which is older than this Rebound: it reads {own:?}; write \
+                "has schema {shown:?}, which is older than this Rebound: it reads {known:?}; write \
                  the report again"
             ),
             Some(_) => format!(
                 "has schema {shown:?}, which is from a newer Rebound: this one (version {}) reads \
-                 {own:?}",
+                 {known:?}",
                 env!("CARGO_PKG_VERSION")
             ),
-            None => format!("has schema {shown:?}: expected {own:?}"),
+            None => format!("has schema {shown:?}: expected {known:?}"),
         });
     }
-    if let Some((_, what)) = OTHERS.into_iter().find(|(own, _)| *own == stem) {
+    if let Some((_, what)) = OTHER_SCHEMAS.into_iter().find(|(known, _)| *known == stem) {
         let hint = match stem {
             "rebound.choices" => {
                 "; `rebound run SCENARIO --schedule FILE --format json` produces a report"
@@ -194,21 +201,21 @@ fn by_schema(bytes: &[u8], schema: &str) -> Result<Found, String> {
 fn parse(bytes: &[u8], kind: Kind) -> Result<Document, String> {
     Ok(match kind {
         Kind::Run => Document::Run(Box::new(Drawn {
-            report: typed(bytes, kind)?,
+            report: deserialize(bytes, kind)?,
             shown: Err("only the run's report is known.".to_owned()),
             cause: None,
         })),
-        Kind::Sweep => Document::Sweep(Box::new(match without_clock(bytes) {
-            None => typed(bytes, kind)?,
-            Some(bytes) => typed(&bytes, kind)?,
+        Kind::Sweep => Document::Sweep(Box::new(match strip_timing(bytes) {
+            None => deserialize(bytes, kind)?,
+            Some(bytes) => deserialize(&bytes, kind)?,
         })),
-        Kind::Compare => Document::Compare(Box::new(typed(bytes, kind)?)),
-        Kind::Check => Document::Check(Box::new(typed(bytes, kind)?)),
+        Kind::Compare => Document::Compare(Box::new(deserialize(bytes, kind)?)),
+        Kind::Check => Document::Check(Box::new(deserialize(bytes, kind)?)),
     })
 }
 
 /// Returns a sweep's report without the fields of `--timing`, if it has them.
-fn without_clock(bytes: &[u8]) -> Option<Vec<u8>> {
+fn strip_timing(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut report: Value = serde_json::from_slice(bytes).ok()?;
     let fields = report.as_object_mut()?;
     fields.remove("wall_ns")?;
@@ -217,7 +224,7 @@ fn without_clock(bytes: &[u8]) -> Option<Vec<u8>> {
     serde_json::to_vec(&report).ok()
 }
 
-fn typed<T: DeserializeOwned>(bytes: &[u8], kind: Kind) -> Result<T, String> {
+fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: Kind) -> Result<T, String> {
     serde_json::from_slice(bytes).map_err(|error: serde_json::Error| {
         format!(
             "is not a valid {:?} document: {} (line {}, column {})",
@@ -229,7 +236,7 @@ fn typed<T: DeserializeOwned>(bytes: &[u8], kind: Kind) -> Result<T, String> {
     })
 }
 
-fn no_json(bytes: &[u8], error: &serde_json::Error) -> String {
+fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error) -> String {
     // Several values, one after the other, are what `replay --format json` prints.
     let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<Value>();
     let first = values.next().and_then(Result::ok);
@@ -237,7 +244,7 @@ fn no_json(bytes: &[u8], error: &serde_json::Error) -> String {
         && first.contains_key("words")
         && first.contains_key("at_ns")
     {
-        return replayed();
+        return describe_replay_output();
     }
     let (line, column) = (error.line(), error.column());
     if first.is_some() {
@@ -254,14 +261,14 @@ fn no_json(bytes: &[u8], error: &serde_json::Error) -> String {
     format!("is not JSON: {error}: {EXPECTED}")
 }
 
-fn replayed() -> String {
+fn describe_replay_output() -> String {
     format!(
         "is the output of replay: {EXPECTED}; `rebound report SCENARIO --seed N` makes a page of \
          such a run"
     )
 }
 
-fn article(value: &Value) -> &'static str {
+fn describe_type(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
         Value::Bool(_) => "a truth value",
@@ -276,7 +283,7 @@ fn article(value: &Value) -> &'static str {
 mod tests {
     use super::*;
 
-    fn refused(text: &str) -> String {
+    fn error_for(text: &str) -> String {
         match recognise(text.as_bytes()) {
             Ok(_) => panic!("{text} is taken"),
             Err(message) => message,
@@ -284,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_report_is_named() {
+    fn errors_name_what_the_input_is() {
         for (text, part) in [
             (" \n", "is empty"),
             ("[1]", "has a list"),
@@ -323,7 +330,7 @@ mod tests {
             ("{\"a\": 1}", "has no field \"schema\""),
             ("nonsense", "is not JSON: expected"),
         ] {
-            let message = refused(text);
+            let message = error_for(text);
             assert!(message.contains(part), "{text}: {message}");
         }
     }
@@ -332,17 +339,17 @@ mod tests {
     fn regressions_are_known_by_their_schema() {
         let stem = rebound_sim::results::Regressions::SCHEMA.rsplit_once('/');
         assert!(
-            OTHERS
+            OTHER_SCHEMAS
                 .iter()
-                .any(|(own, _)| Some(*own) == stem.map(|(own, _)| own))
+                .any(|(known, _)| Some(*known) == stem.map(|(known, _)| known))
         );
     }
 
     #[test]
-    fn a_scenario_is_left_to_its_own_reader() {
+    fn a_scenario_is_recognised_but_not_parsed() {
         assert!(matches!(
             recognise(b"\xef\xbb\xbf{\"nodes\": 1}"),
-            Ok(Found::Scenario)
+            Ok(ReportInput::Scenario)
         ));
     }
 }

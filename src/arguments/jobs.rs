@@ -4,15 +4,15 @@ use clap::Args;
 
 /// The option of every command that runs many seeds.
 #[derive(Args, Clone, Copy)]
-pub struct Jobs {
+pub struct JobsArgument {
     /// Number of threads [default: all cores]
     #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
 }
 
-impl Jobs {
+impl JobsArgument {
     /// Whether a number was given.
-    pub fn given(self) -> bool {
+    pub fn is_given(self) -> bool {
         self.jobs.is_some()
     }
 

@@ -33,7 +33,7 @@ pub fn load(
 /// # Errors
 /// If the file is missing or has a mistake.
 pub fn load_plan(scenario: &Path) -> Result<Arc<Plan>, Failure> {
-    let plan = Source::resolve_scenario(scenario)?.load();
+    let plan = ScenarioSource::resolve_scenario(scenario)?.load();
     plan.map(Arc::new)
         .map_err(|error| Failure::usage(error.to_string()))
 }
@@ -54,14 +54,14 @@ pub fn check_runnable(plan: &Plan, behaviour: &Behaviour) -> Result<(), Failure>
 
 /// The input that a scenario argument refers to.
 #[derive(Debug)]
-pub enum Source {
+pub enum ScenarioSource {
     /// A path that exists.
     File(PathBuf),
     /// A scenario of the built-in library.
     BuiltIn(BuiltIn),
 }
 
-impl Source {
+impl ScenarioSource {
     /// Resolves an argument. A bare `NAME` is the first that exists of `NAME`,
     /// `scenarios/NAME.json`, `NAME.json` and the built-in scenario.
     ///
@@ -70,13 +70,13 @@ impl Source {
     ///
     /// # Errors
     /// If nothing matches: a message with the nearest name.
-    pub fn resolve(argument: &Path) -> Result<Source, Failure> {
+    pub fn resolve(argument: &Path) -> Result<ScenarioSource, Failure> {
         // A directory, such as one with the results of a scenario, must not shadow the scenario.
         if argument.exists() && !argument.is_dir() {
-            return Ok(Source::File(argument.to_owned()));
+            return Ok(ScenarioSource::File(argument.to_owned()));
         }
         let (Some(name), Some(parent)) = (argument.file_name(), argument.parent()) else {
-            return Ok(Source::File(argument.to_owned()));
+            return Ok(ScenarioSource::File(argument.to_owned()));
         };
         let name = name.to_string_lossy();
         let stem = name.strip_suffix(".json").unwrap_or(&name);
@@ -87,13 +87,13 @@ impl Source {
         };
         let mut files = directories.iter().map(|directory| json_in(directory, stem));
         if let Some(file) = files.find(|file| file.exists()) {
-            return Ok(Source::File(file));
+            return Ok(ScenarioSource::File(file));
         }
         if let Some(built_in) = argument.to_str().and_then(BuiltIn::find) {
-            return Ok(Source::BuiltIn(built_in));
+            return Ok(ScenarioSource::BuiltIn(built_in));
         }
         if argument.exists() {
-            return Ok(Source::File(argument.to_owned()));
+            return Ok(ScenarioSource::File(argument.to_owned()));
         }
         Err(Failure::usage(format!(
             "{}: there is no such file{}",
@@ -102,16 +102,16 @@ impl Source {
         )))
     }
 
-    /// Like [`Source::resolve`], for commands that cannot run a recorded session.
+    /// Like [`ScenarioSource::resolve`], for commands that cannot run a recorded session.
     ///
     /// # Errors
     /// Also if the file is a session.
-    pub fn resolve_scenario(argument: &Path) -> Result<Source, Failure> {
-        match Source::resolve(argument)? {
-            Source::File(file) if session::is_one(&file) => {
-                Err(session::is_fixed(&file.to_string_lossy(), "this"))
+    pub fn resolve_scenario(argument: &Path) -> Result<ScenarioSource, Failure> {
+        match ScenarioSource::resolve(argument)? {
+            ScenarioSource::File(file) if session::is_session(&file) => {
+                Err(session::needs_scenario(&file.to_string_lossy(), "this"))
             }
-            source @ (Source::File(_) | Source::BuiltIn(_)) => Ok(source),
+            source @ (ScenarioSource::File(_) | ScenarioSource::BuiltIn(_)) => Ok(source),
         }
     }
 
@@ -121,8 +121,8 @@ impl Source {
     /// If the file cannot be read or is invalid.
     pub fn load(&self) -> Result<Plan, ScenarioError> {
         match self {
-            Source::File(file) => scenario::load(file),
-            Source::BuiltIn(built_in) => built_in.load(),
+            ScenarioSource::File(file) => scenario::load(file),
+            ScenarioSource::BuiltIn(built_in) => built_in.load(),
         }
     }
 }

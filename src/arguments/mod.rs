@@ -6,17 +6,19 @@ pub mod ci;
 pub mod input;
 mod jobs;
 mod load;
-mod one_run;
+mod run;
 mod seeds;
 mod servers;
 pub mod session;
 pub mod stored;
 mod window;
 
-pub use checks::checks;
-pub use jobs::Jobs;
-pub use load::{SCENARIO_DIRECTORY, Source, behaviour_named, check_runnable, load, load_plan};
-pub use one_run::{BehaviourArgument, OneRun, SeededRun};
-pub use seeds::{SeedArguments, SeedRange, seed_range};
+pub use checks::check_parser;
+pub use jobs::JobsArgument;
+pub use load::{
+    SCENARIO_DIRECTORY, ScenarioSource, behaviour_named, check_runnable, load, load_plan,
+};
+pub use run::{BehaviourArgument, RunArguments, SeededRunArguments};
+pub use seeds::{SeedArguments, SeedRange, parse_seed_range};
 pub use servers::{ServerArguments, TargetArguments};
 pub use window::WindowArguments;

@@ -15,37 +15,37 @@ pub struct SeedRange {
     /// The seeds; B is excluded. random:N picks N fresh seeds
     pub seeds: Seeds,
     /// Whether they are others each time.
-    drawn: bool,
+    is_random: bool,
 }
 
 /// Random ranges begin below this: 15 digits can be read out, and as many seeds are never used up.
-const BEGIN_BELOW: u64 = 1_000_000_000_000_000;
+const RANDOM_START_LIMIT: u64 = 1_000_000_000_000_000;
 
 /// Reads a range of seeds.
 ///
 /// # Errors
 /// What is wrong with it.
-pub fn seed_range(text: &str) -> Result<SeedRange, String> {
+pub fn parse_seed_range(text: &str) -> Result<SeedRange, String> {
     let Some(count) = text.strip_prefix("random:") else {
         let seeds = text.parse()?;
         return Ok(SeedRange {
             seeds,
-            drawn: false,
+            is_random: false,
         });
     };
     match count.parse::<u64>() {
-        Ok(count @ 1..BEGIN_BELOW) => {
+        Ok(count @ 1..RANDOM_START_LIMIT) => {
             let mut random = StdRng::try_from_rng(&mut SysRng)
                 .map_err(|error| format!("the system has no random numbers: {error}"))?;
-            let begin = random.random_range(0..BEGIN_BELOW);
+            let start = random.random_range(0..RANDOM_START_LIMIT);
             Ok(SeedRange {
-                seeds: Seeds(begin..begin + count),
-                drawn: true,
+                seeds: Seeds(start..start + count),
+                is_random: true,
             })
         }
         Ok(_) | Err(_) => Err(format!(
             "expected random:N with N from 1 to {}, such as random:1000",
-            BEGIN_BELOW - 1
+            RANDOM_START_LIMIT - 1
         )),
     }
 }
@@ -54,14 +54,14 @@ pub fn seed_range(text: &str) -> Result<SeedRange, String> {
 #[derive(Args)]
 pub struct SeedArguments {
     /// The seeds, from A up to but not including B; random:N for N that begin anywhere
-    #[arg(long, value_name = "A..B", value_parser = seed_range)]
+    #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
     seeds: SeedRange,
     /// Keep a checkpoint in this file, and continue from it if it exists
     #[arg(long, value_name = "FILE")]
     pub resume: Option<PathBuf>,
     /// Run only the Kth of N parts of the seeds; auto/N takes K from a job array of Slurm,
     /// Kubernetes or AWS Batch
-    #[arg(long, value_name = "K/N", requires = "resume", value_parser = shard)]
+    #[arg(long, value_name = "K/N", requires = "resume", value_parser = parse_shard)]
     shard: Option<Shard>,
 }
 
@@ -70,11 +70,11 @@ impl SeedArguments {
     ///
     /// # Errors
     /// If there are fewer seeds than parts, or they cannot be the same as before.
-    pub fn share(&self) -> Result<(Seeds, Option<Seeds>), Failure> {
+    pub fn resolve(&self) -> Result<(Seeds, Option<Seeds>), Failure> {
         let whole = &self.seeds.seeds;
-        if self.seeds.drawn {
-            let begun = self.resume.as_ref().filter(|path| path.exists());
-            let why = match (&self.shard, begun) {
+        if self.seeds.is_random {
+            let checkpoint = self.resume.as_ref().filter(|path| path.exists());
+            let why = match (&self.shard, checkpoint) {
                 (Some(_), _) => "every shard would draw other seeds".to_owned(),
                 (None, Some(path)) => format!("{} has seeds already", path.display()),
                 (None, None) => String::new(),
@@ -96,35 +96,35 @@ impl SeedArguments {
 }
 
 /// Where job arrays say which of their jobs a process is, counted from 0.
-const INDICES: [&str; 3] = [
+const JOB_INDEX_VARIABLES: [&str; 3] = [
     "SLURM_ARRAY_TASK_ID",
     "JOB_COMPLETION_INDEX",
     "AWS_BATCH_JOB_ARRAY_INDEX",
 ];
 
-fn shard(text: &str) -> Result<Shard, String> {
-    let Some(of) = text.strip_prefix("auto/") else {
+fn parse_shard(text: &str) -> Result<Shard, String> {
+    let Some(total) = text.strip_prefix("auto/") else {
         return text.parse();
     };
-    let set = INDICES.map(|name| Some((name, std::env::var(name).ok()?)));
+    let set = JOB_INDEX_VARIABLES.map(|name| Some((name, std::env::var(name).ok()?)));
     let (name, index) = match set.into_iter().flatten().collect::<Vec<_>>()[..] {
         [(name, ref index)] => (name, index.clone()),
         [] => {
-            let [slurm, kubernetes, aws] = INDICES;
+            let [slurm, kubernetes, aws] = JOB_INDEX_VARIABLES;
             return Err(format!(
                 "this is no job of an array: none of {slurm}, {kubernetes} and {aws} is set"
             ));
         }
         [(one, _), (other, _), ..] => return Err(format!("both {one} and {other} are set")),
     };
-    let of: u64 = of
+    let total: u64 = total
         .parse()
         .map_err(|_| "expected auto/N, such as auto/100".to_owned())?;
     match index.parse::<u64>() {
-        Ok(index) if index < of => Shard::new(index + 1, of),
+        Ok(index) if index < total => Shard::new(index + 1, total),
         Ok(_) | Err(_) => Err(format!(
-            "{name} is {index:?}: expected 0 to {} for {of} shards",
-            of.saturating_sub(1)
+            "{name} is {index:?}: expected 0 to {} for {total} shards",
+            total.saturating_sub(1)
         )),
     }
 }

@@ -13,7 +13,7 @@ use rebound_sim::valkey::Behaviour;
 use super::load::behaviour_named;
 use crate::exit::Failure;
 use crate::interrupts;
-use crate::output::{complain, complain_at_length};
+use crate::output::{print_message, print_multiline};
 
 /// Real server binaries.
 #[derive(Args, Clone, Default)]
@@ -64,7 +64,7 @@ fn wait_for_debugger(at: Duration, servers: &[(String, i32)]) {
     for (name, pid) in servers {
         text += &format!("\n  {name}: gdb -p {pid} -ex 'handle SIGSYS nostop noprint pass'");
     }
-    complain_at_length(&(text + "\nSet breakpoints and continue in gdb, then press Enter here."));
+    print_multiline(&(text + "\nSet breakpoints and continue in gdb, then press Enter here."));
     // Without a terminal there is nobody to wait for.
     let _ = stdin().read_line(&mut String::new());
 }
@@ -96,13 +96,13 @@ impl ServerArguments {
             )));
         }
         if self.is_given() {
-            interrupts::exit_with_a_message()?;
+            interrupts::install_handler()?;
         }
         let mut behaviours = Vec::new();
         for (number, default) in (1..).zip(&defaults) {
             let mut selection = Selection::new(default);
             selection.overrides.clone_from(&overrides);
-            selection.warn = |warning| complain(&format!("warning: {warning}"));
+            selection.warn = |warning| print_message(&format!("warning: {warning}"));
             selection.logs = self.logs.as_ref().map(|logs| match defaults.len() {
                 1 => logs.clone(),
                 _ => logs.join(format!("server-{number}")),
@@ -131,7 +131,7 @@ impl ServerArguments {
             .zip(&self.build)
         {
             if !build.hash.starts_with(&expected.to_ascii_lowercase()) {
-                complain(&format!(
+                print_message(&format!(
                     "warning: the server is {}, but this run was made with the build {expected}; \
                      a seed gives the same run only with the same binary",
                     build.label()

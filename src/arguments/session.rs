@@ -11,11 +11,11 @@ use rebound_sim::results::MODEL;
 use rebound_sim::scenario::quoted;
 
 use crate::exit::Failure;
-use crate::output::complain;
+use crate::output::print_message;
 
 /// Whether a file begins as a session of any version does. A pipe is not looked into: that would take
 /// its bytes.
-pub fn is_one(path: &Path) -> bool {
+pub fn is_session(path: &Path) -> bool {
     let mut start = Vec::new();
     let read = |file: File| file.take(200).read_to_end(&mut start);
     if !path.is_file() || File::open(path).and_then(read).is_err() {
@@ -27,7 +27,7 @@ pub fn is_one(path: &Path) -> bool {
 
 /// The run of a session, whose findings say that it is in `file`; nothing if the servers answer
 /// differently now.
-pub fn judged(session: Session, file: &str) -> Option<(Case, WireReport)> {
+pub fn to_case(session: Session, file: &str) -> Option<(Case, WireReport)> {
     let (seed, behaviour) = (session.setting.seed, session.setting.behaviour);
     let (plan, wire) = session.judge(file)?;
     let case = Case {
@@ -45,19 +45,19 @@ pub fn judged(session: Session, file: &str) -> Option<(Case, WireReport)> {
 /// A message that says what is wrong with it.
 pub fn read(path: &Path) -> Result<Case, Failure> {
     let shown = path.display().to_string();
-    let wrong = |why: &str| Failure::usage(format!("{shown}: {why}"));
+    let invalid = |why: &str| Failure::usage(format!("{shown}: {why}"));
     let file: SessionFile = files::read_json(path, "a session")?;
     let model = quoted(file.model());
     let is_current = file.model() == MODEL;
-    let mut session = file.session(&shown).map_err(|why| wrong(&why))?;
+    let mut session = file.session(&shown).map_err(|why| invalid(&why))?;
     if !is_current && session.accept_current_replies() {
-        complain(&format!(
+        print_message(&format!(
             "{shown} was recorded with model version {model}, and version {MODEL} replies \
              differently: this run has the recorded requests and the current replies"
         ));
     }
-    let (case, _) = judged(session, &shown).ok_or_else(|| {
-        wrong(
+    let (case, _) = to_case(session, &shown).ok_or_else(|| {
+        invalid(
             "the servers do not answer as they did when it was recorded: it has been edited; \
              record it again",
         )
@@ -66,10 +66,10 @@ pub fn read(path: &Path) -> Result<Case, Failure> {
 }
 
 /// The answer to whoever wants a session run differently.
-pub fn is_fixed(path: &str, what: &str) -> Failure {
+pub fn needs_scenario(path: &str, feature: &str) -> Failure {
     Failure::usage(format!(
         "{path} is a session of real clients, which can only be shown as it happened, by run, replay, \
-         report or tui: {what} needs a scenario"
+         report or tui: {feature} needs a scenario"
     ))
 }
 
@@ -77,9 +77,9 @@ pub fn is_fixed(path: &str, what: &str) -> Failure {
 ///
 /// # Errors
 /// If the run is one.
-pub fn refuse(case: &Case, what: &str) -> Result<(), Failure> {
+pub fn reject(case: &Case, feature: &str) -> Result<(), Failure> {
     match case.plan.visit {
-        Some(_) => Err(is_fixed(&case.plan.path, what)),
+        Some(_) => Err(needs_scenario(&case.plan.path, feature)),
         None => Ok(()),
     }
 }

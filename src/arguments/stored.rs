@@ -8,13 +8,13 @@ use rebound_sim::scenario::Plan;
 
 use crate::exit::Failure;
 use crate::library::BuiltIn;
-use crate::output::complain;
+use crate::output::print_message;
 use crate::render::text::format::model_notice;
 
 /// Warns if `subject`, a result of model version `model`, is not from the current version.
 pub fn warn_if_other_model(subject: &str, model: &str) {
     if let Some(notice) = model_notice(model) {
-        complain(&format!("{subject} {notice}"));
+        print_message(&format!("{subject} {notice}"));
     }
 }
 
@@ -29,7 +29,7 @@ pub fn find_scenario(scenario: ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Err
     let built_in = BuiltIn::find(scenario.name).and_then(|built_in| built_in.load().ok());
     let plan = built_in.filter(|plan| scenario.matches(plan));
     if plan.is_none() && !scenario.path.is_empty() {
-        complain(&format!(
+        print_message(&format!(
             "{error}; the figures are complete, but replay commands need the original scenario"
         ));
     }

@@ -7,10 +7,12 @@ use rebound_batch::bisect::{RuleTried, Tried, Turned};
 use rebound_batch::{BisectOptions, BisectReport, Seeds};
 use rebound_sim::results::CheckId;
 
-use crate::arguments::{BehaviourArgument, Jobs, SeedRange, checks, load, seed_range};
+use crate::arguments::{
+    BehaviourArgument, JobsArgument, SeedRange, check_parser, load, parse_seed_range,
+};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::render::text::format::{count, grouped, long_row, row, wrapped};
+use crate::render::text::format::{count, grouped, row, wrap, wrapped_row};
 
 /// Arguments of `rebound bisect`.
 #[derive(Args)]
@@ -18,7 +20,7 @@ pub struct Arguments {
     /// A scenario file, or the name of a built-in scenario
     scenario: PathBuf,
     /// The seeds to run under each version; B is excluded
-    #[arg(long, value_name = "A..B", value_parser = seed_range, default_value = "0..20")]
+    #[arg(long, value_name = "A..B", value_parser = parse_seed_range, default_value = "0..20")]
     seeds: SeedRange,
     /// Only this seed
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
@@ -26,10 +28,10 @@ pub struct Arguments {
     #[command(flatten)]
     behaviour: BehaviourArgument,
     /// The check to investigate [default: that of the first finding]
-    #[arg(long, value_name = "CHECK", value_parser = checks())]
+    #[arg(long, value_name = "CHECK", value_parser = check_parser())]
     check: Option<CheckId>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
 }
 
 /// Looks for the finding under other rules.
@@ -74,9 +76,9 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
     if out.quiet() {
         return text;
     }
-    let heading = |words: &str| format!("\n{}\n", out.paint(Style::Bold, words));
+    let heading = |title: &str| format!("\n{}\n", out.paint(Style::Bold, title));
     text.push_str(&heading("Runs with the finding, by version"));
-    text.push_str(&table(&report.versions, report.seeds));
+    text.push_str(&version_rows(&report.versions, report.seeds));
     for turn in &report.turns {
         text.push_str(&heading(&format!(
             "Rules that differ between {} (affected) and {} (not affected)",
@@ -84,18 +86,18 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds) -> String {
         )));
         text.push_str(&rules(turn, report.seeds));
     }
-    let (cures, others): (Vec<&Tried>, Vec<&Tried>) =
+    let (fixes, others): (Vec<&Tried>, Vec<&Tried>) =
         (report.remedies.iter()).partition(|tried| tried.runs == 0 && tried.inconclusive == 0);
     text.push_str(&heading(&format!(
         "Remedies, each added to {}",
         report.under.behaviour
     )));
-    text.push_str(&long_row("fix it", &names(&cures)));
-    text.push_str(&long_row("do not", &names(&others)));
+    text.push_str(&wrapped_row("fix it", &remedy_names(&fixes)));
+    text.push_str(&wrapped_row("do not", &remedy_names(&others)));
     text
 }
 
-fn names(tried: &[&Tried]) -> String {
+fn remedy_names(tried: &[&Tried]) -> String {
     let remedy = |tried: &&Tried| {
         let name = tried.behaviour.rsplit('+').next().unwrap_or_default();
         name.to_owned()
@@ -106,7 +108,7 @@ fn names(tried: &[&Tried]) -> String {
     }
 }
 
-fn table(tried: &[Tried], seeds: u64) -> String {
+fn version_rows(tried: &[Tried], seeds: u64) -> String {
     let line = |tried: &Tried| {
         let mut text = format!("{} of {}", grouped(tried.runs), grouped(seeds));
         if tried.inconclusive > 0 {
@@ -121,19 +123,19 @@ fn table(tried: &[Tried], seeds: u64) -> String {
 fn rules(turn: &Turned, seeds: u64) -> String {
     let matters = |rule: &&RuleTried| rule.runs_cured == 0 || rule.runs_broken > 0;
     let (with, without) = (&turn.with, &turn.without);
-    let told = |rule: &RuleTried| {
-        let cures = match rule.runs_cured {
+    let describe = |rule: &RuleTried| {
+        let fixes = match rule.runs_cured {
             0 => format!("this change fixes {with}"),
             left => format!("with this change, {with} still fails in {left} of {seeds} runs"),
         };
-        let brings = match rule.runs_broken {
+        let breaks = match rule.runs_broken {
             0 => format!("reverting it does not break {without}"),
             runs => format!("reverting it breaks {without} in {runs} of {seeds} runs"),
         };
         let change = format!("{}: {} instead of {}", rule.rule, rule.without, rule.with);
-        wrapped(&change, "  ") + &wrapped(&format!("{cures}; {brings}"), "      ")
+        wrap(&change, "  ") + &wrap(&format!("{fixes}; {breaks}"), "      ")
     };
-    let mut text: String = turn.rules.iter().filter(matters).map(told).collect();
+    let mut text: String = turn.rules.iter().filter(matters).map(describe).collect();
     let others = turn.rules.iter().filter(|rule| !matters(rule)).count() as u64;
     if others > 0 {
         text.push_str(&format!(

@@ -8,10 +8,10 @@ use rebound_batch::cause::{ChoiceTried, Point, Turn, differ};
 use rebound_batch::verify::Case;
 use rebound_sim::results::CheckId;
 
-use crate::arguments::{Jobs, SeededRun, checks, session};
+use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::text::format::{instant, row, wrapped};
+use crate::render::text::format::{instant, row, wrap};
 use crate::render::text::table::Align::{Left, Right};
 use crate::render::text::table::TextTable;
 
@@ -19,18 +19,18 @@ use crate::render::text::table::TextTable;
 #[derive(Args)]
 pub struct Arguments {
     #[command(flatten)]
-    run: SeededRun,
+    run: SeededRunArguments,
     /// The check to investigate [default: that of the first finding]
-    #[arg(long, value_name = "CHECK", value_parser = checks())]
+    #[arg(long, value_name = "CHECK", value_parser = check_parser())]
     check: Option<CheckId>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
 }
 
 /// Explains the run.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
-    let report = explained(&case, arguments.check, arguments.jobs.threads(), out)?;
+    let report = analyse(&case, arguments.check, arguments.jobs.threads(), out)?;
     if out.json_wanted() {
         out.json(&report)?;
     } else {
@@ -44,16 +44,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// # Errors
 /// If it has none, or the model panics.
 pub fn of(case: &Case, out: &Output) -> Result<CauseReport, Failure> {
-    explained(case, None, rebound_batch::available_threads(), out)
+    analyse(case, None, rebound_batch::available_threads(), out)
 }
 
-fn explained(
+fn analyse(
     case: &Case,
     check: Option<CheckId>,
     threads: usize,
     out: &Output,
 ) -> Result<CauseReport, Failure> {
-    session::refuse(case, "root cause analysis")?;
+    session::reject(case, "root cause analysis")?;
     Ok(out.with_spinner(&case.title(), || rebound_batch::cause(case, check, threads))?)
 }
 
@@ -64,21 +64,21 @@ fn text(report: &CauseReport) -> String {
     );
     text.push_str(&row("found at", &instant(report.found_ns)));
     if report.futures > 0 {
-        text.push_str(&row("inevitable", &decided(report)));
+        text.push_str(&row("inevitable", &inevitable_since(report)));
         text.push_str(&curve(report));
     }
     for turn in &report.turns {
-        text.push_str(&turned(turn, report.futures));
+        text.push_str(&describe_turn(turn, report.futures));
     }
-    text.push_str(&tried(
+    text.push_str(&describe_choices(
         "random choices, each reset to its default",
         &report.choices,
     ));
     if !report.steps.is_empty() {
         text.push_str("\nsteps, each removed in turn\n");
         for step in &report.steps {
-            text.push_str(&wrapped(
-                &format!("{}: {}", step.words, fate(step.survives)),
+            text.push_str(&wrap(
+                &format!("{}: {}", step.words, relevance(step.survives)),
                 "  ",
             ));
         }
@@ -87,7 +87,7 @@ fn text(report: &CauseReport) -> String {
 }
 
 /// When it was decided, in a clause.
-fn decided(report: &CauseReport) -> String {
+fn inevitable_since(report: &CauseReport) -> String {
     let certain = |point: &&Point| point.alike == report.futures;
     let last_open = report.curve.iter().rposition(|point| !certain(&point));
     let inevitable = match last_open {
@@ -109,13 +109,13 @@ fn curve(report: &CauseReport) -> String {
     );
     let mut table = TextTable::new(2, [Left, Right, Left]).min_widths(&[14, 3]);
     let mut last: Option<u64> = None;
-    for (place, point) in report.curve.iter().enumerate() {
+    for (index, point) in report.curve.iter().enumerate() {
         // A few futures are a small sample: only what differs much from the last line is another.
-        let next = report.curve.get(place + 1).map(|next| next.alike);
+        let next = report.curve.get(index + 1).map(|next| next.alike);
         let differs = |other: Option<u64>| {
             other.is_none_or(|other| differ(other, point.alike, report.futures))
         };
-        if place > 1 && !differs(last) && !differs(next) {
+        if index > 1 && !differs(last) && !differs(next) {
             continue;
         }
         last = Some(point.alike);
@@ -129,7 +129,7 @@ fn curve(report: &CauseReport) -> String {
     heading + &table.render()
 }
 
-fn turned(turn: &Turn, futures: u64) -> String {
+fn describe_turn(turn: &Turn, futures: u64) -> String {
     let when = match turn.until_ns {
         0 => "before the run".to_owned(),
         _ => format!("at {}", instant(turn.from_ns)),
@@ -138,42 +138,42 @@ fn turned(turn: &Turn, futures: u64) -> String {
         "{when}: {} of {futures} continuations, then {}",
         turn.before, turn.after
     );
-    let mut text = tried(&heading, &turn.choices);
+    let mut text = describe_choices(&heading, &turn.choices);
     if turn.choices.is_empty() {
         text = format!("\n{heading}\n");
     }
     for line in &turn.story {
-        let told = format!("{}  {} {}", instant(line.at_ns), line.who, line.words);
-        text.push_str(&wrapped(&told, "    "));
+        let entry = format!("{}  {} {}", instant(line.at_ns), line.who, line.words);
+        text.push_str(&wrap(&entry, "    "));
     }
     text
 }
 
 /// Choices that were made calm. Those that matter by themselves come first; of others a few are named.
-fn tried(heading: &str, choices: &[ChoiceTried]) -> String {
-    const OTHERS: usize = 3;
+fn describe_choices(heading: &str, choices: &[ChoiceTried]) -> String {
+    const MAX_UNNEEDED: usize = 3;
     if choices.is_empty() {
         return String::new();
     }
     let (others, decisive): (Vec<_>, Vec<_>) = choices.iter().partition(|choice| choice.survives);
     let mut text = format!("\n{heading}\n");
-    for choice in decisive.iter().chain(others.iter().take(OTHERS)) {
-        text.push_str(&wrapped(
-            &format!("{}: {}", choice.words, fate(choice.survives)),
+    for choice in decisive.iter().chain(others.iter().take(MAX_UNNEEDED)) {
+        text.push_str(&wrap(
+            &format!("{}: {}", choice.words, relevance(choice.survives)),
             "  ",
         ));
     }
-    if others.len() > OTHERS {
+    if others.len() > MAX_UNNEEDED {
         let _ = writeln!(
             text,
             "  and {} more that are not needed",
-            others.len() - OTHERS
+            others.len() - MAX_UNNEEDED
         );
     }
     text
 }
 
-fn fate(survives: bool) -> &'static str {
+fn relevance(survives: bool) -> &'static str {
     if survives {
         "not needed"
     } else {

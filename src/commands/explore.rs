@@ -10,11 +10,11 @@ use rebound_explore::{
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
 
-use crate::arguments::{BehaviourArgument, Jobs, checks, load};
+use crate::arguments::{BehaviourArgument, JobsArgument, check_parser, load};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
-use crate::render::text::format::{count, grouped, wrapped};
+use crate::render::text::format::{count, grouped, wrap};
 
 /// Arguments of `rebound explore`.
 #[derive(Args)]
@@ -39,7 +39,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 0)]
     waits: u8,
     /// Only this check
-    #[arg(long, value_name = "CHECK", value_parser = checks())]
+    #[arg(long, value_name = "CHECK", value_parser = check_parser())]
     check: Option<CheckId>,
     /// Stop after this many states
     #[arg(long, value_name = "N", default_value_t = 200_000)]
@@ -54,7 +54,7 @@ pub struct Arguments {
     #[arg(long, value_name = "PORT", conflicts_with_all = ["out", "check"])]
     browse: Option<u16>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
 }
 
 /// Explores the scenario.
@@ -123,7 +123,7 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         report.behaviour,
         bounds(&report.bounds)
     );
-    let (broken, whole): (Vec<&Explored>, Vec<&Explored>) = report
+    let (broken, holding): (Vec<&Explored>, Vec<&Explored>) = report
         .checks
         .iter()
         .partition(|check| check.broken.is_some());
@@ -132,39 +132,44 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
         grouped(report.states),
         grouped(report.depth)
     );
-    if !whole.is_empty() {
-        let said = if report.complete {
+    if !holding.is_empty() {
+        let sentence = if report.complete {
             format!(
                 "no interleaving within these bounds violates {}: {size}",
-                one_of(&whole)
+                join_with_or(&holding)
             )
         } else {
             format!(
                 "stopped early, without a counterexample for {}: {size}",
-                one_of(&whole)
+                join_with_or(&holding)
             )
         };
-        text.push_str(&wrapped(&said, "  "));
+        text.push_str(&wrap(&sentence, "  "));
     }
     if let Some(stopped) = report.stopped {
-        text.push_str(&wrapped(&outlook(arguments, stopped), "  "));
+        text.push_str(&wrap(&describe_stop(arguments, stopped), "  "));
     }
     for explored in &broken {
-        if let Some(order) = &explored.broken {
-            text.push_str(&told(arguments, out, (report, explored.check), order));
+        if let Some(counterexample) = &explored.broken {
+            text.push_str(&describe_counterexample(
+                arguments,
+                out,
+                (report, explored.check),
+                counterexample,
+            ));
         }
     }
     if !out.quiet() && !report.left_out.is_empty() {
         text.push_str(&format!("\n{}\n", out.paint(Style::Bold, "Ignored")));
-        for left in &report.left_out {
-            text.push_str(&wrapped(left, "  "));
+        for item in &report.left_out {
+            text.push_str(&wrap(item, "  "));
         }
     }
     text
 }
 
 /// Why a search stopped, and whether a higher limit would help.
-fn outlook(arguments: &Arguments, stopped: Stopped) -> String {
+fn describe_stop(arguments: &Arguments, stopped: Stopped) -> String {
     let why = match stopped.by {
         Limit::States => format!("It reached --states {}.", arguments.states),
         Limit::Memory => format!("It reached --memory {}.", arguments.memory),
@@ -182,7 +187,7 @@ fn outlook(arguments: &Arguments, stopped: Stopped) -> String {
 }
 
 /// `bounce, lost-write or stuck-client`
-fn one_of(checks: &[&Explored]) -> String {
+fn join_with_or(checks: &[&Explored]) -> String {
     let names: Vec<&str> = checks.iter().map(|check| check.check.name()).collect();
     match names.as_slice() {
         [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
@@ -207,24 +212,24 @@ fn bounds(bounds: &Bounds) -> String {
     parts.join(", ")
 }
 
-fn told(
+fn describe_counterexample(
     arguments: &Arguments,
     out: &Output,
     (report, check): (&ExploreReport, CheckId),
-    order: &Counterexample,
+    counterexample: &Counterexample,
 ) -> String {
     let heading = format!(
         "{} is violated after {}",
         check.name(),
-        count(order.steps.len() as u64, "step")
+        count(counterexample.steps.len() as u64, "step")
     );
     let mut text = format!("\n{}\n", out.paint(Style::Bold, &heading));
     if !out.quiet() {
-        for (number, step) in order.steps.iter().enumerate() {
-            text.push_str(&wrapped(&format!("{}. {step}", number + 1), "  "));
+        for (number, step) in counterexample.steps.iter().enumerate() {
+            text.push_str(&wrap(&format!("{}. {step}", number + 1), "  "));
         }
     }
-    text.push_str(&match (&order.run, &arguments.out) {
+    text.push_str(&match (&counterexample.run, &arguments.out) {
         (None, _) => "  no timed run was found that reproduces it\n".to_owned(),
         (Some(_), None) => "  a run reproduces it: save that with --out FOLDER\n".to_owned(),
         (Some(_), Some(folder)) => {

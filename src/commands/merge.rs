@@ -6,14 +6,14 @@ use clap::Args;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::stored::{Stored, combine};
 
-use crate::arguments::baseline::Since;
-use crate::arguments::ci::Formats;
+use crate::arguments::baseline::BaselineArguments;
+use crate::arguments::ci::CiArguments;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::commands::compare::TableArgument;
-use crate::commands::sweep::Over;
+use crate::commands::sweep::FinishedSweep;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::ci::Checked;
+use crate::render::ci::CiReport;
 
 /// Arguments of `rebound merge`.
 #[derive(Args)]
@@ -27,10 +27,10 @@ pub struct Arguments {
     #[command(flatten)]
     table: TableArgument,
     #[command(flatten)]
-    since: Since,
+    since: BaselineArguments,
     /// The formats for build servers.
     #[command(flatten)]
-    formats: Formats,
+    formats: CiArguments,
 }
 
 /// Puts the results together and prints the report.
@@ -38,35 +38,35 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let formats = &arguments.formats;
     formats.probe()?;
     arguments.table.check(out)?;
-    let mut checked = Checked::new("rebound merge", &arguments.files[0]);
-    let ended = match combine(&arguments.files, arguments.out.as_deref(), &find_scenario) {
+    let mut ci_report = CiReport::new("rebound merge", &arguments.files[0]);
+    let outcome = match combine(&arguments.files, arguments.out.as_deref(), &find_scenario) {
         Err(error) => Err(error.into()),
-        Ok(Stored::Comparison(report)) => return compared(arguments, &report, out),
+        Ok(Stored::Comparison(report)) => return print_comparison(arguments, &report, out),
         Ok(Stored::Sweep(sweep)) => {
             warn_if_other_model("the result", &sweep.report.model);
-            let earlier = arguments.since.earlier(&sweep.report.scenario);
+            let earlier = arguments.since.load(&sweep.report.scenario);
             earlier.and_then(|earlier| {
-                let over = Over::stored(&sweep, &earlier);
-                over.print(&mut checked, out)?;
-                Ok(over.exit(&arguments.since))
+                let finished = FinishedSweep::stored(&sweep, &earlier);
+                finished.print(&mut ci_report, out)?;
+                Ok(finished.exit(&arguments.since))
             })
         }
         Ok(_) => Err(unsupported()),
     };
-    formats.finish(checked, ended, out)
+    formats.finish(ci_report, outcome, out)
 }
 
-fn compared(
+fn print_comparison(
     arguments: &Arguments,
     report: &CompareReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    if arguments.since.given() {
+    if arguments.since.is_given() {
         return Err(Failure::usage(
             "--since and --exit-zero-on-findings are about findings, and a comparison has none",
         ));
     }
     warn_if_other_model("the result", &report.model);
-    let summary = arguments.formats.summary_alone()?;
+    let summary = arguments.formats.summary_only()?;
     arguments.table.print(report, &[], summary, out)
 }

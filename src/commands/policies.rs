@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::render::text::format::wrapped;
+use crate::render::text::format::wrap;
 use crate::render::text::table::Align::Left;
 use crate::render::text::table::TextTable;
 
@@ -148,7 +148,7 @@ fn list(out: &Output, presets: &[&Preset]) -> String {
             }
         }
     }
-    text + &wrapped(
+    text + &wrap(
         "`rebound policies NAME` shows every parameter, and where it was read.",
         "",
     )
@@ -163,12 +163,12 @@ fn description(out: &Output, preset: &Preset) -> String {
         Some(release) => format!("Source: {release}; {}", preset.source),
         None => format!("Source: {}", preset.source),
     };
-    let represents = wrapped(preset.represents, "  ");
-    format!("{}{represents}{}", wrapped(&name, ""), faint(out, &source))
+    let represents = wrap(preset.represents, "  ");
+    format!("{}{represents}{}", wrap(&name, ""), faint(out, &source))
 }
 
 fn faint(out: &Output, text: &str) -> String {
-    out.paint(Style::Faint, wrapped(text, "  ").trim_end()) + "\n"
+    out.paint(Style::Faint, wrap(text, "  ").trim_end()) + "\n"
 }
 
 fn detail(out: &Output, preset: &Preset) -> String {

@@ -10,12 +10,12 @@ use rebound_sim::results::{Alike, CheckId, Finding, RunReport, StepReport, Verdi
 use rebound_sim::scenario::{ExpectedVerdict, shell_path};
 use rebound_sim::trace::{NoTrace, Sink};
 
-use crate::arguments::{OneRun, session};
+use crate::arguments::{RunArguments, session};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    Figures, about, chain, figure_rows, from_source, grouped, instant, long_row, not_judged_row,
-    row, verdict,
+    Figures, about, chain, figure_rows, grouped, instant, not_judged_row, row, unvalidated_row,
+    verdict, wrapped_row,
 };
 use crate::render::text::latency;
 use crate::render::text::summary::warnings;
@@ -30,7 +30,7 @@ pub struct Arguments {
     seed: Option<u64>,
     /// The run.
     #[command(flatten)]
-    run: OneRun,
+    run: RunArguments,
     /// Run twice and compare even if nothing was found
     #[arg(long)]
     verify: bool,
@@ -45,18 +45,18 @@ pub struct Arguments {
 /// Runs the scenario once.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
-    let report = out.with_spinner(&case.title(), || made(arguments, &case))?;
+    let report = out.with_spinner(&case.title(), || execute(arguments, &case))?;
     if out.json_wanted() {
         out.json(&report)?;
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
         let requested = arguments.run.behaviour.behaviour.as_ref();
-        let context = Context {
+        let context = RunText {
             replay: &replay,
             next: next_command(&case, &report),
             warnings: &warnings::of_run(&case, requested, &report),
             verified: arguments.verify,
-            ..Context::default()
+            ..RunText::default()
         };
         let text = text(out, &report, &context);
         out.text(&text)?;
@@ -65,7 +65,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 }
 
 /// The run, made twice if it matters, with the files that are asked for.
-fn made(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
+fn execute(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
     let paths = [&arguments.record, &arguments.history];
     for path in paths.into_iter().flatten() {
         files::probe(path)?;
@@ -82,11 +82,11 @@ fn made(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
     let report = match &arguments.history {
         Some(path) => {
             let mut history = RunHistory::new(&case.plan);
-            let report = recorded(arguments, case, &mut history)?;
+            let report = run_and_record(arguments, case, &mut history)?;
             files::write(path, history.edn().as_bytes())?;
             report
         }
-        None => recorded(arguments, case, &mut NoTrace)?,
+        None => run_and_record(arguments, case, &mut NoTrace)?,
     };
     if arguments.verify || report.verdict == Verdict::Flagged {
         match ahead {
@@ -106,11 +106,15 @@ fn may_be_flagged(case: &Case) -> bool {
 }
 
 /// The run, with its random choices in a file if that is asked for.
-fn recorded(arguments: &Arguments, case: &Case, sink: &mut dyn Sink) -> Result<RunReport, Failure> {
+fn run_and_record(
+    arguments: &Arguments,
+    case: &Case,
+    sink: &mut dyn Sink,
+) -> Result<RunReport, Failure> {
     let Some(path) = &arguments.record else {
         return Ok(case.run(sink)?);
     };
-    session::refuse(case, "--record")?;
+    session::reject(case, "--record")?;
     let (report, schedule) = case.record(sink)?;
     files::write_json(path, &schedule)?;
     Ok(report)
@@ -145,7 +149,7 @@ fn next_command(case: &Case, report: &RunReport) -> Option<String> {
 
 /// The parts of a run's text that its report does not determine.
 #[derive(Default)]
-pub struct Context<'a> {
+pub struct RunText<'a> {
     /// The command that replays the run. It is the last line of a flagged run.
     pub replay: &'a str,
     /// The command to try next, with its heading.
@@ -158,10 +162,10 @@ pub struct Context<'a> {
 }
 
 /// The most lines of a run's text without `--verbose`.
-const LINES: usize = 40;
+const MAX_LINES: usize = 40;
 
 /// Returns a run's text: the verdict, the effect on the application, its cause, and the figures.
-pub fn text(out: &Output, report: &RunReport, context: &Context<'_>) -> String {
+pub fn text(out: &Output, report: &RunReport, context: &RunText<'_>) -> String {
     let mut layout = Layout::default();
     layout.required(format!(
         "{} under {}, seed {}: {}\n",
@@ -184,10 +188,10 @@ pub fn text(out: &Output, report: &RunReport, context: &Context<'_>) -> String {
         let gap = if out.quiet() { "" } else { "\n" };
         layout.required(format!("{gap}{}\n", context.replay));
     }
-    layout.fit(if out.verbose() { usize::MAX } else { LINES })
+    layout.fit(if out.verbose() { usize::MAX } else { MAX_LINES })
 }
 
-fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Context<'_>) {
+fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &RunText<'_>) {
     let answer = Answer::of_run(report);
     layout.required(
         answer
@@ -218,9 +222,9 @@ fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Con
     layout.required("\n");
     let figures = Figures::of_run(report);
     layout.optional(3, figure_rows(out.verbose(), &figures));
-    layout.required(from_source(report.not_compared.as_deref()));
+    layout.required(unvalidated_row(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));
-    layout.required(unmet(&report.unmet_choices));
+    layout.required(unused_choices_row(&report.unmet_choices));
     if out.verbose() {
         layout.required(details(report));
     } else {
@@ -232,7 +236,7 @@ fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Con
     } else {
         layout.optional(
             1,
-            long_row("more", "--verbose prints all findings and figures"),
+            wrapped_row("more", "--verbose prints all findings and figures"),
         );
     }
     let reproduced = if context.verified || report.verdict == Verdict::Flagged {
@@ -247,13 +251,13 @@ fn add_body(layout: &mut Layout, out: &Output, report: &RunReport, context: &Con
 fn add_causes(layout: &mut Layout, out: &Output, report: &RunReport) {
     let mut causes = report.by_cause();
     // The answer has already said that the run is incomplete.
-    causes.retain(|alike| alike.findings[0].check != CheckId::BudgetExceeded);
+    causes.retain(|group| group.findings[0].check != CheckId::BudgetExceeded);
     let Some((main, others)) = causes.split_first() else {
         return;
     };
-    layout.required(shortened(&explain(out, main.worst_first()[0])));
-    let name = |alike: &Alike<'_>| {
-        let finding = alike.findings[0];
+    layout.required(truncate(&explain(out, main.worst_first()[0])));
+    let name = |group: &Alike<'_>| {
+        let finding = group.findings[0];
         format!("{} ({})", finding.check.name(), finding.cause)
     };
     if !others.is_empty() {
@@ -264,8 +268,8 @@ fn add_causes(layout: &mut Layout, out: &Output, report: &RunReport) {
         );
     }
     let mut checks = vec![main.findings[0].check];
-    for alike in others {
-        let finding = alike.worst_first()[0];
+    for group in others {
+        let finding = group.worst_first()[0];
         if !checks.contains(&finding.check) {
             checks.push(finding.check);
             layout.optional(5, explain(out, finding));
@@ -274,14 +278,14 @@ fn add_causes(layout: &mut Layout, out: &Output, report: &RunReport) {
 }
 
 /// Cuts an explanation that would crowd out the rest of the text.
-fn shortened(explanation: &str) -> String {
-    const LONGEST: usize = 14;
-    if explanation.lines().count() <= LONGEST {
+fn truncate(explanation: &str) -> String {
+    const MAX_EXPLANATION_LINES: usize = 14;
+    if explanation.lines().count() <= MAX_EXPLANATION_LINES {
         return explanation.to_owned();
     }
     let kept: String = explanation
         .split_inclusive('\n')
-        .take(LONGEST - 1)
+        .take(MAX_EXPLANATION_LINES - 1)
         .collect();
     kept + "  … (--verbose prints the rest)\n"
 }
@@ -300,7 +304,7 @@ fn details(report: &RunReport) -> String {
     );
     for step in &report.steps {
         let outcome = step.reason.as_deref().unwrap_or("took effect");
-        text += &long_row(
+        text += &wrapped_row(
             &format!("timeline[{}]", step.index),
             &format!("{}: {outcome}", step.action),
         );
@@ -309,19 +313,19 @@ fn details(report: &RunReport) -> String {
 }
 
 /// The choices that the run was given and nothing asked for, if there are any.
-fn unmet(choices: &[String]) -> String {
-    const NAMED: usize = 10;
+fn unused_choices_row(choices: &[String]) -> String {
+    const MAX_NAMED: usize = 10;
     if choices.is_empty() {
         return String::new();
     }
-    let more = match choices.len().saturating_sub(NAMED) {
+    let more = match choices.len().saturating_sub(MAX_NAMED) {
         0 => String::new(),
         more => format!(" and {} more", grouped(more as u64)),
     };
-    let named = choices[..choices.len().min(NAMED)].join(", ");
+    let named = choices[..choices.len().min(MAX_NAMED)].join(", ");
     let what =
         format!("nothing asked for {named}{more}: they come from another scenario or version");
-    long_row("choices", &what)
+    wrapped_row("choices", &what)
 }
 
 /// Findings of one cause that are printed; JSON has more of them.
@@ -330,13 +334,13 @@ const PRINTED_PER_CAUSE: usize = 2;
 /// The findings by cause, the most important check's first.
 fn findings(out: &Output, report: &RunReport) -> String {
     let mut text = String::new();
-    for alike in report.by_cause() {
-        let printed = alike.findings.len().min(PRINTED_PER_CAUSE);
-        for finding in &alike.findings[..printed] {
+    for group in report.by_cause() {
+        let printed = group.findings.len().min(PRINTED_PER_CAUSE);
+        for finding in &group.findings[..printed] {
             text.push_str(&explain(out, finding));
             text.push_str(&chain(out, &finding.chain));
         }
-        let Some(count) = alike.count else {
+        let Some(count) = group.count else {
             continue;
         };
         let left = count.findings.saturating_sub(printed as u64);

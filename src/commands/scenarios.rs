@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltIn;
 use crate::output::{Output, Style};
-use crate::render::text::format::wrapped;
+use crate::render::text::format::wrap;
 use crate::render::text::table::Align::Left;
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
@@ -189,7 +189,7 @@ fn render(list: &ScenarioList, out: &Output) -> String {
     }
     let usage = "`rebound run NAME` runs a scenario. `rebound scenarios NAME > my.json` saves a \
                  copy to edit.";
-    text + &wrapped(usage, "")
+    text + &wrap(usage, "")
 }
 
 fn first_sentence(text: &str) -> &str {

@@ -25,12 +25,12 @@ use crate::output::Output;
 #[derive(Args)]
 pub struct Arguments {
     /// The format
-    of: Subject,
+    of: SchemaName,
 }
 
 /// What has a schema.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
-enum Subject {
+enum SchemaName {
     /// Scenario files
     Scenario,
     /// The output of `run --format json`
@@ -84,30 +84,30 @@ enum Subject {
 /// Prints the schema.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     match arguments.of {
-        Subject::Scenario => out.json(&rebound_sim::scenario::schema()),
-        Subject::Run => out.json(&schema_for!(RunReport)),
-        Subject::Sweep => out.json(&schema_for!(TimedReport)),
-        Subject::Swarm => out.json(&schema_for!(SwarmReport)),
-        Subject::Compare => out.json(&schema_for!(CompareReport)),
-        Subject::Replay => out.json(&schema_for!(StoryLine)),
-        Subject::State => out.json(&schema_for!(StateReport)),
-        Subject::Check => out.json(&schema_for!(CheckReport)),
-        Subject::CheckHistory => out.json(&schema_for!(HistoriesReport)),
-        Subject::Conform => out.json(&schema_for!(ConformReport)),
-        Subject::ConformList => out.json(&schema_for!(ConformList)),
-        Subject::Behaviours => out.json(&schema_for!(BehaviourList)),
-        Subject::Policies => out.json(&schema_for!(PolicyList)),
-        Subject::Scenarios => out.json(&schema_for!(ScenarioList)),
-        Subject::Regressions => out.json(&schema_for!(RegressionFile)),
-        Subject::Bisect => out.json(&schema_for!(BisectReport)),
-        Subject::Explore => out.json(&schema_for!(ExploreReport)),
-        Subject::Mutate => out.json(&schema_for!(MutateReport)),
-        Subject::Cause => out.json(&schema_for!(CauseReport)),
-        Subject::Shrink => out.json(&schema_for!(ShrinkReport)),
-        Subject::Schedule => out.json(&schema_for!(RecordedChoices)),
-        Subject::Serve => out.json(&schema_for!(ServeReport)),
-        Subject::Addresses => out.json(&schema_for!(Addresses)),
-        Subject::Session => out.json(&schema_for!(SessionFile)),
+        SchemaName::Scenario => out.json(&rebound_sim::scenario::schema()),
+        SchemaName::Run => out.json(&schema_for!(RunReport)),
+        SchemaName::Sweep => out.json(&schema_for!(TimedReport)),
+        SchemaName::Swarm => out.json(&schema_for!(SwarmReport)),
+        SchemaName::Compare => out.json(&schema_for!(CompareReport)),
+        SchemaName::Replay => out.json(&schema_for!(StoryLine)),
+        SchemaName::State => out.json(&schema_for!(StateReport)),
+        SchemaName::Check => out.json(&schema_for!(CheckReport)),
+        SchemaName::CheckHistory => out.json(&schema_for!(HistoriesReport)),
+        SchemaName::Conform => out.json(&schema_for!(ConformReport)),
+        SchemaName::ConformList => out.json(&schema_for!(ConformList)),
+        SchemaName::Behaviours => out.json(&schema_for!(BehaviourList)),
+        SchemaName::Policies => out.json(&schema_for!(PolicyList)),
+        SchemaName::Scenarios => out.json(&schema_for!(ScenarioList)),
+        SchemaName::Regressions => out.json(&schema_for!(RegressionFile)),
+        SchemaName::Bisect => out.json(&schema_for!(BisectReport)),
+        SchemaName::Explore => out.json(&schema_for!(ExploreReport)),
+        SchemaName::Mutate => out.json(&schema_for!(MutateReport)),
+        SchemaName::Cause => out.json(&schema_for!(CauseReport)),
+        SchemaName::Shrink => out.json(&schema_for!(ShrinkReport)),
+        SchemaName::Schedule => out.json(&schema_for!(RecordedChoices)),
+        SchemaName::Serve => out.json(&schema_for!(ServeReport)),
+        SchemaName::Addresses => out.json(&schema_for!(Addresses)),
+        SchemaName::Session => out.json(&schema_for!(SessionFile)),
     }?;
     Ok(Exit::Clean)
 }

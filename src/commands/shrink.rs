@@ -11,26 +11,26 @@ use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_path;
 use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::{Jobs, SeededRun, checks, session};
+use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::render::text::format::server_options;
-use crate::render::text::format::{count, grouped, instant, row, wrapped};
+use crate::render::text::format::{count, grouped, instant, row, wrap};
 
 /// Arguments of `rebound shrink`.
 #[derive(Args)]
 pub struct Arguments {
     #[command(flatten)]
-    run: SeededRun,
+    run: SeededRunArguments,
     /// The check whose finding to preserve [default: that of the first finding]
-    #[arg(long, value_name = "CHECK", value_parser = checks())]
+    #[arg(long, value_name = "CHECK", value_parser = check_parser())]
     check: Option<CheckId>,
     /// Write the smallest run to this file, as a scenario [default: print it]
     #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
     /// Stop after this much wall time, such as 30s, with the smallest run so far
     #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
     max_time: Option<Duration>,
@@ -39,7 +39,7 @@ pub struct Arguments {
 /// Shrinks the run.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
-    session::refuse(&case, "shrinking")?;
+    session::reject(&case, "shrinking")?;
     if let Some(path) = &arguments.out {
         files::probe(path)?;
     }
@@ -96,7 +96,7 @@ fn text(
         text.push('\n');
         for line in &report.story {
             let told = format!("{}  {} {}", instant(line.at_ns), line.who, line.words);
-            text.push_str(&wrapped(&told, "  "));
+            text.push_str(&wrap(&told, "  "));
         }
         text.push('\n');
     }

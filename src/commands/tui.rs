@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::arguments::{SeededRun, WindowArguments};
+use crate::arguments::{SeededRunArguments, WindowArguments};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -12,7 +12,7 @@ use crate::render::tui::{self, Window};
 #[derive(Args)]
 pub struct Arguments {
     #[command(flatten)]
-    run: SeededRun,
+    run: SeededRunArguments,
     /// Follow this client, such as app/3 [default: that of the most important finding]
     #[arg(long, value_name = "CLIENT")]
     client: Option<String>,

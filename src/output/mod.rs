@@ -12,15 +12,15 @@ use serde::Serialize;
 
 use crate::exit::Failure;
 use options::Color;
-pub use options::{Format, Global};
+pub use options::{Format, GlobalOptions};
 
 /// Where a command prints its results.
 ///
 /// When the reader closes the pipe, what follows is dropped and the command ends with the exit
 /// code it would have had.
 pub struct Output {
-    to: BufWriter<Stdout>,
-    global: Global,
+    stdout: BufWriter<Stdout>,
+    global: GlobalOptions,
     color: bool,
     closed: bool,
 }
@@ -54,11 +54,11 @@ impl Style {
 }
 
 /// What turns every style off.
-const UNSTYLED: &str = "\x1b[0m";
+const RESET: &str = "\x1b[0m";
 
 /// All that a terminal is to obey.
-const CODES: [&str; 6] = [
-    UNSTYLED,
+const STYLE_CODES: [&str; 6] = [
+    RESET,
     Style::Bold.code(),
     Style::Good.code(),
     Style::Bad.code(),
@@ -68,7 +68,7 @@ const CODES: [&str; 6] = [
 
 impl Output {
     /// Standard output as the global options want it.
-    pub fn new(global: &Global) -> Output {
+    pub fn new(global: &GlobalOptions) -> Output {
         let color = match global.color {
             Color::Always => true,
             Color::Never => false,
@@ -79,7 +79,7 @@ impl Output {
             }
         };
         Output {
-            to: BufWriter::new(std::io::stdout()),
+            stdout: BufWriter::new(std::io::stdout()),
             global: global.clone(),
             color,
             closed: false,
@@ -134,7 +134,7 @@ impl Output {
         if !self.color {
             return text.to_owned();
         }
-        format!("{}{text}{UNSTYLED}", style.code())
+        format!("{}{text}{RESET}", style.code())
     }
 
     /// Prints `text`, lines and colours included. Whatever else a terminal would obey is written
@@ -146,10 +146,10 @@ impl Output {
         if self.closed {
             return Ok(());
         }
-        let codes: &[&str] = if self.color { &CODES } else { &[] };
+        let codes: &[&str] = if self.color { &STYLE_CODES } else { &[] };
         let text = sanitize::lines(text, codes);
-        let written = self.to.write_all(text.as_bytes());
-        self.judge(written)
+        let written = self.stdout.write_all(text.as_bytes());
+        self.check_write(written)
     }
 
     /// Prints one JSON object and a newline.
@@ -173,8 +173,8 @@ impl Output {
             return Ok(());
         }
         let json = json.map_err(|error| Failure::usage(format!("cannot write JSON: {error}")))?;
-        let written = writeln!(self.to, "{}", sanitize::json(&json));
-        self.judge(written)
+        let written = writeln!(self.stdout, "{}", sanitize::json(&json));
+        self.check_write(written)
     }
 
     /// Hands over everything printed so far.
@@ -185,13 +185,13 @@ impl Output {
         if self.closed {
             return Ok(());
         }
-        let flushed = self.to.flush();
-        self.judge(flushed)
+        let flushed = self.stdout.flush();
+        self.check_write(flushed)
     }
 
-    fn judge(&mut self, result: io::Result<()>) -> Result<(), Failure> {
+    fn check_write(&mut self, result: io::Result<()>) -> Result<(), Failure> {
         self.closed |= result.is_err();
-        unless_left(result)
+        ignore_broken_pipe(result)
     }
 }
 
@@ -199,7 +199,7 @@ impl Output {
 ///
 /// # Errors
 /// Whatever else went wrong.
-pub fn unless_left(result: io::Result<()>) -> Result<(), Failure> {
+pub fn ignore_broken_pipe(result: io::Result<()>) -> Result<(), Failure> {
     match result {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(Failure::usage(format!(
             "cannot write standard output: {error}"
@@ -209,12 +209,12 @@ pub fn unless_left(result: io::Result<()>) -> Result<(), Failure> {
 }
 
 /// Prints the program's message on standard error. A closed standard error is no error.
-pub fn complain(message: &str) {
+pub fn print_message(message: &str) {
     let _ = writeln!(io::stderr(), "rebound: {}", sanitize::message(message));
 }
 
 /// Prints a message that has several lines of its own.
-pub fn complain_at_length(message: &str) {
+pub fn print_multiline(message: &str) {
     let lines: Vec<String> = message.lines().map(sanitize::message).collect();
     let _ = writeln!(io::stderr(), "rebound: {}", lines.join("\n"));
 }

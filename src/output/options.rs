@@ -4,7 +4,7 @@ use clap::{Args, ValueEnum};
 
 /// The options that every command has.
 #[derive(Args, Clone)]
-pub struct Global {
+pub struct GlobalOptions {
     /// Output format; json is exactly one object (replay, serve: one per line), mermaid and
     /// svg are diagrams of a run (replay only)
     #[arg(long, global = true, value_name = "FORMAT", default_value = "text")]

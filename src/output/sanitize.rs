@@ -9,37 +9,38 @@ use rebound_sim::scenario::{is_unseen, plain};
 /// Whether all of a text is seen, as far as its bytes tell. Most texts are of this kind, and the fold has
 /// no branch in it: it is many times as fast as a look at each character.
 fn is_plain_ascii(text: &str) -> bool {
-    let is_seen = |byte: u8| matches!(byte, b' '..=b'~' | b'\n' | b'\t');
-    text.bytes().fold(true, |all, byte| all & is_seen(byte))
+    let is_printable = |byte: u8| matches!(byte, b' '..=b'~' | b'\n' | b'\t');
+    text.bytes()
+        .fold(true, |all, byte| all & is_printable(byte))
 }
 
 /// `text` with what is neither visible nor a line's end nor one of `codes` written out. Who prints
 /// a name has done so already, line ends included; this is for what somebody forgets.
 pub fn lines<'t>(text: &'t str, codes: &[&str]) -> Cow<'t, str> {
-    let obeyed = |char: char| is_unseen(char) && !matches!(char, '\n' | '\t');
-    if is_plain_ascii(text) || !text.contains(obeyed) {
+    let is_control = |char: char| is_unseen(char) && !matches!(char, '\n' | '\t');
+    if is_plain_ascii(text) || !text.contains(is_control) {
         return Cow::Borrowed(text);
     }
-    let mut visible = String::with_capacity(text.len());
+    let mut escaped = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(place) = rest.find(obeyed) {
-        let (before, from) = rest.split_at(place);
-        visible.push_str(before);
+    while let Some(index) = rest.find(is_control) {
+        let (before, from) = rest.split_at(index);
+        escaped.push_str(before);
         let code = codes.iter().find(|code| from.starts_with(**code));
         rest = match code {
             Some(code) => {
-                visible.push_str(code);
+                escaped.push_str(code);
                 &from[code.len()..]
             }
             None => {
                 let mut chars = from.chars();
-                visible.extend(chars.next().into_iter().flat_map(char::escape_debug));
+                escaped.extend(chars.next().into_iter().flat_map(char::escape_debug));
                 chars.as_str()
             }
         };
     }
-    visible.push_str(rest);
-    Cow::Owned(visible)
+    escaped.push_str(rest);
+    Cow::Owned(escaped)
 }
 
 /// JSON that says the same as `json`. Strings alone can hold what is not visible, and there an
@@ -48,30 +49,30 @@ pub fn json(json: &str) -> Cow<'_, str> {
     if is_plain_ascii(json) {
         return Cow::Borrowed(json);
     }
-    let mut visible = String::with_capacity(json.len());
+    let mut escaped = String::with_capacity(json.len());
     for char in json.chars() {
         if is_unseen(char) && char != '\n' {
             // None of these lies beyond what four digits say.
-            let _ = write!(visible, "\\u{:04x}", u32::from(char));
+            let _ = write!(escaped, "\\u{:04x}", u32::from(char));
         } else {
-            visible.push(char);
+            escaped.push(char);
         }
     }
-    Cow::Owned(visible)
+    Cow::Owned(escaped)
 }
 
 /// The most characters of a message: more than any has that does not repeat a file.
-const LONGEST: usize = 1_000;
+const MAX_MESSAGE_CHARS: usize = 1_000;
 
 /// A message on one line. A very long one loses its middle: the beginning says where, and the end
 /// what was expected.
 pub fn message(message: &str) -> String {
     let plain = plain(message);
     let length = plain.chars().count();
-    if length <= LONGEST {
+    if length <= MAX_MESSAGE_CHARS {
         return plain;
     }
-    let half = LONGEST / 2;
+    let half = MAX_MESSAGE_CHARS / 2;
     let begin = plain.chars().take(half);
     let end = plain.chars().skip(length - half);
     begin.chain([' ', '…', ' ']).chain(end).collect()
@@ -96,9 +97,9 @@ mod tests {
     fn json_says_the_same() {
         let text = "a\u{9b}\u{202e}\u{1b}\n\u{ffff}ä";
         let whole = serde_json::to_string(text).expect("JSON");
-        let visible = json(&whole);
-        assert!(!visible.contains(is_unseen), "{visible}");
-        let again: String = serde_json::from_str(&visible).expect("JSON");
+        let escaped = json(&whole);
+        assert!(!escaped.contains(is_unseen), "{escaped}");
+        let again: String = serde_json::from_str(&escaped).expect("JSON");
         assert_eq!(again, text);
     }
 

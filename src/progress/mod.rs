@@ -17,7 +17,7 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::exit::Failure;
 use crate::interrupts;
-use crate::output::{Output, complain};
+use crate::output::{Output, print_message};
 use crate::render::text::format::{count, rate};
 
 mod title_bar;
@@ -27,13 +27,11 @@ mod title_bar;
 /// # Errors
 /// As [`rebound_batch::sweep()`].
 pub fn sweep(options: &SweepOptions, out: &Output) -> Result<Swept, Failure> {
-    interrupts::listen()?;
+    interrupts::enable_graceful_stop()?;
     let seeds = options.seeds.count();
     let template = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
-    let mut watcher = Watcher::new(out, seeds, template, &[]);
-    let swept = rebound_batch::sweep(options, &mut watcher);
-    watcher.end();
-    Ok(swept?)
+    let mut observer = ProgressObserver::new(out, seeds, template, &[]);
+    Ok(rebound_batch::sweep(options, &mut observer)?)
 }
 
 /// Searches; the first Ctrl-C ends it after the seeds in hand.
@@ -41,13 +39,11 @@ pub fn sweep(options: &SweepOptions, out: &Output) -> Result<Swept, Failure> {
 /// # Errors
 /// As [`rebound_batch::swarm()`].
 pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<Swarmed, Failure> {
-    interrupts::listen()?;
+    interrupts::enable_graceful_stop()?;
     let seeds = options.seeds.count();
     let template = "{bar:24} {human_pos}/{human_len} seeds  {msg}  ETA {eta}";
-    let mut watcher = Watcher::new(out, seeds, template, &[]);
-    let swarmed = rebound_batch::swarm(options, &mut watcher);
-    watcher.end();
-    Ok(swarmed?)
+    let mut observer = ProgressObserver::new(out, seeds, template, &[]);
+    Ok(rebound_batch::swarm(options, &mut observer)?)
 }
 
 /// Compares; if the state is kept, the first Ctrl-C ends it after the seeds in hand.
@@ -56,15 +52,13 @@ pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<Swarmed, Failure> {
 /// As [`rebound_batch::compare()`].
 pub fn compare(options: &CompareOptions, out: &Output) -> Result<Compared, Failure> {
     if options.resume.is_some() {
-        interrupts::listen()?;
+        interrupts::enable_graceful_stop()?;
     }
     let each = (options.behaviours.len() * options.plans.len()) as u64;
     let runs = options.seeds.count().saturating_mul(each);
     let template = "{bar:24} {human_pos}/{human_len} runs  {per_sec}  ETA {eta}  {msg}";
-    let mut watcher = Watcher::new(out, runs, template, &options.plans);
-    let compared = rebound_batch::compare(options, &mut watcher);
-    watcher.end();
-    Ok(compared?)
+    let mut observer = ProgressObserver::new(out, runs, template, &options.plans);
+    Ok(rebound_batch::compare(options, &mut observer)?)
 }
 
 /// Shrinks; the first Ctrl-C ends it with the smallest run so far.
@@ -72,11 +66,9 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<Compared, Failu
 /// # Errors
 /// As [`rebound_batch::shrink()`].
 pub fn shrink(options: &ShrinkOptions, out: &Output) -> Result<ShrinkReport, Failure> {
-    interrupts::listen()?;
-    let mut watcher = Watcher::new(out, 0, "{spinner} {pos} runs tried  {msg}", &[]);
-    let shrunk = rebound_batch::shrink(options, &mut watcher);
-    watcher.end();
-    Ok(shrunk?)
+    interrupts::enable_graceful_stop()?;
+    let mut observer = ProgressObserver::new(out, 0, "{spinner} {pos} runs tried  {msg}", &[]);
+    Ok(rebound_batch::shrink(options, &mut observer)?)
 }
 
 /// Explores; the first Ctrl-C ends it with what was found.
@@ -84,11 +76,9 @@ pub fn shrink(options: &ShrinkOptions, out: &Output) -> Result<ShrinkReport, Fai
 /// # Errors
 /// As [`rebound_explore::explore()`].
 pub fn explore(options: &ExploreOptions, out: &Output) -> Result<ExploreReport, Failure> {
-    interrupts::listen()?;
-    let mut watcher = Watcher::new(out, 0, "{spinner} {human_pos} states  {msg}", &[]);
-    let explored = rebound_explore::explore(options, &mut watcher);
-    watcher.end();
-    Ok(explored?)
+    interrupts::enable_graceful_stop()?;
+    let mut observer = ProgressObserver::new(out, 0, "{spinner} {human_pos} states  {msg}", &[]);
+    Ok(rebound_explore::explore(options, &mut observer)?)
 }
 
 /// Breaks the model; the first Ctrl-C ends it.
@@ -96,12 +86,10 @@ pub fn explore(options: &ExploreOptions, out: &Output) -> Result<ExploreReport, 
 /// # Errors
 /// As [`rebound_batch::mutate()`].
 pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Failure> {
-    interrupts::listen()?;
+    interrupts::enable_graceful_stop()?;
     let template = "{bar:24} {human_pos}/{human_len} models tried  ETA {eta}";
-    let mut watcher = Watcher::new(out, 0, template, &[]);
-    let report = rebound_batch::mutate(options, &mut watcher);
-    watcher.end();
-    Ok(report?)
+    let mut observer = ProgressObserver::new(out, 0, template, &[]);
+    Ok(rebound_batch::mutate(options, &mut observer)?)
 }
 
 /// Checks.
@@ -114,52 +102,47 @@ pub fn check(
     out: &Output,
 ) -> Result<Checks, CheckError> {
     let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
-    let mut watcher = Watcher::new(out, 0, template, &[]);
-    let checks = match servers {
-        Some(servers) => rebound_batch::check::check_real_servers(options, servers, &mut watcher),
-        None => rebound_batch::check(options, &mut watcher),
-    };
-    watcher.end();
-    checks
+    let mut observer = ProgressObserver::new(out, 0, template, &[]);
+    match servers {
+        Some(servers) => rebound_batch::check::check_real_servers(options, servers, &mut observer),
+        None => rebound_batch::check(options, &mut observer),
+    }
 }
 
 /// Shows how far the work is.
-struct Watcher<'a> {
+struct ProgressObserver<'a> {
     bar: ProgressBar,
     plans: &'a [Arc<Plan>],
-    begun: bool,
+    started: bool,
 }
 
-impl Watcher<'_> {
-    fn new<'a>(out: &Output, length: u64, template: &str, plans: &'a [Arc<Plan>]) -> Watcher<'a> {
-        Watcher {
+impl ProgressObserver<'_> {
+    fn new<'a>(
+        out: &Output,
+        length: u64,
+        template: &str,
+        plans: &'a [Arc<Plan>],
+    ) -> ProgressObserver<'a> {
+        ProgressObserver {
             bar: out.progress(length, template),
             plans,
-            begun: false,
-        }
-    }
-
-    /// Takes the bar away.
-    fn end(&self) {
-        self.bar.finish_and_clear();
-        if !self.bar.is_hidden() {
-            title_bar::clear();
+            started: false,
         }
     }
 
     /// Moves the bar. What was done before this program began says nothing about its speed.
-    fn show(&mut self, before: u64, since: u64) -> ControlFlow<()> {
+    fn advance(&mut self, resumed: u64, done: u64) -> ControlFlow<()> {
         if let Some(length) = self.bar.length().filter(|length| *length > 0)
             && !self.bar.is_hidden()
         {
-            title_bar::show((before + since) as u128 * 100 / length as u128);
+            title_bar::show((resumed + done) as u128 * 100 / length as u128);
         }
-        if !self.begun {
-            self.begun = true;
-            self.bar.set_position(before);
+        if !self.started {
+            self.started = true;
+            self.bar.set_position(resumed);
             self.bar.reset_eta();
         }
-        self.bar.set_position(before + since);
+        self.bar.set_position(resumed + done);
         if interrupts::interrupted() {
             ControlFlow::Break(())
         } else {
@@ -168,7 +151,16 @@ impl Watcher<'_> {
     }
 }
 
-impl Observer<SweepProgress> for Watcher<'_> {
+impl Drop for ProgressObserver<'_> {
+    fn drop(&mut self) {
+        self.bar.finish_and_clear();
+        if !self.bar.is_hidden() {
+            title_bar::clear();
+        }
+    }
+}
+
+impl Observer<SweepProgress> for ProgressObserver<'_> {
     fn progress(&mut self, progress: &SweepProgress) -> ControlFlow<()> {
         if !self.bar.is_hidden() {
             let seconds = progress.elapsed.as_secs_f64().max(1e-9);
@@ -180,15 +172,15 @@ impl Observer<SweepProgress> for Watcher<'_> {
                 progress.flagged
             ));
         }
-        self.show(progress.resumed, progress.seeds)
+        self.advance(progress.resumed, progress.seeds)
     }
 
     fn warn(&mut self, message: &str) {
-        complain(message);
+        print_message(message);
     }
 }
 
-impl Observer<ShrinkProgress> for Watcher<'_> {
+impl Observer<ShrinkProgress> for ProgressObserver<'_> {
     fn progress(&mut self, progress: &ShrinkProgress) -> ControlFlow<()> {
         if !self.bar.is_hidden() {
             let size = progress.size;
@@ -199,15 +191,15 @@ impl Observer<ShrinkProgress> for Watcher<'_> {
                 count(size.choices, "choice")
             ));
         }
-        self.show(0, progress.trials)
+        self.advance(0, progress.trials)
     }
 
     fn warn(&mut self, message: &str) {
-        complain(message);
+        print_message(message);
     }
 }
 
-impl Observer<ExploreProgress> for Watcher<'_> {
+impl Observer<ExploreProgress> for ProgressObserver<'_> {
     fn progress(&mut self, progress: &ExploreProgress) -> ControlFlow<()> {
         if !self.bar.is_hidden() {
             let bounds = progress.bounds;
@@ -218,41 +210,41 @@ impl Observer<ExploreProgress> for Watcher<'_> {
                 count(bounds.commands.into(), "command")
             ));
         }
-        self.show(0, progress.states)
+        self.advance(0, progress.states)
     }
 
     fn warn(&mut self, message: &str) {
-        complain(message);
+        print_message(message);
     }
 }
 
-impl Observer<CompareProgress> for Watcher<'_> {
+impl Observer<CompareProgress> for ProgressObserver<'_> {
     fn progress(&mut self, progress: &CompareProgress) -> ControlFlow<()> {
         if !self.bar.is_hidden()
             && let Some(plan) = self.plans.get(progress.scenario)
         {
             self.bar.set_message(plan.name.clone());
         }
-        self.show(progress.resumed, progress.runs)
+        self.advance(progress.resumed, progress.runs)
     }
 
     fn warn(&mut self, message: &str) {
-        complain(message);
+        print_message(message);
     }
 }
 
-impl Observer<MutateProgress> for Watcher<'_> {
+impl Observer<MutateProgress> for ProgressObserver<'_> {
     fn progress(&mut self, progress: &MutateProgress) -> ControlFlow<()> {
         self.bar.set_length(progress.of);
-        self.show(0, progress.tried)
+        self.advance(0, progress.tried)
     }
 
     fn warn(&mut self, message: &str) {
-        complain(message);
+        print_message(message);
     }
 }
 
-impl Observer<CheckProgress> for Watcher<'_> {
+impl Observer<CheckProgress> for ProgressObserver<'_> {
     fn progress(&mut self, progress: &CheckProgress) -> ControlFlow<()> {
         self.bar.set_length(progress.of as u64);
         for item in &progress.failed {
@@ -260,10 +252,10 @@ impl Observer<CheckProgress> for Watcher<'_> {
             self.bar
                 .println(format!("FAILED  {scenario} under {}", item.behaviour));
         }
-        self.show(0, progress.judged as u64)
+        self.advance(0, progress.judged as u64)
     }
 
     fn warn(&mut self, message: &str) {
-        complain(message);
+        print_message(message);
     }
 }

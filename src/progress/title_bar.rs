@@ -9,9 +9,9 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Whether the terminal shows progress, by what it says of itself.
-fn is_shown() -> bool {
-    static SHOWN: OnceLock<bool> = OnceLock::new();
-    *SHOWN.get_or_init(|| {
+fn is_supported() -> bool {
+    static SUPPORTED: OnceLock<bool> = OnceLock::new();
+    *SUPPORTED.get_or_init(|| {
         let program = env::var("TERM_PROGRAM").unwrap_or_default();
         env::var_os("WT_SESSION").is_some()
             || env::var_os("ConEmuANSI").is_some_and(|value| value == "ON")
@@ -20,24 +20,24 @@ fn is_shown() -> bool {
 }
 
 /// What was shown last: a sequence for each seed would be more than for the work.
-static LAST: AtomicU64 = AtomicU64::new(u64::MAX);
+static LAST_PERCENT: AtomicU64 = AtomicU64::new(u64::MAX);
 
 /// Shows how much is done.
 pub fn show(percent: u128) {
     let percent = percent.min(100) as u64;
-    if is_shown() && LAST.swap(percent, Ordering::Relaxed) != percent {
-        say(&format!("1;{percent}"));
+    if is_supported() && LAST_PERCENT.swap(percent, Ordering::Relaxed) != percent {
+        send(&format!("1;{percent}"));
     }
 }
 
 /// Shows nothing any more.
 pub fn clear() {
-    if is_shown() {
-        say("0;");
+    if is_supported() {
+        send("0;");
     }
 }
 
 /// A closed standard error is no error.
-fn say(what: &str) {
-    let _ = write!(stderr(), "\x1b]9;4;{what}\x07");
+fn send(parameters: &str) {
+    let _ = write!(stderr(), "\x1b]9;4;{parameters}\x07");
 }

@@ -17,7 +17,7 @@ use self::rules::{CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, Rule, STANDALONE};
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::render::text::format::wrapped;
+use crate::render::text::format::wrap;
 use crate::render::text::table::Align::Left;
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
@@ -207,7 +207,7 @@ fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
         push_rules(&mut table, rules, columns);
         format!(
             "{}\n{}",
-            wrapped(heading, ""),
+            wrap(heading, ""),
             table.render_split(out, width::text())
         )
     };
@@ -223,7 +223,7 @@ fn table(out: &Output, behaviours: &[&Behaviour]) -> String {
             new_table(&cluster),
             CLUSTER,
             &cluster,
-        ) + &wrapped(CLUSTER_NOTES, ""),
+        ) + &wrap(CLUSTER_NOTES, ""),
         section(
             "What Redis 7.0 changed (later versions follow its rules):",
             new_table(&redis),
@@ -253,8 +253,8 @@ fn description(out: &Output, behaviour: &Behaviour) -> String {
     if !behaviour.aliases.is_empty() {
         name.push_str(&format!(" (also {})", behaviour.aliases.join(", ")));
     }
-    let summary = wrapped(behaviour.summary, "  ");
-    let source = wrapped(&format!("Source: {}", behaviour.source), "  ");
+    let summary = wrap(behaviour.summary, "  ");
+    let source = wrap(&format!("Source: {}", behaviour.source), "  ");
     format!(
         "{name}\n{summary}{}",
         out.paint(Style::Faint, source.trim_end())
@@ -278,6 +278,6 @@ fn detail(out: &Output, behaviour: &Behaviour) -> String {
         "{text}\n{}\nIn cluster mode:\n{}{}",
         list(&[STANDALONE, REMEDIED, REDIS]),
         list(&[CLUSTER]),
-        wrapped(CLUSTER_NOTES, "")
+        wrap(CLUSTER_NOTES, "")
     )
 }

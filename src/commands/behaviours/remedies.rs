@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::output::{Output, Style};
-use crate::render::text::format::wrapped;
+use crate::render::text::format::wrap;
 
 /// A change of one rule, which can be added to a version.
 #[derive(Serialize, JsonSchema)]
@@ -59,7 +59,7 @@ fn bases(remedy: Remedy) -> Vec<&'static str> {
 
 /// The remedies in words, under a heading.
 pub(super) fn text(out: &Output, heading: &str, remedies: &[Remedy]) -> String {
-    let mut text = format!("\n{}", wrapped(heading, ""));
+    let mut text = format!("\n{}", wrap(heading, ""));
     for remedy in remedies.iter().copied() {
         let entry = RemedyEntry::from(remedy);
         text.push('\n');
@@ -67,7 +67,7 @@ pub(super) fn text(out: &Output, heading: &str, remedies: &[Remedy]) -> String {
         if !entry.excludes.is_empty() {
             heading.push_str(&format!("; not with {}", entry.excludes.join(", ")));
         }
-        let heading = wrapped(&(heading + ")"), "");
+        let heading = wrap(&(heading + ")"), "");
         text.push_str(&out.paint(Style::Bold, entry.name));
         text.push_str(&heading[entry.name.len()..]);
         for (label, words) in [
@@ -76,9 +76,9 @@ pub(super) fn text(out: &Output, heading: &str, remedies: &[Remedy]) -> String {
             ("Costs: ", entry.costs),
             ("Leaves: ", entry.leaves),
         ] {
-            text.push_str(&wrapped(&format!("{label}{words}"), "  "));
+            text.push_str(&wrap(&format!("{label}{words}"), "  "));
         }
-        let source = wrapped(&format!("Source: {}", entry.source), "  ");
+        let source = wrap(&format!("Source: {}", entry.source), "  ");
         text.push_str(&(out.paint(Style::Faint, source.trim_end()) + "\n"));
     }
     text

@@ -7,67 +7,67 @@ use rebound_batch::check::{CheckError, Item, Judged, What};
 use rebound_sim::results::{CheckId, CheckOutcome};
 use rebound_sim::scenario::ExpectedVerdict;
 
-use crate::render::ci::{Case, Checked, Ending, Place, Shown, Subject};
+use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Place, Shown};
 
 /// Adds what keeps things from being checked: mistakes in files, each with its place, and items
 /// that could not be judged, with what was judged beside them.
-pub fn add_broken(checked: &mut Checked, error: &CheckError) {
+pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
     let mistakes = error.mistakes.iter().map(|mistake| {
-        let place = Place::from(&mistake.location);
-        Case::broken(Subject::File, place, mistake.message.clone())
+        let index = Place::from(&mistake.location);
+        CiCase::broken(CaseSubject::File, index, mistake.message.clone())
     });
-    checked.cases.extend(mistakes);
+    ci_report.cases.extend(mistakes);
     let items = error.items.iter().map(|(item, judged)| match judged {
         Ok(judged) => case(item, judged),
         Err(error) => broken(item, error),
     });
-    checked.cases.extend(items);
+    ci_report.cases.extend(items);
 }
 
 /// Adds what was judged.
-pub fn add(checked: &mut Checked, items: &[(Item, Judged)]) {
+pub fn add(ci_report: &mut CiReport, items: &[(Item, Judged)]) {
     let cases = items.iter().map(|(item, judged)| case(item, judged));
-    checked.cases.extend(cases);
+    ci_report.cases.extend(cases);
 }
 
-fn broken(item: &Item, error: &Error) -> Case {
-    Case {
-        ending: Ending::Broken,
+fn broken(item: &Item, error: &Error) -> CiCase {
+    CiCase {
+        status: CaseStatus::Broken,
         found: error.to_string(),
-        ..blank(item)
+        ..pending(item)
     }
 }
 
-fn case(item: &Item, judged: &Judged) -> Case {
+fn case(item: &Item, judged: &Judged) -> CiCase {
     let found = &judged.item;
     let differs = matches!(found.outcome, CheckOutcome::Drifted | CheckOutcome::Failed);
-    Case {
-        ending: match found.outcome {
-            CheckOutcome::Passed => Ending::Passed,
-            CheckOutcome::Drifted => Ending::Drifted,
-            CheckOutcome::Failed => Ending::Failed,
-            CheckOutcome::NotJudged => Ending::NotJudged,
+    CiCase {
+        status: match found.outcome {
+            CheckOutcome::Passed => CaseStatus::Passed,
+            CheckOutcome::Drifted => CaseStatus::Drifted,
+            CheckOutcome::Failed => CaseStatus::Failed,
+            CheckOutcome::NotJudged => CaseStatus::NotJudged,
         },
         expected: found.expected.clone(),
         found: found.found.clone(),
-        shown_by: judged.seed.filter(|_| differs).map(|seed| Shown {
+        reproducer: judged.seed.filter(|_| differs).map(|seed| Shown {
             seed,
             plan: Arc::clone(&item.plan),
             behaviour: item.behaviour,
-            checks: unexpected(item),
+            checks: forbidden_checks(item),
         }),
-        ..blank(item)
+        ..pending(item)
     }
 }
 
 /// The checks that are to find nothing, those first that are named.
-fn unexpected(item: &Item) -> Vec<CheckId> {
+fn forbidden_checks(item: &Item) -> Vec<CheckId> {
     let expectation = match &item.what {
         What::Seed(_, regression) => {
             let is_new = |check: &CheckId| !regression.findings.contains(check);
             return CheckId::ALL.into_iter().filter(is_new).collect();
         }
-        What::Expectation(place, _) => &item.plan.expect[*place],
+        What::Expectation(index, _) => &item.plan.expect[*index],
     };
     let mut checks = expectation.never.clone();
     checks.extend(expectation.max_chain.map(|_| CheckId::Bounce));
@@ -79,14 +79,14 @@ fn unexpected(item: &Item) -> Vec<CheckId> {
 }
 
 /// An item about which nothing is known yet.
-fn blank(item: &Item) -> Case {
+fn pending(item: &Item) -> CiCase {
     let (subject, seeds) = match item.what {
-        What::Seed(seed, _) => (Subject::Regression(seed), format!("seed {seed}")),
-        What::Expectation(_, seeds) => (Subject::Expectation, format!("seeds 0..{seeds}")),
+        What::Seed(seed, _) => (CaseSubject::Regression(seed), format!("seed {seed}")),
+        What::Expectation(_, seeds) => (CaseSubject::Expectation, format!("seeds 0..{seeds}")),
     };
-    Case {
+    CiCase {
         scenario: Place::of(&item.plan.path).file,
-        ..Case::pending(
+        ..CiCase::pending(
             subject,
             Place::from(&item.location),
             item.behaviour.name,

@@ -9,12 +9,12 @@ use clap::Args;
 use rebound_batch::CheckOptions;
 use rebound_batch::check::regression_file;
 
-use crate::arguments::ci::Formats;
-use crate::arguments::{Jobs, ServerArguments};
+use crate::arguments::ci::CiArguments;
+use crate::arguments::{JobsArgument, ServerArguments};
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, complain};
+use crate::output::{Output, print_message};
 use crate::progress;
-use crate::render::ci::Checked;
+use crate::render::ci::CiReport;
 use crate::render::report::{Document, page};
 use crate::render::text::format::check_totals;
 
@@ -28,7 +28,7 @@ pub struct Arguments {
     #[arg(long, value_name = "DIR", default_value = "scenarios")]
     scenarios: PathBuf,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
     /// Also list the cases that passed
     #[arg(long)]
     passed: bool,
@@ -39,28 +39,28 @@ pub struct Arguments {
     servers: ServerArguments,
     /// The formats for build servers.
     #[command(flatten)]
-    formats: Formats,
+    formats: CiArguments,
 }
 
 /// Checks everything, and writes the formats that are asked for however that ends.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.probe()?;
     let file = regression_file(&arguments.scenarios);
-    let about = if file.exists() {
+    let subject = if file.exists() {
         &file
     } else {
         &arguments.scenarios
     };
-    let mut checked = Checked::new("rebound check", about);
-    checked.series = format!("rebound check {}", arguments.scenarios.display());
-    let ended = printed(arguments, &mut checked, out);
-    arguments.formats.finish(checked, ended, out)
+    let mut ci_report = CiReport::new("rebound check", subject);
+    ci_report.series = format!("rebound check {}", arguments.scenarios.display());
+    let outcome = check_and_print(arguments, &mut ci_report, out);
+    arguments.formats.finish(ci_report, outcome, out)
 }
 
 /// Checks everything and prints the report.
-fn printed(
+fn check_and_print(
     arguments: &Arguments,
-    checked: &mut Checked,
+    ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let options = CheckOptions {
@@ -72,21 +72,21 @@ fn printed(
     let checks = match progress::check(&options, arguments.servers.single()?, out) {
         Ok(checks) => checks,
         Err(error) => {
-            cases::add_broken(checked, &error);
+            cases::add_broken(ci_report, &error);
             return Err(error.error.into());
         }
     };
-    for was in &checks.blessed {
-        complain(&format!(
+    for entry in &checks.blessed {
+        print_message(&format!(
             "blessed {} under {}, seed {}: was {}, is {}",
-            was.scenario, was.behaviour, was.seeds, was.expected, was.found
+            entry.scenario, entry.behaviour, entry.seeds, entry.expected, entry.found
         ));
     }
-    cases::add(checked, &checks.items);
+    cases::add(ci_report, &checks.items);
     let report = checks.report;
-    checked.heading = check_totals(&report.totals);
+    ci_report.heading = check_totals(&report.totals);
     let document = Document::Check(Box::new(report.clone()));
-    checked.page = Some(Box::new(move || page(&document, &[])));
+    ci_report.page = Some(Box::new(move || page(&document, &[])));
     if out.json_wanted() {
         out.json(&report)?;
     } else {
@@ -101,8 +101,8 @@ fn printed(
                 arguments.scenarios.display()
             ),
         };
-        complain(&nothing.message);
-        checked.stopped_by(&nothing);
+        print_message(&nothing.message);
+        ci_report.record_failure(&nothing);
     }
     Ok(if report.items.is_empty() {
         Exit::NothingRan

@@ -13,7 +13,7 @@ use rebound_history::{History, ObjectKind, Reading};
 pub use self::report::HistoriesReport;
 use self::report::{HistoryReport, HistoryVerdict};
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, complain};
+use crate::output::{Output, print_message};
 use crate::render::text::format::count;
 
 /// Arguments of `rebound check-history`.
@@ -23,7 +23,7 @@ pub struct Arguments {
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
     /// What the operations were carried out on; guessed from their names without it
-    #[arg(long, value_name = "OBJECT", value_parser = object())]
+    #[arg(long, value_name = "OBJECT", value_parser = object_parser())]
     model: Option<ObjectKind>,
     /// What each register held at first, in EDN; nothing without it
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
@@ -31,7 +31,7 @@ pub struct Arguments {
 }
 
 /// Reads the name of an object.
-fn object() -> impl TypedValueParser<Value = ObjectKind> {
+fn object_parser() -> impl TypedValueParser<Value = ObjectKind> {
     let names = PossibleValuesParser::new(ObjectKind::ALL.map(ObjectKind::name));
     names.try_map(|name| {
         let named = |object: &ObjectKind| object.name() == name;
@@ -72,7 +72,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 fn read(path: &Path, reading: &Reading) -> Result<History, Failure> {
     let text = files::read_text(path)?;
     History::read(&text, reading)
-        .map_err(|mistake| Failure::usage(format!("{}: {mistake}", path.display())))
+        .map_err(|error| Failure::usage(format!("{}: {error}", path.display())))
 }
 
 fn exit(report: &HistoriesReport) -> Exit {
@@ -81,7 +81,7 @@ fn exit(report: &HistoriesReport) -> Exit {
         all.any(|history| history.verdict == verdict)
     };
     if report.histories.iter().all(HistoryReport::is_empty) {
-        complain("nothing to check: there is no operation that took effect in any history");
+        print_message("nothing to check: there is no operation that took effect in any history");
         return Exit::NothingRan;
     }
     if any(HistoryVerdict::NotLinearizable) {

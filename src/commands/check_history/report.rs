@@ -14,12 +14,13 @@ pub struct HistoriesReport {
     /// The histories, in the order in which they were named.
     pub histories: Vec<HistoryReport>,
     /// How many histories there are of each verdict.
-    pub totals: Totals,
+    pub totals: HistoryTotals,
 }
 
 /// Histories by verdict.
 #[derive(Default, Serialize, JsonSchema)]
-pub struct Totals {
+#[schemars(rename = "Totals")]
+pub struct HistoryTotals {
     /// Those with an order that explains everything.
     pub linearizable: u64,
     /// Those without one.
@@ -54,16 +55,17 @@ pub struct HistoryReport {
     /// What each register held at first, if that was said, in EDN.
     pub initial: Option<String>,
     /// Its operations by their outcome.
-    pub operations: Operations,
+    pub operations: OperationCounts,
     /// The first operation without a place, of each object that has such a one.
-    pub misfits: Vec<MisfitReport>,
+    pub misfits: Vec<ViolationReport>,
     /// Why it is not decided, if it is not.
     pub why: Option<String>,
 }
 
 /// Operations by their outcome.
 #[derive(Serialize, JsonSchema)]
-pub struct Operations {
+#[schemars(rename = "Operations")]
+pub struct OperationCounts {
     /// All of them.
     pub total: u64,
     /// Those that took effect.
@@ -76,7 +78,8 @@ pub struct Operations {
 
 /// An operation that has no place in any order of what came before it.
 #[derive(Serialize, JsonSchema)]
-pub struct MisfitReport {
+#[schemars(rename = "MisfitReport")]
+pub struct ViolationReport {
     /// The keys that it is about, in EDN; none where there is only one object.
     pub keys: Vec<String>,
     /// Who did it.
@@ -102,7 +105,7 @@ pub struct MisfitReport {
 impl HistoriesReport {
     /// Of these histories.
     pub fn new(histories: Vec<HistoryReport>) -> HistoriesReport {
-        let mut totals = Totals::default();
+        let mut totals = HistoryTotals::default();
         for history in &histories {
             *match history.verdict {
                 HistoryVerdict::Linearizable => &mut totals.linearizable,
@@ -138,13 +141,13 @@ impl HistoryReport {
             model: history.object.name().to_owned(),
             guessed,
             initial: reading.initial.clone(),
-            operations: Operations {
+            operations: OperationCounts {
                 total: (counts.ok + counts.failed + counts.unknown) as u64,
                 ok: counts.ok as u64,
                 failed: counts.failed as u64,
                 unknown: counts.unknown as u64,
             },
-            misfits: misfits.into_iter().map(MisfitReport::from).collect(),
+            misfits: misfits.into_iter().map(ViolationReport::from).collect(),
             why,
         }
     }
@@ -155,20 +158,20 @@ impl HistoryReport {
     }
 }
 
-impl From<Misfit> for MisfitReport {
-    fn from(misfit: Misfit) -> MisfitReport {
-        let operation = misfit.operation;
-        MisfitReport {
-            keys: misfit.keys,
+impl From<Misfit> for ViolationReport {
+    fn from(violation: Misfit) -> ViolationReport {
+        let operation = violation.operation;
+        ViolationReport {
+            keys: violation.keys,
             process: operation.process,
             operation: operation.what,
             returned: operation.returned,
             begins: operation.begins as u64,
             ends: operation.ends.map(|line| line as u64),
-            before: misfit.before as u64,
-            possible: misfit.possible,
-            more_possible: misfit.more as u64,
-            unwritten: misfit.unwritten,
+            before: violation.before as u64,
+            possible: violation.possible,
+            more_possible: violation.more as u64,
+            unwritten: violation.unwritten,
         }
     }
 }

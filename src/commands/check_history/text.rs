@@ -1,11 +1,11 @@
 //! What is found of histories, for people.
 
-use super::report::{HistoriesReport, HistoryReport, HistoryVerdict, MisfitReport};
+use super::report::{HistoriesReport, HistoryReport, HistoryVerdict, ViolationReport};
 use crate::output::{Output, Style};
-use crate::render::text::format::{count, grouped, row, wrapped};
+use crate::render::text::format::{count, grouped, row, wrap};
 
 /// Objects without an order that are explained; JSON has all of them.
-const MOST_TOLD: usize = 2;
+const MAX_EXPLAINED: usize = 2;
 
 /// Each history; if there are several, the last line counts.
 pub fn text(out: &Output, report: &HistoriesReport) -> String {
@@ -57,12 +57,12 @@ fn details(history: &HistoryReport) -> String {
         ),
     ));
     if let Some(why) = &history.why {
-        text.push_str(&wrapped(&format!("Undecided: {why}."), "  "));
+        text.push_str(&wrap(&format!("Undecided: {why}."), "  "));
     }
-    for misfit in history.misfits.iter().take(MOST_TOLD) {
-        text.push_str(&wrapped(&explained(misfit), "  "));
+    for violation in history.misfits.iter().take(MAX_EXPLAINED) {
+        text.push_str(&wrap(&explain(violation), "  "));
     }
-    let more = history.misfits.len().saturating_sub(MOST_TOLD);
+    let more = history.misfits.len().saturating_sub(MAX_EXPLAINED);
     if more > 0 {
         let more = count(more as u64, "more key");
         text.push_str(&format!("  and {more} that are not linearizable\n"));
@@ -70,41 +70,41 @@ fn details(history: &HistoryReport) -> String {
     text
 }
 
-fn explained(misfit: &MisfitReport) -> String {
-    let on = match &misfit.keys[..] {
+fn explain(violation: &ViolationReport) -> String {
+    let on = match &violation.keys[..] {
         [] => String::new(),
         [key] => format!(" on key {key}"),
         keys => format!(" on keys {}", keys.join(", ")),
     };
-    let lines = match misfit.ends {
-        Some(ends) => format!("lines {} to {ends}", misfit.begins),
-        None => format!("line {}", misfit.begins),
+    let lines = match violation.ends {
+        Some(ends) => format!("lines {} to {ends}", violation.begins),
+        None => format!("line {}", violation.begins),
     };
-    let ended = match &misfit.returned {
+    let ended = match &violation.returned {
         Some(value) => format!("returned {value}"),
         None => "took effect".to_owned(),
     };
     let mut text = format!(
         "{}{on} by process {} ({lines}) {ended}, and no order explains that.",
-        misfit.operation, misfit.process,
+        violation.operation, violation.process,
     );
-    if misfit.before > 0 {
-        let before = count(misfit.before, "operation");
+    if violation.before > 0 {
+        let before = count(violation.before, "operation");
         text.push_str(&format!(
             " The history before it ({before}) is linearizable."
         ));
     }
-    if !misfit.possible.is_empty() {
-        let more = match misfit.more_possible {
+    if !violation.possible.is_empty() {
+        let more = match violation.more_possible {
             0 => String::new(),
             more => format!(" or {} more", grouped(more)),
         };
         text.push_str(&format!(
             " Possible values: {}{more}.",
-            misfit.possible.join(" or ")
+            violation.possible.join(" or ")
         ));
     }
-    if let Some(value) = &misfit.unwritten {
+    if let Some(value) = &violation.unwritten {
         text.push_str(&format!(
             " No operation wrote {value}: if that is the initial value, pass --initial."
         ));

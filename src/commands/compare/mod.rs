@@ -1,6 +1,6 @@
 //! `rebound compare`: behaviours side by side on the same seeds.
 
-mod brief;
+mod overview;
 mod table;
 
 use std::path::PathBuf;
@@ -18,16 +18,16 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::arguments::ci::SummaryArgument;
 use crate::arguments::{
-    Jobs, SeedArguments, ServerArguments, behaviour_named, check_runnable, load_plan,
+    JobsArgument, SeedArguments, ServerArguments, behaviour_named, check_runnable, load_plan,
 };
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, complain};
+use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::text::comparison::rows;
 use crate::render::text::summary::warnings::{self, Versions};
 
 /// The default behaviours of a comparison: the defect, and everything that was proposed.
-pub const COMPARED: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
+pub const DEFAULT_BEHAVIOURS: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
 
 /// Arguments of `rebound compare`.
 #[derive(Args)]
@@ -43,14 +43,14 @@ pub struct Arguments {
         value_name = "NAME,…",
         alias = "behaviors",
         value_delimiter = ',',
-        default_value = COMPARED,
+        default_value = DEFAULT_BEHAVIOURS,
         default_value_if("servers", ArgPredicate::IsPresent, None)
     )]
     behaviours: Vec<String>,
     #[command(flatten)]
     servers: ServerArguments,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
     #[command(flatten)]
     table: TableArgument,
     /// The summary for build servers.
@@ -64,12 +64,12 @@ pub struct TableArgument {
     /// Layout of a comparison's table: for a terminal, as Markdown, or as CSV with one figure per
     /// line
     #[arg(long, value_name = "LAYOUT", default_value = "terminal")]
-    table: Layout,
+    table: TableLayout,
 }
 
 /// How the tables are laid out.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Layout {
+pub enum TableLayout {
     /// For a terminal.
     Terminal,
     /// For a document.
@@ -82,7 +82,7 @@ pub enum Layout {
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.summary.probe()?;
     arguments.table.check(out)?;
-    let (seeds, part_of) = arguments.seeds.share()?;
+    let (seeds, part_of) = arguments.seeds.resolve()?;
     // Real servers follow the modelled versions that `--behaviours` names, if any.
     let real = arguments
         .servers
@@ -99,16 +99,16 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
         resume: arguments.seeds.resume.clone(),
     };
-    let compared = progress::compare(&options, out)?;
-    let report = match compared.outcome {
+    let result = progress::compare(&options, out)?;
+    let report = match result.outcome {
         CompareOutcome::Done(report) => report,
         CompareOutcome::Stopped { runs, of } => {
             let stopped = format!("stopped after {runs} of {of} runs");
-            complain(&format!("{stopped}: the same command continues from there"));
+            print_message(&format!("{stopped}: the same command continues from there"));
             arguments
                 .summary
                 .write(|| format!("## rebound compare: {stopped}\n\n"))?;
-            compared.saved?;
+            result.saved?;
             return Ok(Exit::Inconclusive);
         }
     };
@@ -123,7 +123,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let exit = arguments
         .table
         .print(&report, &warnings, &arguments.summary, out)?;
-    compared.saved?;
+    result.saved?;
     Ok(exit)
 }
 
@@ -149,7 +149,7 @@ impl TableArgument {
     /// # Errors
     /// If it does not.
     pub fn check(self, out: &Output) -> Result<(), Failure> {
-        if out.json_wanted() && self.table != Layout::Terminal {
+        if out.json_wanted() && self.table != TableLayout::Terminal {
             Err(Failure::usage(
                 "--table lays out text: leave it out with --format json",
             ))
@@ -173,10 +173,10 @@ impl TableArgument {
             out.json(report)?;
         } else {
             let text = match self.table {
-                Layout::Terminal if out.quiet() => table::verdicts(report),
-                Layout::Terminal => table::terminal(out, report, warnings),
-                Layout::Markdown => table::markdown(report),
-                Layout::Csv => table::csv(report),
+                TableLayout::Terminal if out.quiet() => table::verdicts(report),
+                TableLayout::Terminal => table::terminal(out, report, warnings),
+                TableLayout::Markdown => table::markdown(report),
+                TableLayout::Csv => table::csv(report),
             };
             out.text(&text)?;
         }

@@ -5,12 +5,12 @@ use std::iter::{once, repeat_n};
 use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison};
 use rebound_sim::results::SeedList;
 
-use super::brief;
+use super::overview;
 use crate::output::{Output, Style};
-use crate::render::ci::markdown::words;
+use crate::render::ci::markdown::escape;
 use crate::render::text::comparison::conclusion::{flagged_by, sentences};
 use crate::render::text::comparison::rows::{Row, differences, figures};
-use crate::render::text::format::{grouped, share, wrapped};
+use crate::render::text::format::{grouped, share, wrap};
 use crate::render::text::table::Align::{Left, Right};
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
@@ -46,17 +46,17 @@ pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) 
         }
         let title = format!("{}, seeds {}", scenario.scenario, seeds(report));
         let warnings = warnings.get(index).map_or(&[][..], Vec::as_slice);
-        text.push_str(&brief::text(out, &title, scenario, warnings));
+        text.push_str(&overview::text(out, &title, scenario, warnings));
         if !out.verbose() {
             continue;
         }
         text.push('\n');
         let names = names(scenario);
-        text.push_str(&aligned(out, "", &names, &figures(scenario)));
+        text.push_str(&text_table(out, "", &names, &figures(scenario)));
         let flagged_by = flagged_by(scenario);
         if !flagged_by.is_empty() {
             text.push('\n');
-            text.push_str(&aligned(out, FLAGGED_BY, &names, &flagged_by));
+            text.push_str(&text_table(out, FLAGGED_BY, &names, &flagged_by));
         }
         let differences = differences(scenario);
         if let Some((first, others)) = names.split_first()
@@ -68,7 +68,7 @@ pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) 
             text.push('\n');
             for (index, other) in others.iter().enumerate() {
                 text.push('\n');
-                let own: Vec<Row> = differences
+                let rows: Vec<Row> = differences
                     .iter()
                     .map(|row| Row {
                         label: row.label.clone(),
@@ -76,10 +76,10 @@ pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) 
                         values: Vec::new(),
                     })
                     .collect();
-                text.push_str(&aligned(out, other, &[], &own));
+                text.push_str(&text_table(out, other, &[], &rows));
             }
             text.push('\n');
-            text.push_str(&out.paint(Style::Faint, wrapped(&method(report), "").trim_end()));
+            text.push_str(&out.paint(Style::Faint, wrap(&method(report), "").trim_end()));
             text.push('\n');
         }
     }
@@ -125,7 +125,7 @@ fn first_seeds(seeds: &SeedList) -> String {
 
 /// Rows with their cells one under the other, right-aligned; `names` is the head. There are as many
 /// tables as the terminal's width asks for.
-pub(super) fn aligned(out: &Output, corner: &str, names: &[&str], rows: &[Row]) -> String {
+pub(super) fn text_table(out: &Output, corner: &str, names: &[&str], rows: &[Row]) -> String {
     let columns = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
     let mut table = TextTable::new(2, once(Left).chain(repeat_n(Right, columns)));
     table.push(once(corner).chain(names.iter().copied()));
@@ -145,32 +145,40 @@ pub fn markdown(report: &CompareReport) -> String {
         let names = names(scenario);
         text.push_str(&format!(
             "## {}, seeds {}\n\n",
-            words(&scenario.scenario),
+            escape(&scenario.scenario),
             seeds(report)
         ));
-        for (behaviour, said) in sentences(scenario) {
-            text.push_str(&format!("- **{}**: {}\n", words(behaviour), words(&said)));
+        for (behaviour, sentence) in sentences(scenario) {
+            text.push_str(&format!(
+                "- **{}**: {}\n",
+                escape(behaviour),
+                escape(&sentence)
+            ));
         }
         let flagged_by = flagged_by(scenario);
         if !flagged_by.is_empty() {
             text.push('\n');
-            text.push_str(&piped(FLAGGED_BY, &names, &flagged_by));
+            text.push_str(&markdown_table(FLAGGED_BY, &names, &flagged_by));
         }
         text.push('\n');
-        text.push_str(&piped("", &names, &figures(scenario)));
+        text.push_str(&markdown_table("", &names, &figures(scenario)));
         let differences = differences(scenario);
         if let Some((first, others)) = names.split_first()
             && !differences.is_empty()
         {
             text.push('\n');
-            text.push_str(&piped(&format!("against {first}"), others, &differences));
+            text.push_str(&markdown_table(
+                &format!("against {first}"),
+                others,
+                &differences,
+            ));
             text.push_str(&format!("\n{}\n", method(report)));
         }
     }
     text
 }
 
-fn piped(corner: &str, names: &[&str], rows: &[Row]) -> String {
+fn markdown_table(corner: &str, names: &[&str], rows: &[Row]) -> String {
     let mut text = format!("| {corner} | {} |\n", names.join(" | "));
     text.push_str(&format!("|---|{}\n", "--:|".repeat(names.len())));
     for row in rows {
@@ -186,8 +194,8 @@ pub fn csv(report: &CompareReport) -> String {
         for column in &scenario.behaviours {
             let mut line = |figure: &str, statistic: &str, value: String| {
                 let cells = [&scenario.scenario, &column.behaviour, figure, statistic];
-                let quoted = cells.map(quoted).join(",");
-                text.push_str(&format!("{quoted},{value}\n"));
+                let csv_field = cells.map(csv_field).join(",");
+                text.push_str(&format!("{csv_field},{value}\n"));
             };
             let outages = [
                 ("client-read-outage", column.client_read_outages),
@@ -217,7 +225,7 @@ pub fn csv(report: &CompareReport) -> String {
 }
 
 /// A cell of a CSV file (RFC 4180).
-fn quoted(cell: &str) -> String {
+fn csv_field(cell: &str) -> String {
     if cell.contains([',', '"', '\n', '\r']) {
         format!("\"{}\"", cell.replace('"', "\"\""))
     } else {
@@ -231,7 +239,7 @@ mod tests {
 
     #[test]
     fn cells_are_quoted_where_they_must_be() {
-        assert_eq!(quoted("plain"), "plain");
-        assert_eq!(quoted("a,\"b\""), "\"a,\"\"b\"\"\"");
+        assert_eq!(csv_field("plain"), "plain");
+        assert_eq!(csv_field("a,\"b\""), "\"a,\"\"b\"\"\"");
     }
 }

@@ -6,7 +6,7 @@ use rebound_sim::scenario::{Drivability, undrivable};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::scenarios::named_or_all;
+use super::scenarios::load_all;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 
@@ -16,42 +16,47 @@ pub struct ConformList {
     /// Name and version of this shape: `rebound.conform-list/1`.
     schema: String,
     /// The scenarios, by file name.
-    scenarios: Vec<Listed>,
+    scenarios: Vec<ListedScenario>,
 }
 
 /// A scenario.
 #[derive(Serialize, JsonSchema)]
-struct Listed {
+#[schemars(rename = "Listed")]
+struct ListedScenario {
     /// Its file.
     scenario: String,
     /// Whether it says that it is driven on real servers.
     live: bool,
     /// What cannot be driven on real servers; nothing if all of it can.
-    cannot: Vec<Step>,
+    cannot: Vec<UnsupportedPart>,
 }
 
 /// A part of a scenario.
 #[derive(Clone, Serialize, JsonSchema)]
-pub struct Step {
+#[schemars(rename = "Step")]
+pub struct UnsupportedPart {
     /// Where it stands, such as `timeline[2]`.
     pub place: String,
     /// Why it cannot be carried out.
     pub why: String,
 }
 
-impl From<Drivability> for Step {
-    fn from(Drivability { place, why }: Drivability) -> Step {
-        Step { place, why }
+impl From<Drivability> for UnsupportedPart {
+    fn from(Drivability { place, why }: Drivability) -> UnsupportedPart {
+        UnsupportedPart { place, why }
     }
 }
 
 /// Prints the list.
 pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, Failure> {
-    let plans = named_or_all(named, folder)?;
-    let listed = plans.iter().map(|plan| Listed {
+    let plans = load_all(named, folder)?;
+    let listed = plans.iter().map(|plan| ListedScenario {
         scenario: plan.path.clone(),
         live: plan.live,
-        cannot: undrivable(plan).into_iter().map(Step::from).collect(),
+        cannot: undrivable(plan)
+            .into_iter()
+            .map(UnsupportedPart::from)
+            .collect(),
     });
     let list = ConformList {
         schema: "rebound.conform-list/1".to_owned(),

@@ -1,14 +1,14 @@
 //! `rebound conform`: compares the model with real servers, live or recorded.
 
 mod list;
+mod live;
 mod random;
 mod recorded;
+mod repeated;
 mod report;
 mod scenarios;
 mod stories;
-mod together;
 mod trial;
-mod work;
 
 pub use list::ConformList;
 pub use report::ConformReport;
@@ -19,11 +19,11 @@ use clap::Args;
 use rebound_batch::Seeds;
 use rebound_conform::live::end_servers_on_signals;
 
-use work::Worked;
+use live::Comparisons;
 
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, complain};
+use crate::output::{Output, print_message};
 
 /// Arguments of `rebound conform`.
 #[derive(Args)]
@@ -83,30 +83,30 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         .as_deref()
         .map(behaviour_named)
         .transpose()?;
-    let worked = if arguments.recording.is_empty() {
+    let comparisons = if arguments.recording.is_empty() {
         end_servers_on_signals(|| {
-            complain("stopped: the servers were shut down and their folders removed");
+            print_message("stopped: the servers were shut down and their folders removed");
         })?;
-        work::run(arguments, forced, out)?
+        live::run(arguments, forced, out)?
     } else {
-        Worked {
+        Comparisons {
             runs: recorded::run(&arguments.recording, forced)?,
             together: Vec::new(),
             failure: None,
         }
     };
-    let report = ConformReport::new(worked.runs, worked.together);
+    let report = ConformReport::new(comparisons.runs, comparisons.together);
     if out.json_wanted() {
         out.json(&report)?;
     } else {
         let text = report.text(out);
         out.text(&text)?;
     }
-    if let Some(failure) = worked.failure {
+    if let Some(failure) = comparisons.failure {
         return Err(failure);
     }
     if report.runs.is_empty() {
-        complain("nothing to compare: no scenario says \"live\": true");
+        print_message("nothing to compare: no scenario says \"live\": true");
         return Ok(Exit::NothingRan);
     }
     Ok(if report.differs() {

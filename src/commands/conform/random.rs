@@ -21,7 +21,7 @@ use crate::exit::Failure;
 
 /// How often in a row a difference must show: races that real servers decide otherwise once in a
 /// while are no fault of the model.
-const IN_A_ROW: u32 = 3;
+const CONFIRMATIONS: u32 = 3;
 
 /// What `--random` says of a run beside what was compared.
 #[derive(Serialize, JsonSchema)]
@@ -31,12 +31,13 @@ pub struct RandomRun {
     /// What differed and then did not: it is not counted.
     pub once: Vec<String>,
     /// For what differs each time: the smallest scenario found in which it does.
-    pub smallest: Option<Smallest>,
+    pub smallest: Option<MinimalScenario>,
 }
 
 /// A scenario in which real servers and the model differ each time.
 #[derive(Serialize, JsonSchema)]
-pub struct Smallest {
+#[schemars(rename = "Smallest")]
+pub struct MinimalScenario {
     /// The scenario.
     pub scenario: Value,
     /// What both sides do in it.
@@ -49,20 +50,20 @@ pub struct Smallest {
 pub struct RandomTrial<'a> {
     pub binary: &'a Binary,
     pub seed: u64,
-    pub patience: Duration,
+    pub timeout: Duration,
     /// How many smaller scenarios are tried if it differs; each takes some seconds.
     pub tries: u32,
 }
 
 /// What came of it.
-pub struct Looked {
+pub struct RandomOutcome {
     pub agreement: Agreement,
     pub thrown_away: u32,
     pub random: RandomRun,
 }
 
 /// One run.
-struct Once {
+struct Attempt {
     agreement: Agreement,
     /// None if it did not come to its end.
     run: Option<LiveRun>,
@@ -70,12 +71,12 @@ struct Once {
 }
 
 /// Several runs of one scenario.
-struct Shown {
+struct Attempts {
     /// What differed in all of them.
-    each_time: BTreeSet<String>,
+    persistent: BTreeSet<String>,
     /// What differed in any.
-    any_time: BTreeSet<String>,
-    last: Once,
+    observed: BTreeSet<String>,
+    last: Attempt,
     thrown_away: u32,
 }
 
@@ -88,7 +89,7 @@ pub fn name(seed: u64) -> String {
 ///
 /// # Errors
 /// If a file cannot be written.
-pub fn keep_all(seeds: &Seeds, folder: &Path) -> Result<(), Failure> {
+pub fn save_all(seeds: &Seeds, folder: &Path) -> Result<(), Failure> {
     for seed in seeds.0.clone() {
         let scenario = rebound_generate::drivable(seed);
         files::write_json(&folder.join(name(seed)), &scenario)?;
@@ -108,37 +109,37 @@ impl RandomTrial<'_> {
     ///
     /// # Errors
     /// If the servers cannot be started, or a file cannot be written.
-    pub fn look(&self, folder: Option<&Path>) -> Result<Looked, Failure> {
+    pub fn run(&self, folder: Option<&Path>) -> Result<RandomOutcome, Failure> {
         let scenario = rebound_generate::drivable(self.seed);
-        let first = self.show(&plan(&scenario, self.seed)?, None)?;
+        let first = self.repeat(&plan(&scenario, self.seed)?, None)?;
         let mut thrown_away = first.thrown_away;
-        if first.each_time.is_empty() {
-            return Ok(Looked {
+        if first.persistent.is_empty() {
+            return Ok(RandomOutcome {
                 agreement: first.last.agreement,
                 thrown_away,
                 random: RandomRun {
                     seed: self.seed,
-                    once: first.any_time.into_iter().collect(),
+                    once: first.observed.into_iter().collect(),
                     smallest: None,
                 },
             });
         }
-        let wanted = first.each_time.clone();
+        let wanted = first.persistent.clone();
         let mut best = first;
         let scenario = rebound_generate::smallest(scenario, self.tries, |smaller| {
             let smaller = plan(smaller, self.seed)?;
             if !rebound_sim::scenario::undrivable(&smaller).is_empty() {
                 return Ok(false);
             }
-            let shown = self.show(&smaller, Some(&wanted))?;
-            thrown_away += shown.thrown_away;
-            let differs = !shown.each_time.is_empty();
+            let attempts = self.repeat(&smaller, Some(&wanted))?;
+            thrown_away += attempts.thrown_away;
+            let differs = !attempts.persistent.is_empty();
             if differs {
-                best = shown;
+                best = attempts;
             }
             Ok::<_, Failure>(differs)
         })?;
-        let mut smallest = Smallest {
+        let mut smallest = MinimalScenario {
             stories: Stories::tell(
                 &plan(&scenario, self.seed)?,
                 self.binary.behaviour,
@@ -148,9 +149,9 @@ impl RandomTrial<'_> {
             file: None,
         };
         if let Some(folder) = folder {
-            smallest.keep(folder, self, &best.last.agreement)?;
+            smallest.save(folder, self, &best.last.agreement)?;
         }
-        Ok(Looked {
+        Ok(RandomOutcome {
             agreement: best.last.agreement,
             thrown_away,
             random: RandomRun {
@@ -163,35 +164,35 @@ impl RandomTrial<'_> {
 
     /// Drives a scenario for as long as something differs each time, of what is `wanted` if that is
     /// given.
-    fn show(
+    fn repeat(
         &self,
         plan: &Arc<Plan>,
         wanted: Option<&BTreeSet<String>>,
-    ) -> Result<Shown, LiveError> {
+    ) -> Result<Attempts, LiveError> {
         let trial = Trial {
             binary: self.binary,
             plan,
             seed: 0,
-            patience: self.patience,
+            timeout: self.timeout,
         };
         let mut envelope = trial.envelope();
-        let mut last = once(&trial, 1, &mut envelope)?;
+        let mut last = attempt(&trial, 1, &mut envelope)?;
         let mut thrown_away = last.thrown_away;
-        let mut any_time = differing(&last.agreement);
-        let mut each_time = wanted.map_or_else(|| any_time.clone(), |wanted| wanted & &any_time);
-        for n in 2..=IN_A_ROW {
-            if each_time.is_empty() {
+        let mut observed = differing(&last.agreement);
+        let mut persistent = wanted.map_or_else(|| observed.clone(), |wanted| wanted & &observed);
+        for n in 2..=CONFIRMATIONS {
+            if persistent.is_empty() {
                 break;
             }
-            last = once(&trial, n, &mut envelope)?;
+            last = attempt(&trial, n, &mut envelope)?;
             thrown_away += last.thrown_away;
             let differing = differing(&last.agreement);
-            each_time = &each_time & &differing;
-            any_time.extend(differing);
+            persistent = &persistent & &differing;
+            observed.extend(differing);
         }
-        Ok(Shown {
-            each_time,
-            any_time,
+        Ok(Attempts {
+            persistent,
+            observed,
             last,
             thrown_away,
         })
@@ -200,14 +201,14 @@ impl RandomTrial<'_> {
 
 /// # Errors
 /// If the servers cannot be started.
-fn once(trial: &Trial<'_>, n: u32, envelope: &mut Envelope) -> Result<Once, LiveError> {
+fn attempt(trial: &Trial<'_>, n: u32, envelope: &mut Envelope) -> Result<Attempt, LiveError> {
     match trial.drive(n) {
-        Ok(driven) => Ok(Once {
+        Ok(driven) => Ok(Attempt {
             agreement: trial.compare(&driven.run, n, envelope),
             run: Some(driven.run),
             thrown_away: driven.thrown_away,
         }),
-        Err(error) if error.underway => Ok(Once {
+        Err(error) if error.underway => Ok(Attempt {
             agreement: trial.agreement(n, vec![judge::no_end(&error)]),
             run: None,
             thrown_away: 0,
@@ -216,7 +217,7 @@ fn once(trial: &Trial<'_>, n: u32, envelope: &mut Envelope) -> Result<Once, Live
     }
 }
 
-impl Smallest {
+impl MinimalScenario {
     /// Where it is, or all of it.
     pub fn text(&self) -> String {
         match &self.file {
@@ -226,7 +227,7 @@ impl Smallest {
     }
 
     /// Writes the scenario, and beside it what differs and what both sides did.
-    fn keep(
+    fn save(
         &mut self,
         folder: &Path,
         trial: &RandomTrial<'_>,
@@ -235,8 +236,8 @@ impl Smallest {
         let name = format!("random-{}-{}", trial.seed, trial.binary.label);
         let path = folder.join(format!("{name}.json"));
         files::write_json(&path, &self.scenario)?;
-        let account = format!("{}{}", agreement.table(), self.stories.text());
-        files::write(&folder.join(format!("{name}.txt")), account.as_bytes())?;
+        let log = format!("{}{}", agreement.table(), self.stories.text());
+        files::write(&folder.join(format!("{name}.txt")), log.as_bytes())?;
         self.file = Some(path.display().to_string());
         Ok(())
     }

@@ -15,7 +15,7 @@ use super::report::ConformRun;
 use crate::exit::Failure;
 
 /// A recording to compare.
-struct Found {
+struct RecordingFile {
     path: PathBuf,
     /// Whether the user has named it. One that was found in a folder may be no recording.
     named: bool,
@@ -34,7 +34,7 @@ pub fn run(
     let mut files = Vec::new();
     for path in paths {
         let before = files.len();
-        find(path, true, &mut files)?;
+        collect_files(path, true, &mut files)?;
         if files.len() == before {
             return Err(Failure::usage(format!(
                 "{}: has no recordings; expected files that end with .jsonl or .jsonl.gz",
@@ -43,38 +43,38 @@ pub fn run(
         }
     }
     let mut runs: Vec<ConformRun> = Vec::new();
-    let mut alike = Alike::default();
+    let mut series = RecordingSeries::default();
     for file in files {
         match compare(&file.path, forced) {
             Ok((run, lines, behaviour)) => {
-                if !alike.takes(&run.agreement) {
-                    alike.compare(runs.last_mut());
+                if !series.accepts(&run.agreement) {
+                    series.compare(runs.last_mut());
                 }
                 if cluster::describes_itself(&lines) {
-                    alike.add(&run.agreement, lines, behaviour);
+                    series.add(&run.agreement, lines, behaviour);
                 }
                 runs.push(run);
             }
             Err(why) if file.named => return Err(Failure::usage(why)),
             Err(why) => {
-                alike.compare(runs.last_mut());
-                runs.push(unread(&file.path, why));
+                series.compare(runs.last_mut());
+                runs.push(unreadable(&file.path, why));
             }
         }
     }
-    alike.compare(runs.last_mut());
+    series.compare(runs.last_mut());
     Ok(runs)
 }
 
 /// Recordings of clusters, one after the other, of the same script and version.
 #[derive(Default)]
-struct Alike {
+struct RecordingSeries {
     of: Option<(String, String, &'static Behaviour)>,
     recordings: Vec<Vec<Line>>,
 }
 
-impl Alike {
-    fn takes(&self, agreement: &Agreement) -> bool {
+impl RecordingSeries {
+    fn accepts(&self, agreement: &Agreement) -> bool {
         let same = |(label, variant, _): &(String, String, _)| {
             *label == agreement.label && *variant == agreement.variant
         };
@@ -99,14 +99,14 @@ impl Alike {
 }
 
 /// The place of a file that cannot be compared.
-fn unread(file: &Path, why: String) -> ConformRun {
+fn unreadable(file: &Path, why: String) -> ConformRun {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let row = Observation {
         what: "the file".to_owned(),
         compared: 0,
         outcome: Outcome::NotCompared { why },
     };
-    plain(
+    recorded_run(
         file,
         Agreement {
             label: name.into_owned(),
@@ -120,7 +120,7 @@ fn unread(file: &Path, why: String) -> ConformRun {
     )
 }
 
-fn plain(file: &Path, agreement: Agreement) -> ConformRun {
+fn recorded_run(file: &Path, agreement: Agreement) -> ConformRun {
     ConformRun {
         source: file.display().to_string(),
         agreement,
@@ -134,25 +134,25 @@ fn plain(file: &Path, agreement: Agreement) -> ConformRun {
 }
 
 /// The recordings in a folder, in order, or a file itself.
-fn find(path: &Path, named: bool, files: &mut Vec<Found>) -> Result<(), Failure> {
+fn collect_files(path: &Path, named: bool, files: &mut Vec<RecordingFile>) -> Result<(), Failure> {
     let failed =
         |error: std::io::Error| Failure::usage(format!("cannot read {}: {error}", path.display()));
     if !std::fs::metadata(path).map_err(failed)?.is_dir() {
-        files.push(Found {
+        files.push(RecordingFile {
             path: path.to_owned(),
             named,
         });
         return Ok(());
     }
-    let mut inside = Vec::new();
+    let mut entries = Vec::new();
     for entry in std::fs::read_dir(path).map_err(failed)? {
-        inside.push(entry.map_err(failed)?.path());
+        entries.push(entry.map_err(failed)?.path());
     }
-    inside.sort_unstable();
-    for inner in inside {
-        let name = inner.to_string_lossy().into_owned();
-        if inner.is_dir() || name.ends_with(".jsonl") || name.ends_with(".jsonl.gz") {
-            find(&inner, false, files)?;
+    entries.sort_unstable();
+    for child in entries {
+        let name = child.to_string_lossy().into_owned();
+        if child.is_dir() || name.ends_with(".jsonl") || name.ends_with(".jsonl.gz") {
+            collect_files(&child, false, files)?;
         }
     }
     Ok(())
@@ -163,35 +163,35 @@ fn compare(
     forced: Option<&'static Behaviour>,
 ) -> Result<(ConformRun, Vec<Line>, &'static Behaviour), String> {
     let shown = file.display();
-    let text = text(file).map_err(|error| format!("cannot read {shown}: {error}"))?;
+    let text = read_text(file).map_err(|error| format!("cannot read {shown}: {error}"))?;
     let lines = parse(&text).map_err(|error| format!("{shown}: {error}"))?;
     let behaviour = match forced {
         Some(behaviour) => behaviour,
-        None => behaviour(&lines).map_err(|why| format!("{shown}: {why}"))?,
+        None => recorded_behaviour(&lines).map_err(|why| format!("{shown}: {why}"))?,
     };
     let agreement =
         against_model(&lines, behaviour).map_err(|error| format!("{shown}: {error}"))?;
-    Ok((plain(file, agreement), lines, behaviour))
+    Ok((recorded_run(file, agreement), lines, behaviour))
 }
 
 /// More than any recording has.
-const LARGEST: u64 = 256 << 20;
+const MAX_BYTES: u64 = 256 << 20;
 
-fn text(file: &Path) -> std::io::Result<String> {
+fn read_text(file: &Path) -> std::io::Result<String> {
     let open = File::open(file)?;
     let mut text = String::new();
     if file.extension().is_some_and(|extension| extension == "gz") {
         MultiGzDecoder::new(open)
-            .take(LARGEST)
+            .take(MAX_BYTES)
             .read_to_string(&mut text)?;
     } else {
-        open.take(LARGEST).read_to_string(&mut text)?;
+        open.take(MAX_BYTES).read_to_string(&mut text)?;
     }
     Ok(text)
 }
 
 /// The behaviour of the version that a recording is of: by its label, else by its binary's line.
-fn behaviour(lines: &[Line]) -> Result<&'static Behaviour, String> {
+fn recorded_behaviour(lines: &[Line]) -> Result<&'static Behaviour, String> {
     let meta = lines.first().map(|line| &line.event);
     let Some(Event::Meta { label, version, .. }) = meta else {
         return Err("has no \"meta\" line at its beginning; expected a recording".to_owned());

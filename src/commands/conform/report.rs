@@ -6,9 +6,9 @@ use rebound_conform::live::judge::{FindingJudged, Verdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::list::Step;
-use super::random::{Looked, RandomRun};
-use super::together::{self, Together};
+use super::list::UnsupportedPart;
+use super::random::{RandomOutcome, RandomRun};
+use super::repeated::{RepeatVerdict, RepeatedRuns};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped};
 
@@ -26,7 +26,7 @@ pub struct ConformReport {
     /// How many more runs were thrown away and repeated, because the program was late in them.
     pub thrown_away: u64,
     /// With `--repeat`: the runs of each scenario on each server, taken together.
-    pub together: Vec<Together>,
+    pub together: Vec<RepeatedRuns>,
 }
 
 /// A run of real servers, compared with the model.
@@ -38,9 +38,9 @@ pub struct ConformRun {
     /// by op for one that was recorded.
     pub agreement: Agreement,
     /// Checks that cannot be judged from outside, and why.
-    pub not_judged: Vec<Step>,
+    pub not_judged: Vec<UnsupportedPart>,
     /// With `--seed`: what of the model's run could not be driven.
-    pub left_out: Vec<Step>,
+    pub left_out: Vec<UnsupportedPart>,
     /// With `--seed`: what real servers say to each finding of the model's run.
     pub findings: Vec<FindingJudged>,
     /// Where the recording was kept.
@@ -53,16 +53,16 @@ pub struct ConformRun {
 
 impl ConformRun {
     /// A random scenario on a server.
-    pub fn random(binary: &Binary, looked: Looked) -> ConformRun {
+    pub fn random(binary: &Binary, outcome: RandomOutcome) -> ConformRun {
         ConformRun {
             source: binary.path.display().to_string(),
-            agreement: looked.agreement,
+            agreement: outcome.agreement,
             not_judged: Vec::new(),
             left_out: Vec::new(),
             findings: Vec::new(),
             recording: None,
-            thrown_away: looked.thrown_away,
-            random: Some(looked.random),
+            thrown_away: outcome.thrown_away,
+            random: Some(outcome.random),
         }
     }
 
@@ -79,7 +79,7 @@ impl ConformRun {
 
 impl ConformReport {
     /// The report of these runs.
-    pub fn new(runs: Vec<ConformRun>, together: Vec<Together>) -> ConformReport {
+    pub fn new(runs: Vec<ConformRun>, together: Vec<RepeatedRuns>) -> ConformReport {
         let agree = runs.iter().filter(|run| run.agrees()).count() as u64;
         ConformReport {
             schema: "rebound.conform/1".to_owned(),
@@ -93,10 +93,10 @@ impl ConformReport {
 
     /// Whether a run differs from the model, or several do when they are taken together.
     pub fn differs(&self) -> bool {
-        self.differ > 0 || self.count(together::Verdict::Differs) > 0
+        self.differ > 0 || self.count(RepeatVerdict::Differs) > 0
     }
 
-    fn count(&self, verdict: together::Verdict) -> u64 {
+    fn count(&self, verdict: RepeatVerdict) -> u64 {
         let all = self.together.iter();
         all.filter(|one| one.verdict() == verdict).count() as u64
     }
@@ -121,7 +121,7 @@ impl ConformReport {
         }
         for together in &self.together {
             let full = self.together.len() == 1 && !out.quiet();
-            if full || !out.quiet() || together.verdict() == together::Verdict::Differs {
+            if full || !out.quiet() || together.verdict() == RepeatVerdict::Differs {
                 text.push_str(&together.text(full, out));
             }
         }
@@ -147,9 +147,9 @@ impl ConformReport {
         if !self.together.is_empty() {
             text.push_str(&format!(
                 "taken together: {} agree, {} differ, {} not compared\n",
-                grouped(self.count(together::Verdict::Agrees)),
-                grouped(self.count(together::Verdict::Differs)),
-                grouped(self.count(together::Verdict::NotCompared))
+                grouped(self.count(RepeatVerdict::Agrees)),
+                grouped(self.count(RepeatVerdict::Differs)),
+                grouped(self.count(RepeatVerdict::NotCompared))
             ));
         }
         text

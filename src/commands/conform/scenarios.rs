@@ -15,7 +15,7 @@ use crate::library::BuiltIn;
 ///
 /// # Errors
 /// If one cannot be read.
-pub fn named_or_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
+pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
     let files = if !named.is_empty() {
         named.to_vec()
     } else if folder == Path::new(SCENARIO_DIRECTORY) && !folder.exists() {
@@ -31,8 +31,8 @@ pub fn named_or_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, 
 ///
 /// # Errors
 /// As [`named_or_all`].
-pub fn named_or_live(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
-    let mut plans = named_or_all(named, folder)?;
+pub fn load_live(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
+    let mut plans = load_all(named, folder)?;
     if named.is_empty() {
         plans.retain(|plan| plan.live);
     }

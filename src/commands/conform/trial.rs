@@ -15,7 +15,7 @@ const SEEDS: u64 = 20;
 
 /// So many runs in a row are thrown away at most. On a machine that is never in time, the last
 /// one counts.
-const THROWN_AWAY: u32 = 5;
+const MAX_DISCARDED: u32 = 5;
 
 /// What is driven, and on which servers.
 #[derive(Clone, Copy)]
@@ -25,11 +25,11 @@ pub struct Trial<'a> {
     /// Of the clients' chance.
     pub seed: u64,
     /// How long servers may take to start and to synchronize.
-    pub patience: Duration,
+    pub timeout: Duration,
 }
 
 /// A run, and how many before it were thrown away because the program was late.
-pub struct Driven {
+pub struct PunctualRun {
     pub run: LiveRun,
     pub thrown_away: u32,
 }
@@ -49,12 +49,12 @@ impl Trial<'_> {
     ///
     /// # Errors
     /// As [`drive`].
-    pub fn drive(&self, n: u32) -> Result<Driven, LiveError> {
+    pub fn drive(&self, n: u32) -> Result<PunctualRun, LiveError> {
         let mut thrown_away = 0;
         loop {
-            let run = drive(self.plan, self.binary, self.seed, n, self.patience)?;
-            if run.is_punctual() || thrown_away == THROWN_AWAY {
-                return Ok(Driven { run, thrown_away });
+            let run = drive(self.plan, self.binary, self.seed, n, self.timeout)?;
+            if run.is_punctual() || thrown_away == MAX_DISCARDED {
+                return Ok(PunctualRun { run, thrown_away });
             }
             thrown_away += 1;
         }
@@ -67,8 +67,8 @@ impl Trial<'_> {
         let story = cluster.map(|_| driven(self.plan, &run.lines));
         let watched = run.sentinels(self.plan);
         let (story, watched) = (story.as_ref(), watched.as_ref());
-        let held = envelope.hold(&run.seen, &run.judged, &run.missed, story, watched);
-        observations.extend(held);
+        let compared = envelope.hold(&run.seen, &run.judged, &run.missed, story, watched);
+        observations.extend(compared);
         self.agreement(n, observations)
     }
 

@@ -9,7 +9,7 @@ use rebound_batch::{CheckOptions, MutateOptions, MutateReport, Seeds};
 use rebound_sim::scenario::defect_named;
 use rebound_sim::valkey::Defect;
 
-use crate::arguments::{BehaviourArgument, Jobs, SeedRange, seed_range};
+use crate::arguments::{BehaviourArgument, JobsArgument, SeedRange, parse_seed_range};
 use crate::commands::compare::plans;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -22,7 +22,7 @@ pub struct Arguments {
     #[arg(required = true)]
     scenarios: Vec<PathBuf>,
     /// The seeds; B is excluded [default: those of `rebound check`]
-    #[arg(long, value_name = "A..B", value_parser = seed_range)]
+    #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
     seeds: Option<SeedRange>,
     #[command(flatten)]
     behaviour: BehaviourArgument,
@@ -30,7 +30,7 @@ pub struct Arguments {
     #[arg(long, value_name = "DEFECT,…", value_delimiter = ',', value_parser = defect_named)]
     broken: Vec<Defect>,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
 }
 
 /// Breaks the model in each way, and says who notices.

@@ -5,20 +5,20 @@ use rebound_batch::mutate::{Mutated, Outcome, Tried};
 use rebound_sim::valkey::Defect;
 
 use crate::output::{Output, Style};
-use crate::render::text::format::{count, labelled, wrapped};
+use crate::render::text::format::{count, labelled, wrap};
 
 /// All that is to be said of one scenario, or who notices what of several.
 pub fn text(out: &Output, report: &MutateReport) -> String {
-    let (sound, others): (Vec<&Mutated>, Vec<&Mutated>) =
+    let (passing, others): (Vec<&Mutated>, Vec<&Mutated>) =
         (report.scenarios.iter()).partition(|scenario| scenario.unexpected.is_none());
     let mut text: String = others
         .iter()
         .map(|scenario| unexpected(out, scenario, &report.seeds))
         .collect();
-    match (&sound[..], report.scenarios.len()) {
+    match (&passing[..], report.scenarios.len()) {
         ([], _) => {}
-        ([one], 1) => text.push_str(&alone(out, one, &report.seeds)),
-        (all, _) => text.push_str(&together(out, all, &report.seeds)),
+        ([one], 1) => text.push_str(&single_scenario(out, one, &report.seeds)),
+        (all, _) => text.push_str(&many_scenarios(out, all, &report.seeds)),
     }
     text
 }
@@ -32,12 +32,12 @@ fn unexpected(out: &Output, scenario: &Mutated, seeds: &str) -> String {
         scenario.scenario,
         scenario.behaviour,
         out.paint(Style::Bad, "fails its expectations without any defect"),
-        wrapped(&format!("expected {}", words(expected)), "  "),
-        wrapped(&format!("found {}", words(found)), "  ")
+        wrap(&format!("expected {}", words(expected)), "  "),
+        wrap(&format!("found {}", words(found)), "  ")
     )
 }
 
-fn alone(out: &Output, scenario: &Mutated, seeds: &str) -> String {
+fn single_scenario(out: &Output, scenario: &Mutated, seeds: &str) -> String {
     let number = |outcome| scenario.with(outcome).count();
     let mut text = format!(
         "{} under {}, seeds {seeds}: {} detected, {} survived, {} not reached\n",
@@ -53,49 +53,49 @@ fn alone(out: &Output, scenario: &Mutated, seeds: &str) -> String {
     if scenario.expected.is_none() {
         let how = "The scenario has no expectations, so any finding that only the mutant has counts as \
              a detection.";
-        text.push_str(&wrapped(how, "  "));
+        text.push_str(&wrap(how, "  "));
     }
-    let noticed = |tried: &Tried| {
+    let detected = |tried: &Tried| {
         let by = tried.by.as_deref().unwrap_or_default();
         let seed = tried.seed.as_deref().unwrap_or_default();
         entry(&tried.defect, &format!("{by}, seed {seed}"))
     };
-    let noticed: String = scenario.with(Outcome::Noticed).map(noticed).collect();
-    text.push_str(&part(out, "Detected by", &noticed));
+    let detected: String = scenario.with(Outcome::Noticed).map(detected).collect();
+    text.push_str(&section(out, "Detected by", &detected));
     let names = |outcome| -> Vec<&str> {
         let with = scenario.with(outcome);
         with.map(|tried| tried.defect.as_str()).collect()
     };
-    text.push_str(&not_noticed(
+    text.push_str(&undetected(
         out,
         &names(Outcome::Unseen),
         &names(Outcome::NotReached),
     ));
-    let like_that = list(&names(Outcome::NotBroken));
-    text + &part(
+    let not_applicable = list(&names(Outcome::NotBroken));
+    text + &section(
         out,
         "Not applicable: this version already behaves that way",
-        &like_that,
+        &not_applicable,
     )
 }
 
 /// The defects that pass, with what they are where something could notice them.
-fn not_noticed(out: &Output, unseen: &[&str], not_reached: &[&str]) -> String {
+fn undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
     let what = |name: &&str| entry(name, Defect::named(name).map_or("", Defect::what));
-    let unseen: String = unseen.iter().map(what).collect();
-    part(
+    let survived: String = survived.iter().map(what).collect();
+    section(
         out,
         "Survived: the runs differ, but every expectation holds",
-        &unseen,
-    ) + &part(
+        &survived,
+    ) + &section(
         out,
         "Not reached: no run exercises the rule",
         &list(not_reached),
     )
 }
 
-fn together(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
-    let (mut noticed, mut unseen, mut not_reached) = (String::new(), Vec::new(), Vec::new());
+fn many_scenarios(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
+    let (mut detected, mut survived, mut not_reached) = (String::new(), Vec::new(), Vec::new());
     let (mut tried, mut number) = (0, 0);
     for defect in Defect::ALL.map(Defect::name) {
         let with = |outcome: Outcome| {
@@ -107,9 +107,9 @@ fn together(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
         let by = with(Outcome::Noticed).count() as u64;
         if let Some(first) = with(Outcome::Noticed).next() {
             number += 1;
-            noticed += &entry(defect, &format!("{by}, {}", first.scenario));
+            detected += &entry(defect, &format!("{by}, {}", first.scenario));
         } else if with(Outcome::Unseen).next().is_some() {
-            unseen.push(defect);
+            survived.push(defect);
         } else if with(Outcome::NotReached).next().is_some() {
             not_reached.push(defect);
         } else {
@@ -122,18 +122,20 @@ fn together(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
         count(scenarios.len() as u64, "scenario"),
         count(tried, "defect")
     );
-    let blind = scenarios.iter().filter(|scenario| !scenario.can_fail());
-    let blind: Vec<&str> = blind.map(|scenario| scenario.scenario.as_str()).collect();
+    let insensitive = scenarios.iter().filter(|scenario| !scenario.can_fail());
+    let insensitive: Vec<&str> = insensitive
+        .map(|scenario| scenario.scenario.as_str())
+        .collect();
     if !out.quiet() {
         let heading = "Detected: the number of scenarios, and the first one";
-        text.push_str(&part(out, heading, &noticed));
-        text.push_str(&not_noticed(out, &unseen, &not_reached));
+        text.push_str(&section(out, heading, &detected));
+        text.push_str(&undetected(out, &survived, &not_reached));
     }
-    text + &part(out, "These scenarios detect nothing", &list(&blind))
+    text + &section(out, "These scenarios detect nothing", &list(&insensitive))
 }
 
 /// A heading and what is below it; nothing if that is empty.
-fn part(out: &Output, heading: &str, lines: &str) -> String {
+fn section(out: &Output, heading: &str, lines: &str) -> String {
     if lines.is_empty() {
         String::new()
     } else {
@@ -149,6 +151,6 @@ fn entry(defect: &str, words: &str) -> String {
 fn list(names: &[&str]) -> String {
     match names {
         [] => String::new(),
-        names => wrapped(&names.join(", "), "  "),
+        names => wrap(&names.join(", "), "  "),
     }
 }

@@ -8,7 +8,7 @@ use crate::output::{Output, Style};
 use crate::render::text::format::hanging;
 
 /// The column of times, empty.
-const TIME: &str = "            ";
+const BLANK_TIME: &str = "            ";
 /// What lies between columns.
 const GAP: usize = 2;
 
@@ -24,14 +24,17 @@ pub(super) fn append_text(out: &Output, line: &StoryLine, width: usize, text: &m
     let spaces = |count| std::iter::repeat_n(' ', count);
     let start = text.len();
     Time(line.at_ns).append_to(text);
-    text.insert_str(start, TIME.get(text.len() - start..).unwrap_or_default());
+    text.insert_str(
+        start,
+        BLANK_TIME.get(text.len() - start..).unwrap_or_default(),
+    );
     text.extend(spaces(GAP));
     let name = line.who.chars().count();
     let padding = width.saturating_sub(name) + GAP;
     let indent = text.len() - start + name + padding;
     text.push_str(&line.who);
     text.extend(spaces(padding));
-    for (row, words) in hanging(&line.words, indent).lines().enumerate() {
+    for (row, words) in wrap_hanging(&line.words, indent).lines().enumerate() {
         if row > 0 {
             text.push('\n');
             text.extend(spaces(indent));

@@ -15,19 +15,19 @@ use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::{Filter, Run, Story, StoryKind, StoryLine};
 
-use crate::arguments::{SeededRun, WindowArguments};
+use crate::arguments::{SeededRunArguments, WindowArguments};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure};
 use crate::output::{Format, Output};
 use crate::render::diagram::{self, Drawing, FirstTroubled};
-use crate::render::text::format::{count, wrapped};
+use crate::render::text::format::{count, wrap};
 
 /// Arguments of `rebound replay`.
 #[derive(Args)]
 #[command(group = ArgGroup::new("extent").args(["story", "all"]))]
 pub struct Arguments {
     #[command(flatten)]
-    run: SeededRun,
+    run: SeededRunArguments,
     /// Follow this client, such as app/3; can be repeated [default: the first flagged client]
     #[arg(long, value_name = "CLIENT")]
     client: Vec<String>,
@@ -249,7 +249,7 @@ fn closing_words(out: &Output, report: &RunReport, told: u64, cut: u64) -> Strin
     if cut > 0 {
         text.push_str(&format!("; {cut} more lines were cut off by --limit"));
     }
-    format!("\n{}", wrapped(&text, ""))
+    format!("\n{}", wrap(&text, ""))
 }
 
 type Marks = std::vec::IntoIter<StoryLine>;

@@ -26,11 +26,11 @@ pub fn show(
     filter: &Filter,
     out: &mut Output,
 ) -> Result<(), Failure> {
-    let mut folding = Folding {
+    let mut sink = StateSink {
         run: Run::new(&case.plan, case.behaviour),
         until: filter.until,
     };
-    let again = out.with_spinner(&case.title(), || case.run(&mut folding))?;
+    let again = out.with_spinner(&case.title(), || case.run(&mut sink))?;
     if again != *report {
         let (first, again) = (&report.trace_hash, &again.trace_hash);
         return Err(Failure::nondeterminism(mismatch(case.seed, first, again)));
@@ -44,7 +44,7 @@ pub fn show(
         chosen.dedup();
         chosen
     };
-    let mut state = folding.run.report(case.seed, clients.into_iter());
+    let mut state = sink.run.report(case.seed, clients.into_iter());
     if let Some(nodes) = &filter.nodes {
         let names: Vec<_> = nodes.iter().map(|node| case.names().node(*node)).collect();
         state.nodes.retain(|node| names.contains(&&*node.node));
@@ -57,12 +57,12 @@ pub fn show(
 }
 
 /// Follows a run up to an instant.
-struct Folding {
+struct StateSink {
     run: Run,
     until: Time,
 }
 
-impl Sink for Folding {
+impl Sink for StateSink {
     fn record(&mut self, record: &Record) {
         if record.at < self.until {
             self.run.observe(record);
@@ -90,7 +90,7 @@ fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> Str
             named.filter_map(|f| f.client.as_deref()).collect()
         }
     };
-    let (told, others): (Vec<_>, Vec<_>) = state
+    let (listed, others): (Vec<_>, Vec<_>) = state
         .clients
         .iter()
         .partition(|client| !all || flagged.contains(&*client.client));
@@ -102,12 +102,12 @@ fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> Str
         };
         table.push([&*node.node, &state]);
     }
-    for client in &told {
+    for client in &listed {
         table.push([&*client.client, &describe_client(client)]);
     }
     text += &table.render();
     if !others.is_empty() {
-        text.push_str(&counted(&others, told.is_empty()));
+        text.push_str(&summarize_clients(&others, listed.is_empty()));
     }
     text
 }
@@ -134,25 +134,25 @@ fn describe_client(client: &ClientState) -> String {
 }
 
 /// Clients that are not listed one by one.
-fn counted(others: &[&ClientState], alone: bool) -> String {
-    let mut indices: BTreeMap<String, u64> = BTreeMap::new();
-    let (mut nowhere, mut open) = (0, 0);
+fn summarize_clients(others: &[&ClientState], none_listed: bool) -> String {
+    let mut by_nodes: BTreeMap<String, u64> = BTreeMap::new();
+    let (mut disconnected, mut open) = (0, 0);
     for client in others {
         open += client.open.len() as u64;
         match client.connected_to.as_slice() {
-            [] => nowhere += 1,
-            nodes => *indices.entry(nodes.join(" and ")).or_default() += 1,
+            [] => disconnected += 1,
+            nodes => *by_nodes.entry(nodes.join(" and ")).or_default() += 1,
         }
     }
-    let mut parts: Vec<String> = indices
+    let mut parts: Vec<String> = by_nodes
         .into_iter()
         .map(|(nodes, n)| format!("{} connected to {nodes}", grouped(n)))
         .collect();
-    if nowhere > 0 {
-        parts.push(format!("{} not connected", grouped(nowhere)));
+    if disconnected > 0 {
+        parts.push(format!("{} not connected", grouped(disconnected)));
     }
     let others = others.len() as u64;
-    let who = if alone {
+    let who = if none_listed {
         count(others, "client")
     } else {
         count(others, "other client")

@@ -4,10 +4,10 @@
 use crate::render::report::Document;
 
 /// The longest name, in characters, without its ending.
-const LONGEST: usize = 120;
+const MAX_CHARS: usize = 120;
 
 /// A file's name without its ending.
-pub fn of(document: &Document) -> String {
+pub fn default_stem(document: &Document) -> String {
     let name = match document {
         Document::Run(run) => {
             let run = &run.report;
@@ -35,22 +35,22 @@ pub fn of(document: &Document) -> String {
         }
         Document::Check(_) => "check".to_owned(),
     };
-    plain(&name)
+    sanitize(&name)
 }
 
 /// A name that is one file's in one folder everywhere, whatever a report calls its scenario.
-fn plain(name: &str) -> String {
-    let plain: String = name
+fn sanitize(name: &str) -> String {
+    let sanitize: String = name
         .chars()
-        .take(LONGEST)
+        .take(MAX_CHARS)
         .map(|c| match c {
             c if c.is_ascii_alphanumeric() || "._+-".contains(c) => c,
             _ => '-',
         })
         .collect();
-    match plain.trim_start_matches(['.', '-']) {
+    match sanitize.trim_start_matches(['.', '-']) {
         "" => "report".to_owned(),
-        plain => plain.to_owned(),
+        sanitize => sanitize.to_owned(),
     }
 }
 
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_name_leads_elsewhere() {
+    fn a_name_cannot_escape_the_folder() {
         for (name, expected) in [
             (
                 "handover-slow-8.0.1+epoch-seed-1",
@@ -69,8 +69,8 @@ mod tests {
             ("größe/1", "gr--e-1"),
             ("..", "report"),
         ] {
-            assert_eq!(plain(name), expected);
+            assert_eq!(sanitize(name), expected);
         }
-        assert_eq!(plain(&"x".repeat(5_000)).len(), LONGEST);
+        assert_eq!(sanitize(&"x".repeat(5_000)).len(), MAX_CHARS);
     }
 }

@@ -9,29 +9,29 @@ use rebound_sim::scenario::shell_path;
 
 use super::Arguments;
 use crate::exit::Failure;
-use crate::render::report::about::{About, title};
-use crate::render::report::index::{KIND, Listed, page};
+use crate::render::report::index::{IndexEntry, KIND, page};
+use crate::render::report::metadata::{PageMetadata, title};
 
 /// What the list is called, so that a browser or a server finds it.
-const FILE: &str = "index.html";
+const INDEX_FILE: &str = "index.html";
 
 /// What a page says about itself is at its beginning.
-const HEAD: u64 = 64 << 10;
+const HEAD_BYTES: u64 = 64 << 10;
 
 /// The list of the pages in a folder, and where it is to be written; nothing if the folder has none,
 /// and its scenarios are to be checked.
 ///
 /// # Errors
 /// If the folder has both, or the arguments do not go with a list.
-pub fn of(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, String)>, Failure> {
+pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, String)>, Failure> {
     let shown = folder.display();
     let failed = |error| Failure::usage(format!("cannot read folder {shown}: {error}"));
     let mut pages = Vec::new();
     let (mut scenario, mut report) = (None, None);
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
-        match path.extension().and_then(|ending| ending.to_str()) {
-            Some("html") => pages.extend(listed(&path)),
+        match path.extension().and_then(|extension| extension.to_str()) {
+            Some("html") => pages.extend(read_entry(&path)),
             Some("json") if path == regression_file(folder) => {}
             Some("json") if is_report(&path) => report = report.max(Some(path)),
             Some("json") => scenario = scenario.max(Some(path)),
@@ -55,23 +55,23 @@ pub fn of(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, Strin
             scenario.display()
         )));
     }
-    let option = arguments.about_runs().or(arguments.about_diagrams());
+    let option = arguments.run_option().or(arguments.diagram_option());
     if let Some(option) = option {
         return Err(Failure::usage(format!(
             "{option} applies to a scenario, but {shown} is a folder of pages, which are listed: leave it \
              out, or name the scenario"
         )));
     }
-    let path = place(arguments.out.as_deref(), folder)?;
+    let path = index_path(arguments.out.as_deref(), folder)?;
     pages.sort_by(|a, b| (&a.title, &a.file).cmp(&(&b.title, &b.file)));
     Ok(Some((path, page(&pages))))
 }
 
 /// The list is beside the pages, to which its links lead, and replaces nothing but a list.
-fn place(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
+fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
     let Some(out) = out else {
-        let path = folder.join(FILE);
-        return if path.exists() && !is_list(&path) {
+        let path = folder.join(INDEX_FILE);
+        return if path.exists() && !is_index(&path) {
             Err(Failure::usage(format!(
                 "{} is there already, and is not a report index: --out names another file in that \
                  folder",
@@ -81,8 +81,8 @@ fn place(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
             Ok(path)
         };
     };
-    let own = out.parent().filter(|own| !own.as_os_str().is_empty());
-    if files::are_same(own.unwrap_or(Path::new(".")), folder) {
+    let parent = out.parent().filter(|parent| !parent.as_os_str().is_empty());
+    if files::are_same(parent.unwrap_or(Path::new(".")), folder) {
         Ok(out.to_owned())
     } else {
         Err(Failure::usage(format!(
@@ -94,36 +94,39 @@ fn place(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
 }
 
 /// A page, unless it is a list itself or somebody else's.
-fn listed(path: &Path) -> Option<Listed> {
-    let head = head(path);
-    let about = About::read(&head);
-    if about.as_ref().is_some_and(|about| about.kind == KIND) {
+fn read_entry(path: &Path) -> Option<IndexEntry> {
+    let head = read_head(path);
+    let metadata = PageMetadata::read(&head);
+    if metadata
+        .as_ref()
+        .is_some_and(|metadata| metadata.kind == KIND)
+    {
         return None;
     }
-    Some(Listed {
+    Some(IndexEntry {
         file: path.file_name()?.to_str()?.to_owned(),
         title: title(&head)?,
-        about,
+        metadata,
     })
 }
 
-fn is_list(path: &Path) -> bool {
-    About::read(&head(path)).is_some_and(|about| about.kind == KIND)
+fn is_index(path: &Path) -> bool {
+    PageMetadata::read(&read_head(path)).is_some_and(|metadata| metadata.kind == KIND)
 }
 
 /// Whether JSON begins as everything does that Rebound writes.
 fn is_report(path: &Path) -> bool {
-    let head = head(path);
-    let words = head.trim_start_matches('\u{feff}').trim_start();
-    let fields = words.strip_prefix('{').map(str::trim_start);
+    let head = read_head(path);
+    let json = head.trim_start_matches('\u{feff}').trim_start();
+    let fields = json.strip_prefix('{').map(str::trim_start);
     fields.is_some_and(|fields| fields.starts_with("\"schema\""))
 }
 
 /// The beginning of a file; nothing of one that cannot be read.
-fn head(path: &Path) -> String {
+fn read_head(path: &Path) -> String {
     let mut bytes = Vec::new();
     let file = std::fs::File::open(path);
-    let read = file.and_then(|file| file.take(HEAD).read_to_end(&mut bytes));
+    let read = file.and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut bytes));
     match read {
         Ok(_) => String::from_utf8_lossy(&bytes).into_owned(),
         Err(_) => String::new(),

@@ -15,9 +15,11 @@ use rebound_sim::results::Same;
 use rebound_sim::scenario::plain;
 use serde::Serialize;
 
-use crate::arguments::baseline::of_document;
-use crate::arguments::input::{Found, find};
-use crate::arguments::{Jobs, SeedRange, Source, TargetArguments, WindowArguments, seed_range};
+use crate::arguments::baseline::findings_of;
+use crate::arguments::input::{ReportInput, read_input};
+use crate::arguments::{
+    JobsArgument, ScenarioSource, SeedRange, TargetArguments, WindowArguments, parse_seed_range,
+};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, sanitize};
 use crate::render::report::index::KIND;
@@ -46,7 +48,7 @@ pub struct Arguments {
     #[arg(
         long,
         value_name = "A..B",
-        value_parser = seed_range,
+        value_parser = parse_seed_range,
         conflicts_with_all = ["seed", "from", "until"]
     )]
     seeds: Option<SeedRange>,
@@ -71,26 +73,26 @@ pub struct Arguments {
     #[arg(long, conflicts_with_all = ["seeds", "behaviours"])]
     cause: bool,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
 }
 
 /// Where pages go if nothing else is said.
-const FOLDER: &str = "reports/out";
+const DEFAULT_FOLDER: &str = "reports/out";
 
 /// The answer of `rebound report --format json`.
 #[derive(Serialize)]
-struct Written<'a> {
+struct WrittenReport<'a> {
     schema: &'a str,
     kind: &'a str,
     path: String,
     /// What has become of findings since earlier reports, if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    findings: Vec<Told<'a>>,
+    findings: Vec<FindingEntry<'a>>,
 }
 
 /// What has become of a finding.
 #[derive(Serialize)]
-struct Told<'a> {
+struct FindingEntry<'a> {
     course: &'a str,
     #[serde(flatten)]
     same: &'a Same,
@@ -99,14 +101,14 @@ struct Told<'a> {
     first_seed: &'a str,
 }
 
-impl<'a> From<&'a Followed> for Told<'a> {
-    fn from(one: &'a Followed) -> Told<'a> {
-        Told {
-            course: one.course.name(),
-            same: &one.same,
-            runs: one.seen.runs,
-            of: one.seen.of,
-            first_seed: &one.seen.seed,
+impl<'a> From<&'a Followed> for FindingEntry<'a> {
+    fn from(entry: &'a Followed) -> FindingEntry<'a> {
+        FindingEntry {
+            course: entry.course.name(),
+            same: &entry.same,
+            runs: entry.seen.runs,
+            of: entry.seen.of,
+            first_seed: &entry.seen.seed,
         }
     }
 }
@@ -120,54 +122,55 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     }
     if let [folder] = &arguments.inputs[..]
         && folder.is_dir()
-        && let Some((path, page)) = index::of(arguments, folder)?
+        && let Some((path, page)) = index::build(arguments, folder)?
     {
         files::write(&path, page.as_bytes())?;
-        return tell(arguments, KIND, &path, "", &[], out);
+        return announce(arguments, KIND, &path, "", &[], out);
     }
     if let Some(path) = &arguments.out {
         files::probe(path)?;
     }
-    let (document, followed) = read(arguments, out)?;
+    let (document, statuses) = read(arguments, out)?;
     let path = match &arguments.out {
         Some(path) => path.clone(),
         None => {
-            let folder = Path::new(FOLDER);
-            std::fs::create_dir_all(folder)
-                .map_err(|error| Failure::usage(format!("cannot make folder {FOLDER}: {error}")))?;
-            folder.join(format!("{}.html", file_name::of(&document)))
+            let folder = Path::new(DEFAULT_FOLDER);
+            std::fs::create_dir_all(folder).map_err(|error| {
+                Failure::usage(format!("cannot make folder {DEFAULT_FOLDER}: {error}"))
+            })?;
+            folder.join(format!("{}.html", file_name::default_stem(&document)))
         }
     };
-    files::write(&path, page(&document, &followed).as_bytes())?;
-    let without = document.not_drawn().map_or(String::new(), |why| {
+    files::write(&path, page(&document, &statuses).as_bytes())?;
+    let remark = document.no_diagram_reason().map_or(String::new(), |why| {
         format!(", without a diagram: {}", sanitize::message(why))
     });
     let kind = document.kind().name();
-    tell(arguments, kind, &path, &without, &followed, out)
+    announce(arguments, kind, &path, &remark, &statuses, out)
 }
 
 /// Says where the page is, and opens it if that is wanted.
-fn tell(
+fn announce(
     arguments: &Arguments,
     kind: &str,
     path: &Path,
-    without: &str,
-    followed: &[Followed],
+    remark: &str,
+    statuses: &[Followed],
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let shown = path.display().to_string();
     if out.json_wanted() {
-        out.json(&Written {
+        out.json(&WrittenReport {
             schema: "rebound.report/1",
             kind,
             path: shown,
-            findings: followed.iter().map(Told::from).collect(),
+            findings: statuses.iter().map(FindingEntry::from).collect(),
         })?;
     } else if out.quiet() {
         out.text(&format!("{shown}\n"))?;
     } else {
-        let since = baseline::text(followed);
-        out.text(&format!("wrote {}{without}\n{since}", plain(&shown)))?;
+        let since = baseline::text(statuses);
+        out.text(&format!("wrote {}{remark}\n{since}", plain(&shown)))?;
     }
     if arguments.open {
         out.flush()?;
@@ -178,20 +181,20 @@ fn tell(
 
 impl Arguments {
     /// The first option that says how a scenario is to be run.
-    fn about_runs(&self) -> Option<&'static str> {
+    fn run_option(&self) -> Option<&'static str> {
         let options = [
             ("--seed", self.seed.is_some()),
             ("--seeds", self.seeds.is_some()),
             ("--behaviour", self.behaviour.behaviour.is_some()),
             ("--behaviours", self.behaviours.is_some()),
-            ("--jobs", self.jobs.given()),
+            ("--jobs", self.jobs.is_given()),
         ];
         let given = options.into_iter().find(|(_, given)| *given);
         given.map(|(option, _)| option)
     }
 
     /// The first option that says how a run is to be drawn.
-    fn about_diagrams(&self) -> Option<&'static str> {
+    fn diagram_option(&self) -> Option<&'static str> {
         let options = [
             ("--scenario", self.scenario.is_some()),
             ("--from", self.window.from.is_some()),
@@ -211,39 +214,41 @@ fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<Followed>)
         let path = if path == Path::new("-") || path.is_dir() {
             path.clone()
         } else {
-            match Source::resolve(path)? {
-                Source::File(file) => file,
-                Source::BuiltIn(_) => {
+            match ScenarioSource::resolve(path)? {
+                ScenarioSource::File(file) => file,
+                ScenarioSource::BuiltIn(_) => {
                     scenarios.push(path.clone());
                     continue;
                 }
             }
         };
-        match find(&path)? {
-            Found::Scenario => scenarios.push(path),
-            Found::Folder => return Ok((simulate::check(arguments, &path, out)?, Vec::new())),
-            Found::Document(document) => documents.push((path, document)),
+        match read_input(&path)? {
+            ReportInput::Scenario => scenarios.push(path),
+            ReportInput::Folder => {
+                return Ok((simulate::check(arguments, &path, out)?, Vec::new()));
+            }
+            ReportInput::Document(document) => documents.push((path, document)),
         }
     }
     let Some((path, last)) = documents.pop() else {
         return Ok((simulate::run(arguments, scenarios, out)?, Vec::new()));
     };
-    alone(arguments, &path, &scenarios)?;
-    let followed = if documents.is_empty() {
+    reject_run_options(arguments, &path, &scenarios)?;
+    let statuses = if documents.is_empty() {
         Vec::new()
     } else {
-        let now = of_document(&last, &path)?;
+        let now = findings_of(&last, &path)?;
         let earlier = documents.iter();
-        let earlier = earlier.map(|(path, one)| of_document(one, path));
+        let earlier = earlier.map(|(path, entry)| findings_of(entry, path));
         let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
         are_of(&earlier, now.scenario())?;
         follow(&earlier, &now)
     };
-    Ok((drawn(arguments, &path, last, out)?, followed))
+    Ok((add_diagram(arguments, &path, last, out)?, statuses))
 }
 
 /// A run's report with the run's picture, if it can be made; anything else as it is.
-fn drawn(
+fn add_diagram(
     arguments: &Arguments,
     path: &Path,
     document: Document,
@@ -256,11 +261,11 @@ fn drawn(
             let named = arguments.scenario.as_deref();
             let title = format!("{}, seed {}", run.report.scenario, run.report.seed);
             let drawn =
-                out.with_spinner(&title, || redraw::again(run.report, path, named, window))?;
+                out.with_spinner(&title, || redraw::redraw(run.report, path, named, window))?;
             Ok(Document::Run(Box::new(drawn)))
         }
         Document::Beside(_) | Document::Sweep(_) | Document::Compare(_) | Document::Check(_) => {
-            match arguments.about_diagrams() {
+            match arguments.diagram_option() {
                 Some(option) => Err(Failure::usage(format!(
                     "{option} applies to the diagram of a run, but {} is a report of `rebound {}`",
                     path.display(),
@@ -273,14 +278,18 @@ fn drawn(
 }
 
 /// A finished report cannot be run differently, and is a page of its own.
-fn alone(arguments: &Arguments, path: &Path, scenarios: &[PathBuf]) -> Result<(), Failure> {
+fn reject_run_options(
+    arguments: &Arguments,
+    path: &Path,
+    scenarios: &[PathBuf],
+) -> Result<(), Failure> {
     let shown = path.display();
     if !scenarios.is_empty() {
         return Err(Failure::usage(format!(
             "{shown} is a report: expected only reports, or only scenario files"
         )));
     }
-    match arguments.about_runs() {
+    match arguments.run_option() {
         Some(option) => Err(Failure::usage(format!(
             "{option} says how to run a scenario, but {shown} is the report of a finished run: \
              leave it out, or name the scenario"

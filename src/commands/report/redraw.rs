@@ -17,7 +17,7 @@ use crate::render::report::run::{Drawn, draw};
 ///
 /// # Errors
 /// If a scenario is named and is another one, or the model panics.
-pub fn again(
+pub fn redraw(
     report: RunReport,
     source: &Path,
     named: Option<&Path>,
@@ -104,7 +104,10 @@ fn candidates(name: &str, source: &Path) -> Vec<PathBuf> {
         return Vec::new();
     }
     let file = format!("{name}.json");
-    let beside = source.parent().map(|folder| folder.join(&file));
-    let shipped = Some(Path::new("scenarios").join(&file));
-    [beside, shipped].into_iter().flatten().collect()
+    let next_to_report = source.parent().map(|folder| folder.join(&file));
+    let in_scenarios = Some(Path::new("scenarios").join(&file));
+    [next_to_report, in_scenarios]
+        .into_iter()
+        .flatten()
+        .collect()
 }

@@ -8,7 +8,7 @@ use rebound_batch::{CheckOptions, CompareOptions, Seeds, SweepOptions};
 use rebound_sim::results::Verdict;
 
 use super::Arguments;
-use crate::arguments::{OneRun, SeedRange, load};
+use crate::arguments::{RunArguments, SeedRange, load};
 use crate::commands::{cause, compare};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -39,17 +39,17 @@ pub fn run(
             ));
         };
         return match &arguments.behaviours {
-            None => one(arguments, scenario.clone(), out),
-            Some(names) => beside(arguments, scenario, names, out),
+            None => run_document(arguments, scenario.clone(), out),
+            Some(names) => side_by_side_document(arguments, scenario, names, out),
         };
     };
     match (&scenarios[..], &arguments.behaviours) {
-        ([scenario], None) => swept(arguments, scenario, seeds, out),
-        (_, _) => compared(arguments, &scenarios, seeds, out),
+        ([scenario], None) => sweep_document(arguments, scenario, seeds, out),
+        (_, _) => comparison_document(arguments, &scenarios, seeds, out),
     }
 }
 
-fn swept(
+fn sweep_document(
     arguments: &Arguments,
     scenario: &Path,
     seeds: Seeds,
@@ -66,7 +66,7 @@ fn swept(
     Ok(Document::Sweep(Box::new(swept.report)))
 }
 
-fn compared(
+fn comparison_document(
     arguments: &Arguments,
     scenarios: &[PathBuf],
     seeds: Seeds,
@@ -76,7 +76,7 @@ fn compared(
         (Some(names), _) => compare::behaviours(names)?,
         (None, Some(name)) => compare::behaviours(&[name.to_owned()])?,
         (None, None) => {
-            let names = compare::COMPARED.split(',').map(str::to_owned);
+            let names = compare::DEFAULT_BEHAVIOURS.split(',').map(str::to_owned);
             compare::behaviours(&names.collect::<Vec<_>>())?
         }
     };
@@ -152,7 +152,7 @@ pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Docum
 }
 
 /// The same run under several behaviours.
-fn beside(
+fn side_by_side_document(
     arguments: &Arguments,
     scenario: &Path,
     names: &[String],
@@ -166,8 +166,8 @@ fn beside(
             names.join(",")
         )));
     }
-    let part = arguments.window.window()?;
-    let seed = arguments.seed.unwrap_or(OneRun::SEED);
+    let window = arguments.window.window()?;
+    let seed = arguments.seed.unwrap_or(RunArguments::DEFAULT_SEED);
     let (plan, _) = load(scenario, None)?;
     let cases = behaviours.into_iter().map(|behaviour| Case {
         plan: plan.clone(),
@@ -177,20 +177,24 @@ fn beside(
     });
     let cases: Vec<Case> = cases.collect();
     out.with_spinner(&cases[0].title(), || {
-        Ok(Document::Beside(Box::new(Beside::new(&cases, part)?)))
+        Ok(Document::Beside(Box::new(Beside::new(&cases, window)?)))
     })
 }
 
 /// One run; what is flagged must reproduce before it is published.
-fn one(arguments: &Arguments, scenario: PathBuf, out: &Output) -> Result<Document, Failure> {
-    let run = OneRun {
+fn run_document(
+    arguments: &Arguments,
+    scenario: PathBuf,
+    out: &Output,
+) -> Result<Document, Failure> {
+    let run = RunArguments {
         scenario,
         behaviour: arguments.behaviour.clone(),
         schedule: None,
         stop_at: None,
     };
     let case = run.case(arguments.seed)?;
-    let part = arguments.window.window()?;
+    let window = arguments.window.window()?;
     let cause = if arguments.cause {
         Some(cause::of(&case, out)?)
     } else {
@@ -199,7 +203,7 @@ fn one(arguments: &Arguments, scenario: PathBuf, out: &Output) -> Result<Documen
     out.with_spinner(&case.title(), || {
         let drawn = Drawn {
             cause,
-            ..draw(&case, part)?
+            ..draw(&case, window)?
         };
         if drawn.report.verdict == Verdict::Flagged {
             case.reproduce(&drawn.report)?;

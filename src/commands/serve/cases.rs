@@ -5,32 +5,32 @@ use std::sync::Arc;
 use rebound_batch::verify;
 use rebound_sim::results::{CheckId, RunReport};
 
-use crate::render::ci::{Case, Checked, Ending, Place, Shown, Subject};
+use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Place, Shown};
 use crate::render::text::format::{Figures, count, judged_checks};
 
 /// Adds the session.
-pub fn add(checked: &mut Checked, run: &verify::Case, report: &RunReport) {
+pub fn add(ci_report: &mut CiReport, run: &verify::Case, report: &RunReport) {
     let verdict = report.verdict.name();
-    checked.heading = format!(
+    ci_report.heading = format!(
         "{} under {}, with real clients: {verdict}",
         report.scenario, report.behaviour
     );
-    checked.figures = Figures::of_run(report).named();
+    ci_report.figures = Figures::of_run(report).named();
     let place = Place::of(&run.plan.path);
-    let base = Case::pending(
-        Subject::Verdict,
+    let base = CiCase::pending(
+        CaseSubject::Verdict,
         place,
         &report.behaviour,
         format!("seed {}", run.seed),
     );
-    let mut push = |case: Case, checks: &[CheckId]| {
-        let shown_by = (case.ending != Ending::Passed).then(|| Shown {
+    let mut push = |case: CiCase, checks: &[CheckId]| {
+        let reproducer = (case.status != CaseStatus::Passed).then(|| Shown {
             seed: run.seed,
             plan: Arc::clone(&run.plan),
             behaviour: run.behaviour,
             checks: checks.to_vec(),
         });
-        checked.cases.push(Case { shown_by, ..case });
+        ci_report.cases.push(CiCase { reproducer, ..case });
     };
     let checks = judged_checks(report.real_servers.as_ref());
     for check in checks.filter(|check| run.plan.checks.enabled(*check)) {
@@ -38,8 +38,8 @@ pub fn add(checked: &mut Checked, run: &verify::Case, report: &RunReport) {
         let found = findings.map(|total| count(*total, "finding"));
         push(base.for_check(check, found), &[check]);
     }
-    let overall = Case {
-        ending: report.verdict.into(),
+    let overall = CiCase {
+        status: report.verdict.into(),
         expected: "clean".to_owned(),
         found: verdict.to_owned(),
         ..base

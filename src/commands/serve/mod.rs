@@ -23,12 +23,12 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag;
 
 use self::program::Program;
-use crate::arguments::ci::Formats;
-use crate::arguments::{OneRun, TargetArguments, load, session};
+use crate::arguments::ci::CiArguments;
+use crate::arguments::{RunArguments, TargetArguments, load, session};
 use crate::commands::replay;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::ci::Checked;
+use crate::render::ci::CiReport;
 use crate::render::report;
 use crate::render::text::format::counts;
 
@@ -48,7 +48,7 @@ pub struct Arguments {
     #[command(flatten)]
     behaviour: TargetArguments,
     /// Determines the scenario's delays, losses and faults
-    #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = OneRun::SEED)]
+    #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = RunArguments::DEFAULT_SEED)]
     seed: u64,
     /// The first port to listen on [default: any free ports]
     #[arg(long, value_parser = value_parser!(u16).range(1..))]
@@ -67,7 +67,7 @@ pub struct Arguments {
     record: Option<PathBuf>,
     /// The formats for build servers.
     #[command(flatten)]
-    formats: Formats,
+    formats: CiArguments,
 }
 
 fn pace(text: &str) -> Result<f64, &'static str> {
@@ -100,31 +100,37 @@ const NO_FILE: &str = "FILE_OF_RECORD";
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let record = arguments.record.as_deref().map(|path| ("--record", path));
     arguments.formats.probe_with(record)?;
-    let mut checked = Checked::new("rebound serve", &arguments.scenario);
-    let ended = serve(arguments, out).and_then(|(served, trouble)| {
-        match (judge(arguments, served, &mut checked, out), trouble) {
+    let mut ci_report = CiReport::new("rebound serve", &arguments.scenario);
+    let outcome = serve(arguments, out).and_then(|(served, program_failure)| {
+        match (
+            report_session(arguments, served, &mut ci_report, out),
+            program_failure,
+        ) {
             (judged, None) => judged,
-            (Ok(exit @ Exit::Flagged), Some(trouble)) => Err(Failure { exit, ..trouble }),
-            (Ok(_), Some(trouble)) => Err(trouble),
-            (Err(failure), Some(trouble)) => Err(Failure {
-                message: format!("{}; {}", failure.message, trouble.message),
+            (Ok(exit @ Exit::Flagged), Some(program_failure)) => Err(Failure {
+                exit,
+                ..program_failure
+            }),
+            (Ok(_), Some(program_failure)) => Err(program_failure),
+            (Err(failure), Some(program_failure)) => Err(Failure {
+                message: format!("{}; {}", failure.message, program_failure.message),
                 ..failure
             }),
         }
     });
-    arguments.formats.finish(checked, ended, out)
+    arguments.formats.finish(ci_report, outcome, out)
 }
 
 /// Whether a signal has asked to stop, or the parent process is gone. A second signal ends the program
 /// at once.
 fn stop_requests() -> Result<impl Fn() -> bool, Failure> {
-    let (asked, parent) = (Arc::new(AtomicBool::new(false)), parent_id());
+    let (requested, parent) = (Arc::new(AtomicBool::new(false)), parent_id());
     for signal in [SIGINT, SIGTERM, SIGHUP] {
-        flag::register_conditional_shutdown(signal, 128 + signal, Arc::clone(&asked))
-            .and_then(|_| flag::register(signal, Arc::clone(&asked)))
+        flag::register_conditional_shutdown(signal, 128 + signal, Arc::clone(&requested))
+            .and_then(|_| flag::register(signal, Arc::clone(&requested)))
             .map_err(|error| Failure::usage(format!("cannot listen for signals: {error}")))?;
     }
-    Ok(move || asked.load(Ordering::Relaxed) || parent_id() != parent)
+    Ok(move || requested.load(Ordering::Relaxed) || parent_id() != parent)
 }
 
 /// The session, and what went wrong with the program.
@@ -146,17 +152,17 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
     };
     let failed = |error: std::io::Error| Failure::usage(error.to_string());
     let server = Server::bind(setting.map_err(Failure::usage)?, options).map_err(failed)?;
-    let (addresses, talks) = (server.addresses(), !out.quiet() && !out.json_wanted());
+    let (addresses, is_narrating) = (server.addresses(), !out.quiet() && !out.json_wanted());
     if arguments.program.is_empty() && out.json_wanted() {
         out.json_line(&addresses)?;
-    } else if arguments.program.is_empty() || talks {
+    } else if arguments.program.is_empty() || is_narrating {
         let title = format!("{} under {}", plan.name, behaviour.name);
         out.text(&text::addresses(&title, &addresses))?;
     }
     out.flush()?;
     let mut program = Program::start(&arguments.program, &plan, &addresses, out)?;
     let mut status = None;
-    let mut ends = || {
+    let mut poll_end = || {
         if is_stopped() {
             return Some(End::Stopped);
         }
@@ -164,16 +170,16 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
         status.map(|_| End::Left)
     };
     let (width, printing) = (plan.names().width().max(10), RefCell::new((out, Ok(()))));
-    let tell = |line| {
+    let print_line = |line| {
         let (out, printed) = &mut *printing.borrow_mut();
-        if talks && printed.is_ok() {
+        if is_narrating && printed.is_ok() {
             let text = replay::story_line(out, &line, width);
             *printed = out.text(&text).and_then(|()| out.flush());
         }
     };
-    let served = server.serve(&mut ends, &tell).map_err(failed)?;
+    let served = server.serve(&mut poll_end, &print_line).map_err(failed)?;
     printing.into_inner().1?;
-    let trouble = match status {
+    let program_failure = match status {
         Some(status) => (!status.success()).then(|| Failure {
             exit: Exit::Flagged,
             message: format!("the program failed ({status})"),
@@ -184,22 +190,22 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
                 .to_owned(),
         }),
     };
-    Ok((served, trouble))
+    Ok((served, program_failure))
 }
 
 /// Keeps the session, runs it as a run like any other, and prints that.
-fn judge(
+fn report_session(
     arguments: &Arguments,
     served: Served,
-    checked: &mut Checked,
+    ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let record = arguments.record.as_deref();
-    let kept = record.map_or(Ok(()), |path| {
+    let saved = record.map_or(Ok(()), |path| {
         files::write(path, served.session.json().as_bytes())
     });
     let file = record.map_or(NO_FILE.into(), |path| path.to_string_lossy());
-    let (case, wire) = session::judged(served.session, &file).ok_or_else(|| {
+    let (case, wire) = session::to_case(served.session, &file).ok_or_else(|| {
         Failure::nondeterminism(
             "the servers gave other replies when the session was run again. This is a bug in Rebound.",
         )
@@ -215,10 +221,10 @@ fn judge(
         });
     }
     case.reproduce(&run)?;
-    cases::add(checked, &case, &run);
+    cases::add(ci_report, &case, &run);
     if arguments.formats.has_page() {
         let document = report::of_run(&case)?;
-        checked.page = Some(Box::new(move || report::page(&document, &[])));
+        ci_report.page = Some(Box::new(move || report::page(&document, &[])));
     }
     let report = ServeReport {
         schema: "rebound.serve/1",
@@ -235,7 +241,7 @@ fn judge(
             None => "With --record FILE, `rebound replay FILE` tells the whole story.".to_owned(),
         };
         let gap = if out.quiet() { "" } else { "\n" };
-        let context = crate::commands::run::Context {
+        let context = crate::commands::run::RunText {
             replay: &replay,
             more: &text::wire(&report),
             verified: true,
@@ -244,6 +250,6 @@ fn judge(
         let text = crate::commands::run::text(out, &report.run, &context);
         out.text(&format!("{gap}{text}"))?;
     }
-    kept?;
+    saved?;
     Ok(report.run.verdict.into())
 }

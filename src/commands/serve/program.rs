@@ -21,12 +21,12 @@ impl Program {
     /// # Errors
     /// If there is no such program.
     pub fn start(
-        words: &[OsString],
+        command_line: &[OsString],
         plan: &Plan,
         addresses: &Addresses,
         out: &Output,
     ) -> Result<Option<Program>, Failure> {
-        let Some((name, arguments)) = words.split_first() else {
+        let Some((name, arguments)) = command_line.split_first() else {
             return Ok(None);
         };
         let name = Path::new(name);
@@ -35,7 +35,7 @@ impl Program {
         if !name.is_file() && !std::env::split_paths(&folders).any(|it| it.join(name).is_file()) {
             return Err(failed(io::Error::other("there is no such program")));
         }
-        let listed = |listeners: &[Listener]| {
+        let join_addresses = |listeners: &[Listener]| {
             let each = listeners
                 .iter()
                 .map(|listener| listener.address.to_string());
@@ -46,8 +46,8 @@ impl Program {
             .env("REBOUND_MODE", addresses.mode)
             .env("REBOUND_HOST", addresses.start.ip().to_string())
             .env("REBOUND_PORT", addresses.start.port().to_string())
-            .env("REBOUND_NODES", listed(&addresses.nodes))
-            .env("REBOUND_SENTINELS", listed(&addresses.sentinels))
+            .env("REBOUND_NODES", join_addresses(&addresses.nodes))
+            .env("REBOUND_SENTINELS", join_addresses(&addresses.sentinels))
             .env("REBOUND_SERVICE", MONITORED)
             .env("REBOUND_SECONDS", format!("{:.3}", addresses.seconds))
             .envs(plan.password.iter().map(|it| ("REBOUND_PASSWORD", it)));

@@ -3,7 +3,7 @@
 use rebound_serve::{Addresses, ClientReport};
 
 use super::ServeReport;
-use crate::render::text::format::{count, counts, grouped, long_row, row, short_span, wrapped};
+use crate::render::text::format::{count, counts, grouped, row, short_span, wrap, wrapped_row};
 
 /// From how far behind the clock it is said that the servers were late.
 const LATE_NS: u64 = 100_000_000;
@@ -11,7 +11,7 @@ const LATE_NS: u64 = 100_000_000;
 /// Who listens where.
 pub fn addresses(title: &str, addresses: &Addresses) -> String {
     let seconds = addresses.seconds;
-    let mut text = wrapped(
+    let mut text = wrap(
         &format!("serving {title}, for {seconds:.1}s from the first connection"),
         "",
     );
@@ -30,29 +30,23 @@ pub fn addresses(title: &str, addresses: &Addresses) -> String {
 /// What the wire showed.
 pub fn wire(report: &ServeReport) -> String {
     let mut text = "\n".to_owned();
-    text.extend(
-        report
-            .wire
-            .clients
-            .iter()
-            .map(|it| wrapped(&client(it), "  ")),
-    );
+    text.extend(report.wire.clients.iter().map(|it| wrap(&client(it), "  ")));
     if !report.wire.unknown_commands.is_empty() {
-        text += &long_row("unknown", &counts(&report.wire.unknown_commands));
+        text += &wrapped_row("unknown", &counts(&report.wire.unknown_commands));
     }
     if report.wire.keys_not_judged > 0 {
         let keys = count(report.wire.keys_not_judged as u64, "key");
         let why = format!("reads of {keys} written by commands other than plain SET, DEL or INCR");
-        text += &long_row("not judged", &why);
+        text += &wrapped_row("not judged", &why);
     }
     if report.turned_away > 0 {
         let many = count(report.turned_away, "connection");
-        text += &long_row("turned away", &format!("{many}, above --max-connections"));
+        text += &wrapped_row("turned away", &format!("{many}, above --max-connections"));
     }
     if report.late_ns >= LATE_NS {
         let late = short_span(report.late_ns);
         let why = format!("the servers were up to {late} behind the clock; try a lower --pace");
-        text += &long_row("late", &why);
+        text += &wrapped_row("late", &why);
     }
     text
 }
@@ -62,10 +56,10 @@ fn client(client: &ClientReport) -> String {
     let library = library.map_or(String::new(), |library| format!(" ({library})"));
     let redirects = match (client.redirects, client.hops) {
         (0, _) => "no redirect".to_owned(),
-        (met, 0) => format!("{} and followed none", count(met, "redirect")),
-        (met, hops) => format!(
+        (received, 0) => format!("{} and followed none", count(received, "redirect")),
+        (received, hops) => format!(
             "{} and followed {}, at most {} for one command",
-            count(met, "redirect"),
+            count(received, "redirect"),
             grouped(hops),
             grouped(client.longest_chain.into())
         ),

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use rebound_sim::results::{CheckId, MODEL};
 
-use super::over::Over;
-use super::text::{seeds_done, story_worth, verdicts, worst};
-use crate::render::ci::{Case, Checked, Place, Shown, Subject};
+use super::finished::FinishedSweep;
+use super::text::{featured_seed, seeds_done, verdicts, worst};
+use crate::render::ci::{CaseSubject, CiCase, CiReport, Place, Shown};
 use crate::render::report::{Document, page};
 use crate::render::text::baseline;
 use crate::render::text::format::judged_checks;
@@ -15,34 +15,37 @@ use crate::render::text::format::{Figures, count, grouped, share};
 use crate::render::text::summary::step_count;
 
 /// Adds the sweep.
-pub fn add(checked: &mut Checked, over: &Over<'_>) {
-    checked.heading = format!(
+pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
+    ci_report.heading = format!(
         "{} under {}, seeds {}: {}",
-        over.report.scenario,
-        over.report.behaviour,
-        over.seeds,
-        over.judged().name()
+        finished.report.scenario,
+        finished.report.behaviour,
+        finished.seeds,
+        finished.verdict().name()
     );
-    checked.figures = figures(over);
-    let report = Document::Sweep(Box::new(over.report.clone()));
-    let followed = over.followed.clone();
-    checked.page = Some(Box::new(move || page(&report, &followed)));
-    let checks = judged_checks(over.report.real_servers.as_ref());
-    let checks = checks.filter(|check| over.plan.is_none_or(|plan| plan.checks.enabled(*check)));
-    checked.cases.extend(checks.map(|check| over.check(check)));
-    checked.cases.push(over.verdict());
+    ci_report.figures = figures(finished);
+    let report = Document::Sweep(Box::new(finished.report.clone()));
+    let followed = finished.followed.clone();
+    ci_report.page = Some(Box::new(move || page(&report, &followed)));
+    let checks = judged_checks(finished.report.real_servers.as_ref());
+    let checks =
+        checks.filter(|check| finished.plan.is_none_or(|plan| plan.checks.enabled(*check)));
+    ci_report
+        .cases
+        .extend(checks.map(|check| finished.check_case(check)));
+    ci_report.cases.push(finished.verdict_case());
 }
 
 /// What does not depend on the clock.
-fn figures(over: &Over<'_>) -> Vec<(&'static str, String)> {
-    let report = over.report;
+fn figures(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
+    let report = finished.report;
     // What is new is read first.
-    let followed = over.followed.iter();
+    let followed = finished.followed.iter();
     let mut figures: Vec<_> = followed
-        .map(|one| (one.course.name(), baseline::line(one)))
+        .map(|finding| (finding.course.name(), baseline::line(finding)))
         .collect();
     figures.extend([
-        ("seeds", seeds_done(report, over.seeds)),
+        ("seeds", seeds_done(report, finished.seeds)),
         ("verdicts", verdicts(report)),
     ]);
     figures.extend(Figures::of_sweep(report).named());
@@ -57,8 +60,8 @@ fn figures(over: &Over<'_>) -> Vec<(&'static str, String)> {
     figures
 }
 
-impl Over<'_> {
-    fn check(&self, check: CheckId) -> Case {
+impl FinishedSweep<'_> {
+    fn check_case(&self, check: CheckId) -> CiCase {
         let of = |counts: &std::collections::BTreeMap<String, u64>| {
             counts.get(check.name()).copied().unwrap_or(0)
         };
@@ -66,7 +69,7 @@ impl Over<'_> {
         let first = self.report.finding_first.get(check.name());
         let first = first.and_then(|seed| seed.parse().ok());
         // The longest chain tells more than the first one.
-        let longest = story_worth(self.report).filter(|_| check == CheckId::Bounce);
+        let longest = featured_seed(self.report).filter(|_| check == CheckId::Bounce);
         let (flagged, runs) = (of(&self.report.finding_seeds), self.report.seeds.done);
         let found = (findings > 0).then(|| {
             format!(
@@ -77,29 +80,32 @@ impl Over<'_> {
                 share(flagged, runs)
             )
         });
-        let mut case = self.blank().for_check(check, found);
+        let mut case = self.pending_case().for_check(check, found);
         if findings > 0 {
             if matches!(check, CheckId::Bounce | CheckId::StaleRedirect) {
                 case.details.extend(worst(self.report).map(worst_line));
             }
-            case.shown_by = longest
+            case.reproducer = longest
                 .or(first)
-                .and_then(|seed| self.shown(seed, vec![check]));
+                .and_then(|seed| self.reproducer(seed, vec![check]));
         }
-        let followed = self.followed.iter().filter(|one| one.same.check == check);
+        let followed = self
+            .followed
+            .iter()
+            .filter(|finding| finding.same.check == check);
         // Statuses are ordered with the most serious first.
-        case.course = followed.clone().map(|one| one.course).min();
+        case.course = followed.clone().map(|finding| finding.course).min();
         case.details
-            .extend(followed.map(|one| (one.course.name(), baseline::line(one))));
+            .extend(followed.map(|finding| (finding.course.name(), baseline::line(finding))));
         case
     }
 
-    fn verdict(&self) -> Case {
+    fn verdict_case(&self) -> CiCase {
         let inconclusive = || self.report.inconclusive_seeds.first.first()?.parse().ok();
-        let seed = story_worth(self.report).or_else(inconclusive);
+        let seed = featured_seed(self.report).or_else(inconclusive);
         let failed_steps = self.report.steps.iter().filter(|step| step.failed > 0);
-        Case {
-            ending: self.judged().into(),
+        CiCase {
+            status: self.verdict().into(),
             expected: "every run clean".to_owned(),
             found: format!(
                 "{}; {}",
@@ -109,13 +115,13 @@ impl Over<'_> {
             details: (worst(self.report).map(worst_line).into_iter())
                 .chain(failed_steps.map(|step| ("step", step_count(step))))
                 .collect(),
-            shown_by: seed.and_then(|seed| self.shown(seed, CheckId::ALL.to_vec())),
-            ..self.blank()
+            reproducer: seed.and_then(|seed| self.reproducer(seed, CheckId::ALL.to_vec())),
+            ..self.pending_case()
         }
     }
 
     /// Returns the run to show, unless this program cannot repeat it.
-    fn shown(&self, seed: u64, checks: Vec<CheckId>) -> Option<Shown> {
+    fn reproducer(&self, seed: u64, checks: Vec<CheckId>) -> Option<Shown> {
         let plan = self.plan.filter(|_| self.report.model == MODEL)?;
         Some(Shown {
             seed,
@@ -125,9 +131,9 @@ impl Over<'_> {
         })
     }
 
-    fn blank(&self) -> Case {
+    fn pending_case(&self) -> CiCase {
         let (place, seeds) = (Place::of(self.path()), format!("seeds {}", self.seeds));
-        Case::pending(Subject::Verdict, place, self.behaviour.name, seeds)
+        CiCase::pending(CaseSubject::Verdict, place, self.behaviour.name, seeds)
     }
 }
 

@@ -1,12 +1,12 @@
 //! `rebound sweep`: one scenario over a range of seeds, in parallel.
 
 mod cases;
-mod over;
+mod finished;
 mod swarm;
 mod text;
 mod timing;
 
-pub use over::Over;
+pub use finished::FinishedSweep;
 pub use timing::TimedReport;
 
 use std::path::PathBuf;
@@ -19,13 +19,13 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-use crate::arguments::baseline::Since;
-use crate::arguments::ci::Formats;
-use crate::arguments::{Jobs, SeedArguments, Source, TargetArguments};
+use crate::arguments::baseline::BaselineArguments;
+use crate::arguments::ci::CiArguments;
+use crate::arguments::{JobsArgument, ScenarioSource, SeedArguments, TargetArguments};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::ci::{Case, Checked, Place, Subject};
+use crate::render::ci::{CaseSubject, CiCase, CiReport, Place};
 use swarm::SwarmArguments;
 
 /// Arguments of `rebound sweep`.
@@ -38,7 +38,7 @@ pub struct Arguments {
     #[command(flatten)]
     behaviour: TargetArguments,
     #[command(flatten)]
-    jobs: Jobs,
+    jobs: JobsArgument,
     /// Run every seed twice and compare
     #[arg(long)]
     verify: bool,
@@ -52,12 +52,12 @@ pub struct Arguments {
     #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
     max_time: Option<Duration>,
     #[command(flatten)]
-    since: Since,
+    since: BaselineArguments,
     #[command(flatten)]
     swarm: SwarmArguments,
     /// The formats for build servers.
     #[command(flatten)]
-    formats: Formats,
+    formats: CiArguments,
 }
 
 /// Runs the sweep, and writes the formats that are asked for however that ends.
@@ -66,20 +66,20 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         return swarm::run(arguments, out);
     }
     arguments.formats.probe()?;
-    let mut checked = Checked::new("rebound sweep", &arguments.scenario);
-    let ended = printed(arguments, &mut checked, out);
-    arguments.formats.finish(checked, ended, out)
+    let mut ci_report = CiReport::new("rebound sweep", &arguments.scenario);
+    let outcome = sweep_and_print(arguments, &mut ci_report, out);
+    arguments.formats.finish(ci_report, outcome, out)
 }
 
 /// Runs the sweep and prints its report.
-fn printed(
+fn sweep_and_print(
     arguments: &Arguments,
-    checked: &mut Checked,
+    ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let (seeds, part_of) = arguments.seeds.share()?;
-    let (plan, behaviour) = load(arguments, checked)?;
-    let earlier = arguments.since.earlier(&plan.name)?;
+    let (seeds, part_of) = arguments.seeds.resolve()?;
+    let (plan, behaviour) = load(arguments, ci_report)?;
+    let earlier = arguments.since.load(&plan.name)?;
     let options = SweepOptions {
         plan,
         behaviour,
@@ -93,29 +93,29 @@ fn printed(
             .max_time
             .map(|span| time::Duration::from_nanos(span.as_nanos())),
     };
-    let swept = progress::sweep(&options, out)?;
-    let over = Over {
+    let result = progress::sweep(&options, out)?;
+    let finished = FinishedSweep {
         timing: arguments.timing,
         requested: arguments.behaviour.behaviour.clone(),
-        ..Over::new(&options, &swept.report, Some(&swept.progress), &earlier)
+        ..FinishedSweep::new(&options, &result.report, Some(&result.progress), &earlier)
     };
-    over.print(checked, out)?;
-    swept.saved?;
-    Ok(over.exit(&arguments.since))
+    finished.print(ci_report, out)?;
+    result.saved?;
+    Ok(finished.exit(&arguments.since))
 }
 
 /// The scenario and the behaviour. A mistake in the scenario is noted with its place.
 fn load(
     arguments: &Arguments,
-    checked: &mut Checked,
+    ci_report: &mut CiReport,
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
     let behaviour = arguments.behaviour.find()?;
     let mut broken = |place, message: String| {
-        let case = Case::broken(Subject::File, place, message.clone());
-        checked.cases.push(case);
+        let case = CiCase::broken(CaseSubject::File, place, message.clone());
+        ci_report.cases.push(case);
         Failure::usage(message)
     };
-    let source = Source::resolve_scenario(&arguments.scenario)
+    let source = ScenarioSource::resolve_scenario(&arguments.scenario)
         .map_err(|failure| broken(Place::of(&arguments.scenario), failure.message))?;
     let plan = source
         .load()

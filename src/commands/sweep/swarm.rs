@@ -9,14 +9,14 @@ use rebound_batch::{Seeds, SwarmOptions, SweepOptions, files};
 use rebound_sim::scenario::shell_path;
 
 use super::Arguments;
-use super::over::Over;
+use super::finished::FinishedSweep;
 use super::text::summary;
 use crate::arguments::load;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::render::text::format::server_options;
-use crate::render::text::format::{count, grouped, long_row, verdict, wrapped};
+use crate::render::text::format::{count, grouped, verdict, wrap, wrapped_row};
 
 /// The options of a search.
 #[derive(Args)]
@@ -38,51 +38,51 @@ pub struct SwarmArguments {
 
 /// Searches, and prints what was found.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    refuse(arguments)?;
+    reject_sweep_options(arguments)?;
     let behaviour = arguments.behaviour.name()?;
     let (plan, behaviour) = load(&arguments.scenario, behaviour)?;
-    let earlier = arguments.since.earlier(&plan.name)?;
-    let own = &arguments.swarm;
-    if let Some(folder) = &own.keep {
+    let earlier = arguments.since.load(&plan.name)?;
+    let swarm = &arguments.swarm;
+    if let Some(folder) = &swarm.keep {
         files::prepare_folder(folder)?;
     }
-    let (seeds, _) = arguments.seeds.share()?;
+    let (seeds, _) = arguments.seeds.resolve()?;
     let options = SwarmOptions {
         behaviour,
         plan,
         seeds,
-        budget: own.budget,
+        budget: swarm.budget,
         guide: Guide::Coverage,
-        until_covered: own.until_covered,
+        until_covered: swarm.until_covered,
         threads: arguments.jobs.threads(),
         max_time: arguments
             .max_time
             .map(|span| time::Duration::from_nanos(span.as_nanos())),
     };
-    let swarmed = progress::swarm(&options, out)?;
-    let report = &swarmed.report;
-    if let Some(folder) = &own.keep {
-        keep(&report.finds, folder)?;
+    let result = progress::swarm(&options, out)?;
+    let report = &result.report;
+    if let Some(folder) = &swarm.keep {
+        save_finds(&report.finds, folder)?;
     }
-    let mut swept = SweepOptions::new(options.plan.clone(), options.seeds.clone());
-    swept.behaviour = options.behaviour;
-    if swarmed.complete {
+    let mut sweep = SweepOptions::new(options.plan.clone(), options.seeds.clone());
+    sweep.behaviour = options.behaviour;
+    if result.complete {
         // All that were wanted, if it ended since nothing was new.
         let first = options.seeds.0.start;
-        swept.seeds = Seeds(first..first + report.sweep.seeds.done);
+        sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
     }
-    let over = Over::new(&swept, &report.sweep, Some(&swarmed.progress), &earlier);
+    let finished = FinishedSweep::new(&sweep, &report.sweep, Some(&result.progress), &earlier);
     if out.json_wanted() {
         out.json(report)?;
     } else {
-        let text = text(out, arguments, &over, report);
+        let text = text(out, arguments, &finished, report);
         out.text(&text)?;
     }
     out.flush()?;
-    Ok(over.exit(&arguments.since))
+    Ok(finished.exit(&arguments.since))
 }
 
-fn keep(finds: &[Find], folder: &Path) -> Result<(), Failure> {
+fn save_finds(finds: &[Find], folder: &Path) -> Result<(), Failure> {
     for find in finds {
         files::prepare_folder(&folder.join(find.folder()))?;
         for way in &find.ways {
@@ -93,7 +93,7 @@ fn keep(finds: &[Find], folder: &Path) -> Result<(), Failure> {
 }
 
 /// Options of a sweep that a search does not have.
-fn refuse(arguments: &Arguments) -> Result<(), Failure> {
+fn reject_sweep_options(arguments: &Arguments) -> Result<(), Failure> {
     let given = [
         (
             arguments.seeds.resume.is_some(),
@@ -110,7 +110,7 @@ fn refuse(arguments: &Arguments) -> Result<(), Failure> {
             "--verify: a search verifies only the first run with each kind of finding",
         ),
         (
-            arguments.formats.given(),
+            arguments.formats.is_given(),
             "--junit, --sarif, --summary and --annotations refer to seeds of one scenario, but \
              each run of a search has its own; use --format json",
         ),
@@ -123,20 +123,25 @@ fn refuse(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-fn text(out: &Output, arguments: &Arguments, over: &Over<'_>, report: &SwarmReport) -> String {
+fn text(
+    out: &Output,
+    arguments: &Arguments,
+    finished: &FinishedSweep<'_>,
+    report: &SwarmReport,
+) -> String {
     let mut text = format!(
         "{} under {}, searched with seeds {}: {}\n",
         report.sweep.scenario,
         report.sweep.behaviour,
-        over.seeds,
-        verdict(out, over.judged())
+        finished.seeds,
+        verdict(out, finished.verdict())
     );
     if !out.quiet() {
-        text.push_str(&summary(out, over));
+        text.push_str(&summary(out, finished));
         text.push_str(&coverage(&report.coverage));
-        text.push_str(&crate::render::text::baseline::text(&over.followed));
+        text.push_str(&crate::render::text::baseline::text(&finished.followed));
     }
-    text.push_str(&finds(&report.finds, arguments, over));
+    text.push_str(&finds(&report.finds, arguments, finished));
     text
 }
 
@@ -147,16 +152,16 @@ fn coverage(report: &CoverageReport) -> String {
         count(report.known, "point"),
         count(report.seeds_without_new, "seed")
     );
-    let mut text = format!("\n{}", long_row("coverage", &visited));
+    let mut text = format!("\n{}", wrapped_row("coverage", &visited));
     for never in &report.never {
-        let told = format!("never {}: {}", never.phase, never.what.join("; "));
-        text.push_str(&wrapped(&told, "    "));
+        let line = format!("never {}: {}", never.phase, never.what.join("; "));
+        text.push_str(&wrap(&line, "    "));
     }
     text
 }
 
 /// What was found, and how to see it again.
-fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
+fn finds(finds: &[Find], arguments: &Arguments, finished: &FinishedSweep<'_>) -> String {
     if finds.is_empty() {
         return String::new();
     }
@@ -164,7 +169,7 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
     for find in finds {
         let (runs, seed) = (grouped(find.runs), &find.first_seed);
         text.push_str(&format!("  {runs:>8}{seed:>12}  {}\n", find.same));
-        text.push_str(&wrapped(&ways(&find.ways), &" ".repeat(26)));
+        text.push_str(&wrap(&describe_triggers(&find.ways), &" ".repeat(26)));
     }
     text.push('\n');
     match &arguments.swarm.keep {
@@ -178,17 +183,17 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
                 text.push_str(&format!(
                     "rebound run {path} --seed {}{}\n",
                     way.run_seed,
-                    server_options(over.behaviour)
+                    server_options(finished.behaviour)
                 ));
             }
         }
         None => {
-            let path = shell_path(&over.path());
-            let (behaviour, budget) = (over.behaviour.options(), arguments.swarm.budget);
+            let path = shell_path(&finished.path());
+            let (behaviour, budget) = (finished.behaviour.options(), arguments.swarm.budget);
             text.push_str(&format!(
                 "rebound sweep {path} {behaviour} --swarm --budget {budget} --seeds {} \
                  --keep finds\n",
-                over.seeds
+                finished.seeds
             ));
         }
     }
@@ -197,9 +202,9 @@ fn finds(finds: &[Find], arguments: &Arguments, over: &Over<'_>) -> String {
 
 /// What has to be added for a finding: every kind of thing that is enough alone, and a few
 /// combinations.
-fn ways(ways: &[Way]) -> String {
-    let alone = ways.iter().filter(|way| way.needs.len() <= 1).count();
-    let shown: Vec<String> = ways.iter().take(alone.max(3)).map(Way::name).collect();
+fn describe_triggers(ways: &[Way]) -> String {
+    let single = ways.iter().filter(|way| way.needs.len() <= 1).count();
+    let shown: Vec<String> = ways.iter().take(single.max(3)).map(Way::name).collect();
     let more = match ways.len() - shown.len() {
         0 => String::new(),
         more => format!(" ({})", count(more as u64, "more way")),

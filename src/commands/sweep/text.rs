@@ -10,12 +10,12 @@ use rebound_sim::results::{ChainLengths, CheckId, Finding, MODEL, SeedList, Swee
 use rebound_sim::scenario::{Plan, shell_path};
 use rebound_sim::trace::NoTrace;
 
-use super::over::Over;
+use super::finished::FinishedSweep;
 use crate::commands::run;
 use crate::output::{Output, Style};
 use crate::render::text::format::{
-    Figures, count, figure_rows, from_source, grouped, long_row, not_judged_row, rate, row, share,
-    verdict,
+    Figures, count, figure_rows, grouped, not_judged_row, rate, row, share, unvalidated_row,
+    verdict, wrapped_row,
 };
 use crate::render::text::summary::warnings::{self, Versions};
 use crate::render::text::summary::{Answer, paragraph};
@@ -25,37 +25,37 @@ use crate::render::text::{baseline, latency, width};
 
 /// The whole report; the last line of a flagged one is the command that tells the story of its
 /// worst seed.
-pub fn text(out: &Output, over: &Over<'_>) -> String {
-    let report = over.report;
+pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
+    let report = finished.report;
     let mut text = format!(
         "{} under {}, seeds {}: {}\n",
         report.scenario,
         report.behaviour,
-        over.seeds,
-        verdict(out, over.judged())
+        finished.seeds,
+        verdict(out, finished.verdict())
     );
     if !out.quiet() {
-        text.push_str(&body(out, over));
-    } else if over.judged() == Verdict::Inconclusive {
+        text.push_str(&body(out, finished));
+    } else if finished.verdict() == Verdict::Inconclusive {
         let caveats = Answer::of_sweep(report).caveats;
         text.extend(caveats.first().map(|caveat| paragraph(caveat, "")));
     }
-    if let Some(seed) = story_worth(report) {
+    if let Some(seed) = featured_seed(report) {
         if !out.quiet() {
             text.push('\n');
         }
-        text.push_str(&over.replay(seed));
+        text.push_str(&finished.replay(seed));
         text.push('\n');
     }
     text
 }
 
 /// Returns the answer, its cause, the next command and the figures.
-fn body(out: &Output, over: &Over<'_>) -> String {
-    let report = over.report;
+fn body(out: &Output, finished: &FinishedSweep<'_>) -> String {
+    let report = finished.report;
     let mut text = String::new();
-    if report.seeds.done < over.seeds.count() {
-        let done = seeds_done(report, over.seeds);
+    if report.seeds.done < finished.seeds.count() {
+        let done = seeds_done(report, finished.seeds);
         text += &paragraph(&format!("The sweep is incomplete ({done})."), "");
     }
     text.extend(
@@ -63,24 +63,24 @@ fn body(out: &Output, over: &Over<'_>) -> String {
             .paragraphs()
             .map(|it| paragraph(it, "")),
     );
-    text.extend(main_finding(over).map(|finding| run::explain(out, &finding)));
+    text.extend(main_finding(finished).map(|finding| run::explain(out, &finding)));
     let inconclusive = || report.inconclusive_seeds.first.first()?.parse().ok();
     if let (Some(seed), Some(plan)) = (
-        story_worth(report).or_else(inconclusive),
-        current_plan(over),
+        featured_seed(report).or_else(inconclusive),
+        current_plan(finished),
     ) {
         text += &format!(
             "\nNext, look at seed {seed}:\n  rebound run {} --seed {seed} {}\n",
             shell_path(&plan.path),
-            over.behaviour.options()
+            finished.behaviour.options()
         );
     }
     let versions = Versions {
-        simulated: &[over.behaviour],
-        requested: over.requested.as_slice(),
+        simulated: &[finished.behaviour],
+        requested: finished.requested.as_slice(),
     };
     let mut warnings = Vec::new();
-    if let Some(plan) = over.plan {
+    if let Some(plan) = finished.plan {
         warnings = warnings::of_scenario(plan, versions);
         warnings.extend(warnings::of_result(plan, &report.groups, &report.writes));
     }
@@ -89,31 +89,31 @@ fn body(out: &Output, over: &Over<'_>) -> String {
     }
     text.extend(warnings.iter().map(|warning| warnings::text(out, warning)));
     text += &findings(out, report);
-    text += &baseline::text(&over.followed);
+    text += &baseline::text(&finished.followed);
     text.push('\n');
-    text += &figures(out, over);
+    text += &figures(out, finished);
     if out.verbose() {
         text += &latency::table(&report.groups);
         text += &longest_chains(report);
         text.push('\n');
     } else {
         text += &latency::outages(&report.groups);
-        text += &long_row("more", "--verbose prints all figures");
+        text += &wrapped_row("more", "--verbose prints all figures");
     }
     text + &hashes(out, report)
 }
 
 /// Returns the scenario if this build can reproduce the sweep's runs.
-fn current_plan<'a>(over: &Over<'a>) -> Option<&'a Arc<Plan>> {
-    over.plan.filter(|_| over.report.model == MODEL)
+fn current_plan<'a>(finished: &FinishedSweep<'a>) -> Option<&'a Arc<Plan>> {
+    finished.plan.filter(|_| finished.report.model == MODEL)
 }
 
 /// Repeats the seed that the text points to, since a sweep keeps no explanations.
-fn main_finding(over: &Over<'_>) -> Option<Finding> {
-    let seed = story_worth(over.report)?;
+fn main_finding(finished: &FinishedSweep<'_>) -> Option<Finding> {
+    let seed = featured_seed(finished.report)?;
     let case = Case {
-        plan: Arc::clone(current_plan(over)?),
-        behaviour: over.behaviour,
+        plan: Arc::clone(current_plan(finished)?),
+        behaviour: finished.behaviour,
         seed,
         schedule: None,
     };
@@ -125,32 +125,32 @@ fn main_finding(over: &Over<'_>) -> Option<Finding> {
 }
 
 /// Returns the figures and hashes of the runs.
-pub fn summary(out: &Output, over: &Over<'_>) -> String {
-    figures(out, over) + &hashes(out, over.report)
+pub fn summary(out: &Output, finished: &FinishedSweep<'_>) -> String {
+    figures(out, finished) + &hashes(out, finished.report)
 }
 
-fn figures(out: &Output, over: &Over<'_>) -> String {
-    let (report, seeds) = (over.report, over.seeds);
+fn figures(out: &Output, finished: &FinishedSweep<'_>) -> String {
+    let (report, seeds) = (finished.report, finished.seeds);
     let mut done = seeds_done(report, seeds);
     if report.seeds.done < seeds.count() {
         done = out.paint(Style::Doubtful, &done);
     }
-    let speed = over.progress.filter(|progress| progress.seeds > 0);
+    let speed = finished.progress.filter(|progress| progress.seeds > 0);
     let figures = Figures::of_sweep(report);
     let steps = report.steps.iter().map(|step| {
         let (applied, runs) = (grouped(step.applied), count(step.runs, "seed"));
         let text = format!("{}: took effect in {applied} of {runs}", step.action);
-        long_row(&format!("timeline[{}]", step.index), &text)
+        wrapped_row(&format!("timeline[{}]", step.index), &text)
     });
     [
         row("seeds", &done),
-        long_row("verdicts", &verdicts(report)),
+        wrapped_row("verdicts", &verdicts(report)),
         steps.collect(),
         figure_rows(out.verbose(), &figures),
         speed.map_or(String::new(), |progress| {
-            long_row("speed", &speed_of(progress))
+            wrapped_row("speed", &describe_speed(progress))
         }),
-        from_source(report.not_compared.as_deref()),
+        unvalidated_row(report.not_compared.as_deref()),
         not_judged_row(report.real_servers.as_ref()),
     ]
     .concat()
@@ -164,7 +164,7 @@ fn hashes(out: &Output, report: &SweepReport) -> String {
 }
 
 /// How fast this process was.
-fn speed_of(progress: &SweepProgress) -> String {
+fn describe_speed(progress: &SweepProgress) -> String {
     let seconds = progress.elapsed.as_secs_f64().max(1e-9);
     let nanos = u64::try_from(progress.elapsed.as_nanos()).unwrap_or(u64::MAX);
     format!(
@@ -244,10 +244,10 @@ fn findings(out: &Output, report: &SweepReport) -> String {
     if !report.findings.is_empty() {
         text = format!("\n{}", table.render());
     }
-    let mut lists = list("flagged", &report.flagged_seeds);
-    lists.push_str(&list("inconclusive", &report.inconclusive_seeds));
+    let mut lists = seed_row("flagged", &report.flagged_seeds);
+    lists.push_str(&seed_row("inconclusive", &report.inconclusive_seeds));
     if let Some(worst) = worst(report).filter(|_| out.verbose()) {
-        lists.push_str(&long_row("worst", &worst));
+        lists.push_str(&wrapped_row("worst", &worst));
     }
     if !lists.is_empty() {
         text.push('\n');
@@ -257,7 +257,7 @@ fn findings(out: &Output, report: &SweepReport) -> String {
 }
 
 /// Columns that the histogram keeps to, however many the terminal has.
-const HISTOGRAM: usize = 80;
+const HISTOGRAM_COLUMNS: usize = 80;
 
 /// Runs by their longest chain: how bad it was, and how often.
 fn longest_chains(report: &SweepReport) -> String {
@@ -279,7 +279,7 @@ fn longest_chains(report: &SweepReport) -> String {
             share(lengths.seeds, report.seeds.done),
         ]);
     }
-    let columns = HISTOGRAM.min(width::text());
+    let columns = HISTOGRAM_COLUMNS.min(width::text());
     let room = columns.saturating_sub(table.width() + 2).max(1);
     let bars = chains.iter().map(|lengths| {
         let length = u128::from(lengths.seeds) * room as u128 / u128::from(most.max(1));
@@ -293,21 +293,21 @@ fn longest_chains(report: &SweepReport) -> String {
     text
 }
 
-fn list(what: &str, seeds: &SeedList) -> String {
+fn seed_row(label: &str, seeds: &SeedList) -> String {
     if seeds.count == 0 {
         return String::new();
     }
     let first = seeds.first.join(", ");
     let more = seeds.count - seeds.first.len() as u64;
     if more == 0 {
-        long_row(what, &format!("seeds {first}"))
+        wrapped_row(label, &format!("seeds {first}"))
     } else {
-        long_row(what, &format!("seeds {first} and {} more", grouped(more)))
+        wrapped_row(label, &format!("seeds {first} and {} more", grouped(more)))
     }
 }
 
 /// The seed with the longest chain if that is flagged, else the lowest flagged seed.
-pub fn story_worth(report: &SweepReport) -> Option<u64> {
+pub fn featured_seed(report: &SweepReport) -> Option<u64> {
     let first = report.flagged_seeds.first.first()?;
     let worst = report.worst_seeds.first();
     let worst = worst.filter(|worst| {

@@ -4,42 +4,42 @@
 
 use rebound_sim::scenario::plain;
 
-use super::checked::{Case, Checked};
-use super::rule::{Level, Rule};
+use super::report::{CiCase, CiReport};
+use super::rule::{CiRule, Level};
 
 /// Annotations of one kind that GitHub shows for a step; what follows is dropped in silence.
-const SHOWN: usize = 10;
+const MAX_PER_LEVEL: usize = 10;
 
 /// All annotations, a line each: of a kind at most as many as are shown, the last of which then
 /// counts the others.
-pub fn lines(checked: &Checked) -> String {
-    let problems = [Level::Error, Level::Warning].map(|level| of_level(checked, level));
-    let resolved = checked.resolved().take(SHOWN);
+pub fn lines(ci_report: &CiReport) -> String {
+    let problems = [Level::Error, Level::Warning].map(|level| of_level(ci_report, level));
+    let resolved = ci_report.resolved().take(MAX_PER_LEVEL);
     let resolved = resolved.map(|case| {
-        let told = escaped(&case.further().join("\n"));
-        let title = property(&plain(&case.whereabouts()));
-        format!("::notice title={title}::{told}\n")
+        let shown = escape_message(&case.detail_lines().join("\n"));
+        let title = escape_property(&plain(&case.context()));
+        format!("::notice title={title}::{shown}\n")
     });
     problems.into_iter().chain(resolved).collect()
 }
 
-fn of_level(checked: &Checked, level: Level) -> String {
+fn of_level(ci_report: &CiReport, level: Level) -> String {
     let kind = match level {
         Level::Error => "error",
         Level::Warning => "warning",
     };
-    let problems = checked.problems();
+    let problems = ci_report.problems();
     let cases: Vec<_> = problems.filter(|(rule, _)| rule.level() == level).collect();
-    let told = match cases.len() {
-        all if all <= SHOWN => all,
-        _ => SHOWN - 1,
+    let shown = match cases.len() {
+        all if all <= MAX_PER_LEVEL => all,
+        _ => MAX_PER_LEVEL - 1,
     };
-    let mut lines: String = (cases.iter().take(told))
+    let mut lines: String = (cases.iter().take(shown))
         .map(|(rule, case)| annotation(kind, *rule, case))
         .collect();
-    let more = cases.len() - told;
+    let more = cases.len() - shown;
     if more > 0 {
-        let title = property(checked.command);
+        let title = escape_property(ci_report.command);
         lines.push_str(&format!(
             "::{kind} title={title}::{more} more of {} are not shown here: see the log\n",
             cases.len()
@@ -48,58 +48,58 @@ fn of_level(checked: &Checked, level: Level) -> String {
     lines
 }
 
-fn annotation(kind: &str, rule: Rule, case: &Case) -> String {
-    let mut properties = format!("file={}", property(&case.place.file));
+fn annotation(kind: &str, rule: CiRule, case: &CiCase) -> String {
+    let mut properties = format!("file={}", escape_property(&case.place.file));
     if let Some((line, column)) = case.place.position {
         properties.push_str(&format!(",line={line},col={column}"));
     }
-    let title = property(&plain(&format!("{}: {}", rule.id(), case.whereabouts())));
+    let title = escape_property(&plain(&format!("{}: {}", rule.id(), case.context())));
     let mut message = vec![case.message()];
-    message.extend(case.further());
+    message.extend(case.detail_lines());
     format!(
         "::{kind} {properties},title={title}::{}\n",
-        escaped(&message.join("\n"))
+        escape_message(&message.join("\n"))
     )
 }
 
 /// Text after the second `::`.
-fn escaped(text: &str) -> String {
+fn escape_message(text: &str) -> String {
     text.replace('%', "%25")
         .replace('\r', "%0D")
         .replace('\n', "%0A")
 }
 
 /// The value of a property, which `:` and `,` would end.
-fn property(text: &str) -> String {
-    escaped(text).replace(':', "%3A").replace(',', "%2C")
+fn escape_property(text: &str) -> String {
+    escape_message(text).replace(':', "%3A").replace(',', "%2C")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::render::ci::checked::{Ending, Subject};
     use crate::render::ci::place::Place;
+    use crate::render::ci::report::{CaseStatus, CaseSubject};
 
-    fn failed(file: &str, ending: Ending) -> Case {
+    fn failed(file: &str, status: CaseStatus) -> CiCase {
         let place = Place {
             file: file.to_owned(),
             position: Some((3, 5)),
         };
-        Case {
-            ending,
+        CiCase {
+            status,
             behaviour: Some("8.0.1".to_owned()),
             expected: "100% clean".to_owned(),
-            ..Case::broken(Subject::Expectation, place, "a, b: c".to_owned())
+            ..CiCase::broken(CaseSubject::Expectation, place, "a, b: c".to_owned())
         }
     }
 
     #[test]
     fn values_and_messages_are_escaped() {
-        let mut checked = Checked::new("rebound check", ".");
+        let mut ci_report = CiReport::new("rebound check", ".");
         let file = "s/a,b:c%\n::error::x.json";
-        checked.cases.push(failed(file, Ending::Failed));
+        ci_report.cases.push(failed(file, CaseStatus::Failed));
         assert_eq!(
-            lines(&checked),
+            lines(&ci_report),
             "::error file=s/a%2Cb%3Ac%25%0A%3A%3Aerror%3A%3Ax.json,line=3,col=5,\
              title=expectation%3A s/a%2Cb%3Ac%25\\n%3A%3Aerror%3A%3Ax.json under 8.0.1::\
              expected 100%25 clean; found a, b: c\n"
@@ -107,12 +107,12 @@ mod tests {
     }
 
     #[test]
-    fn the_last_that_is_shown_counts_the_others() {
-        let mut checked = Checked::new("rebound check", ".");
+    fn the_last_annotation_counts_the_omitted_ones() {
+        let mut ci_report = CiReport::new("rebound check", ".");
         for (count, lines_expected) in [(10, 10), (11, 10), (40, 10)] {
-            checked.cases = vec![failed("a.json", Ending::Failed); count];
-            checked.cases.push(failed("a.json", Ending::Drifted));
-            let text = lines(&checked);
+            ci_report.cases = vec![failed("a.json", CaseStatus::Failed); count];
+            ci_report.cases.push(failed("a.json", CaseStatus::Drifted));
+            let text = lines(&ci_report);
             let errors = text.lines().filter(|line| line.starts_with("::error "));
             assert_eq!(errors.count(), lines_expected);
             let warnings = text.lines().filter(|line| line.starts_with("::warning "));

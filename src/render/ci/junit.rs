@@ -3,16 +3,16 @@
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use rebound_sim::scenario::plain;
 
-use super::checked::{Case, Checked, Ending};
+use super::report::{CaseStatus, CiCase, CiReport};
 use crate::exit::Failure;
 
 /// The document.
 ///
 /// # Errors
 /// If it cannot be made, which would be a defect.
-pub fn document(checked: &Checked) -> Result<String, Failure> {
-    let mut report = Report::new(checked.command);
-    for suite in suites(checked) {
+pub fn document(ci_report: &CiReport) -> Result<String, Failure> {
+    let mut report = Report::new(ci_report.command);
+    for suite in suites(ci_report) {
         report.add_test_suite(suite);
     }
     let skipped = format!(" skipped=\"{}\"", report.skipped);
@@ -24,9 +24,9 @@ pub fn document(checked: &Checked) -> Result<String, Failure> {
 }
 
 /// The suites in the order in which their scenarios are first met.
-fn suites(checked: &Checked) -> Vec<TestSuite> {
+fn suites(ci_report: &CiReport) -> Vec<TestSuite> {
     let mut suites: Vec<(&str, TestSuite)> = Vec::new();
-    for case in &checked.cases {
+    for case in &ci_report.cases {
         let index = suites.iter().position(|(name, _)| *name == case.scenario);
         let index = index.unwrap_or_else(|| {
             let mut suite = TestSuite::new(plain(&case.scenario));
@@ -41,46 +41,46 @@ fn suites(checked: &Checked) -> Vec<TestSuite> {
 }
 
 /// A scenario as build servers read a class: they take what is before the last dot for its package.
-fn class(scenario: &str) -> String {
+fn class_name(scenario: &str) -> String {
     let stem = scenario.strip_suffix(".json").unwrap_or(scenario);
     // One outside the repository has its whole path.
     let stem = stem.trim_start_matches('/');
     plain(&stem.replace('.', "-").replace('/', ".")).to_string()
 }
 
-fn test_case(case: &Case) -> TestCase {
+fn test_case(case: &CiCase) -> TestCase {
     let mut test = TestCase::new(plain(&case.name()), status(case));
-    test.set_classname(class(&case.scenario));
-    if for_gitlab() {
+    test.set_classname(class_name(&case.scenario));
+    if is_gitlab() {
         test.extra
             .insert("file".into(), plain(&case.place.file).into());
     }
-    if case.ending == Ending::Passed && !case.details.is_empty() {
-        test.set_system_out(case.further().join("\n"));
+    if case.status == CaseStatus::Passed && !case.details.is_empty() {
+        test.set_system_out(case.detail_lines().join("\n"));
     }
     test
 }
 
 /// GitLab links a case to its file if the case itself names it, and Jenkins' xUnit plugin refuses a
 /// document in which one does.
-fn for_gitlab() -> bool {
+fn is_gitlab() -> bool {
     std::env::var_os("GITLAB_CI").is_some_and(|value| !value.is_empty())
 }
 
-fn status(case: &Case) -> TestCaseStatus {
-    let kind = match case.ending {
-        Ending::Passed => return TestCaseStatus::success(),
-        Ending::NotJudged => {
+fn status(case: &CiCase) -> TestCaseStatus {
+    let kind = match case.status {
+        CaseStatus::Passed => return TestCaseStatus::success(),
+        CaseStatus::NotJudged => {
             let mut status = TestCaseStatus::skipped();
             status.set_message(case.message());
             return status;
         }
-        Ending::Failed | Ending::Drifted => NonSuccessKind::Failure,
-        Ending::Inconclusive | Ending::Broken => NonSuccessKind::Error,
+        CaseStatus::Failed | CaseStatus::Drifted => NonSuccessKind::Failure,
+        CaseStatus::Inconclusive | CaseStatus::Broken => NonSuccessKind::Error,
     };
     let mut status = TestCaseStatus::non_success(kind);
     status
-        .set_type(case.ending.name())
+        .set_type(case.status.name())
         .set_message(case.message())
         .set_description(case.description());
     status

@@ -3,12 +3,12 @@
 use rebound_sim::scenario::{cut, plain};
 
 /// Characters of a cell, at most.
-const LONGEST: usize = 500;
+const MAX_CELL_CHARS: usize = 500;
 
 /// `text` as plain words on one line, in a table or outside.
-pub fn words(text: &str) -> String {
+pub fn escape(text: &str) -> String {
     let mut escaped = String::new();
-    for char in cut(&plain(text), LONGEST).chars() {
+    for char in cut(&plain(text), MAX_CELL_CHARS).chars() {
         match char {
             // An entity is safe where a backslash would not be: before a letter, and in HTML.
             '<' => escaped.push_str("&lt;"),
@@ -29,7 +29,7 @@ pub fn words(text: &str) -> String {
 }
 
 /// A block of lines that are shown as they are.
-pub fn block(lines: &[String]) -> String {
+pub fn code_block(lines: &[String]) -> String {
     let lines: Vec<_> = lines.iter().map(|line| plain(line)).collect();
     let text = lines.join("\n");
     let mut fence = "```".to_owned();
@@ -53,18 +53,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_means_something_is_escaped() {
+    fn markup_is_escaped() {
         assert_eq!(
-            words("a|b\n<img src=x> *b* `c` @d #1 [e](f) \\"),
+            escape("a|b\n<img src=x> *b* `c` @d #1 [e](f) \\"),
             "a&#124;b\\\\n&lt;img src=x&gt; \\*b\\* \\`c\\` &#64;d &#35;1 \\[e\\](f) \\\\"
         );
-        assert_eq!(words("8.0.0-rc1, seeds 0..20"), "8.0.0-rc1, seeds 0..20");
-        assert!(words(&"x".repeat(LONGEST + 1)).ends_with('…'));
+        assert_eq!(escape("8.0.0-rc1, seeds 0..20"), "8.0.0-rc1, seeds 0..20");
+        assert!(escape(&"x".repeat(MAX_CELL_CHARS + 1)).ends_with('…'));
     }
 
     #[test]
-    fn a_block_cannot_be_left() {
-        let text = block(&["rebound replay 'a```b'".to_owned(), "c\nd".to_owned()]);
+    fn text_cannot_close_its_code_block() {
+        let text = code_block(&["rebound replay 'a```b'".to_owned(), "c\nd".to_owned()]);
         assert_eq!(text, "````console\nrebound replay 'a```b'\nc\\nd\n````\n");
     }
 }

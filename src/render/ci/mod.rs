@@ -1,18 +1,18 @@
 //! Output formats for CI systems: JUnit XML, SARIF, a Markdown summary and GitHub annotations.
 //!
-//! A command fills in a format-neutral [`Checked`], from which each format is rendered.
+//! A command fills in a format-neutral [`CiReport`], from which each format is rendered.
 
 pub mod annotations;
-mod checked;
 pub mod junit;
 pub mod markdown;
 mod place;
+mod report;
 mod rule;
 pub mod sarif;
 mod story;
 pub mod summary;
 mod written;
 
-pub use checked::{Case, Checked, Ending, Subject};
 pub use place::Place;
+pub use report::{CaseStatus, CaseSubject, CiCase, CiReport};
 pub use story::Shown;

@@ -18,7 +18,7 @@ impl Place {
     /// A file as a whole.
     pub fn of(file: impl AsRef<Path>) -> Place {
         Place {
-            file: in_repository(file.as_ref()),
+            file: repository_path(file.as_ref()),
             position: None,
         }
     }
@@ -51,43 +51,43 @@ impl From<&Location> for Place {
 }
 
 /// What GitHub's and GitLab's runners call the repository's root.
-const ROOTS: [&str; 2] = ["GITHUB_WORKSPACE", "CI_PROJECT_DIR"];
+const ROOT_VARIABLES: [&str; 2] = ["GITHUB_WORKSPACE", "CI_PROJECT_DIR"];
 
 /// The path from the repository's root. That is what a runner names, else the folder that the
 /// program runs in. A file outside keeps its whole path.
-fn in_repository(file: &Path) -> String {
-    let mut roots = ROOTS.iter().filter_map(std::env::var_os);
+fn repository_path(file: &Path) -> String {
+    let mut roots = ROOT_VARIABLES.iter().filter_map(std::env::var_os);
     let root = roots.find(|root| !root.is_empty());
     let root = root.map_or_else(std::env::current_dir, std::path::absolute);
     let absolute = std::path::absolute(file);
     match (root, absolute) {
-        (Ok(root), Ok(absolute)) => below(&root, &absolute),
-        (_, _) => slashed(file),
+        (Ok(root), Ok(absolute)) => relative_to(&root, &absolute),
+        (_, _) => with_slashes(file),
     }
 }
 
 /// `file` as seen from `root` if it lies below.
-fn below(root: &Path, file: &Path) -> String {
-    let (root, file) = (without_parents(root), without_parents(file));
-    slashed(file.strip_prefix(&root).unwrap_or(&file))
+fn relative_to(root: &Path, file: &Path) -> String {
+    let (root, file) = (normalize(root), normalize(file));
+    with_slashes(file.strip_prefix(&root).unwrap_or(&file))
 }
 
 /// The path with each `..` taken out, as a reader of the name would do.
-fn without_parents(path: &Path) -> std::path::PathBuf {
-    let mut plain = std::path::PathBuf::new();
+fn normalize(path: &Path) -> std::path::PathBuf {
+    let mut normal = std::path::PathBuf::new();
     for part in path.components() {
         match part {
             Component::ParentDir => {
-                plain.pop();
+                normal.pop();
             }
             Component::CurDir => {}
-            Component::Prefix(_) | Component::RootDir | Component::Normal(_) => plain.push(part),
+            Component::Prefix(_) | Component::RootDir | Component::Normal(_) => normal.push(part),
         }
     }
-    plain
+    normal
 }
 
-fn slashed(path: &Path) -> String {
+fn with_slashes(path: &Path) -> String {
     let text = path.to_string_lossy();
     if std::path::MAIN_SEPARATOR == '/' {
         text.into_owned()
@@ -103,13 +103,17 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn files_are_named_from_the_root() {
-        for (root, file, seen) in [
+        for (root, file, expected) in [
             ("/r", "/r/s/a.json", "s/a.json"),
             ("/r/", "/r/x/../s/./a.json", "s/a.json"),
             ("/r", "/other/a.json", "/other/a.json"),
             ("/r", "/r/../q/a.json", "/q/a.json"),
         ] {
-            assert_eq!(below(Path::new(root), Path::new(file)), seen, "{file}");
+            assert_eq!(
+                relative_to(Path::new(root), Path::new(file)),
+                expected,
+                "{file}"
+            );
         }
     }
 

@@ -4,7 +4,7 @@ use rebound_sim::results::CheckId;
 
 /// A rule.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Rule {
+pub enum CiRule {
     /// A check has no finding.
     Check(CheckId),
     /// A regression seed shows what it is kept for.
@@ -33,49 +33,51 @@ pub enum Level {
 /// The manual page of each check, by the check's name.
 const CHECK_PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/check_pages.rs"));
 
-impl Rule {
+impl CiRule {
     /// Every rule.
-    pub fn all() -> impl Iterator<Item = Rule> {
+    pub fn all() -> impl Iterator<Item = CiRule> {
         let own = [
-            Rule::Regression,
-            Rule::Drift,
-            Rule::Expectation,
-            Rule::Inconclusive,
-            Rule::File,
-            Rule::Command,
+            CiRule::Regression,
+            CiRule::Drift,
+            CiRule::Expectation,
+            CiRule::Inconclusive,
+            CiRule::File,
+            CiRule::Command,
         ];
-        CheckId::ALL.into_iter().map(Rule::Check).chain(own)
+        CheckId::ALL.into_iter().map(CiRule::Check).chain(own)
     }
 
     /// Its name, which stays.
     pub fn id(self) -> &'static str {
         match self {
-            Rule::Check(check) => check.name(),
-            Rule::Regression => "regression",
-            Rule::Drift => "drift",
-            Rule::Expectation => "expectation",
-            Rule::Inconclusive => "inconclusive",
-            Rule::File => "file",
-            Rule::Command => "command",
+            CiRule::Check(check) => check.name(),
+            CiRule::Regression => "regression",
+            CiRule::Drift => "drift",
+            CiRule::Expectation => "expectation",
+            CiRule::Inconclusive => "inconclusive",
+            CiRule::File => "file",
+            CiRule::Command => "command",
         }
     }
 
     /// How grave it is.
     pub const fn level(self) -> Level {
         match self {
-            Rule::Check(CheckId::BudgetExceeded) | Rule::Drift | Rule::Inconclusive => {
+            CiRule::Check(CheckId::BudgetExceeded) | CiRule::Drift | CiRule::Inconclusive => {
                 Level::Warning
             }
-            Rule::Check(_) | Rule::Regression | Rule::Expectation | Rule::File | Rule::Command => {
-                Level::Error
-            }
+            CiRule::Check(_)
+            | CiRule::Regression
+            | CiRule::Expectation
+            | CiRule::File
+            | CiRule::Command => Level::Error,
         }
     }
 
     /// What is the matter if it is broken, in a sentence.
-    pub const fn short(self) -> &'static str {
+    pub const fn summary(self) -> &'static str {
         match self {
-            Rule::Check(check) => match check {
+            CiRule::Check(check) => match check {
                 CheckId::Bounce => "A command was redirected too often.",
                 CheckId::LostWrite => "An acknowledged write was gone at the end.",
                 CheckId::DuplicateWrite => "A command was executed twice.",
@@ -101,48 +103,50 @@ impl Rule {
                 CheckId::ServerCrash => "A real server crashed or failed an assertion.",
                 CheckId::BudgetExceeded => "A run was stopped before its end.",
             },
-            Rule::Regression => "A regression seed does not give its recorded result.",
-            Rule::Drift => "A regression seed gives the same result with a different trace.",
-            Rule::Expectation => "A scenario does not meet its expectation.",
-            Rule::Inconclusive => "The command was stopped before the result was known.",
-            Rule::File => "A scenario or an entry of the regression file cannot be used.",
-            Rule::Command => "The command did not finish.",
+            CiRule::Regression => "A regression seed does not give its recorded result.",
+            CiRule::Drift => "A regression seed gives the same result with a different trace.",
+            CiRule::Expectation => "A scenario does not meet its expectation.",
+            CiRule::Inconclusive => "The command was stopped before the result was known.",
+            CiRule::File => "A scenario or an entry of the regression file cannot be used.",
+            CiRule::Command => "The command did not finish.",
         }
     }
 
     /// Returns self-contained Markdown that explains a violation and what to do about it.
     pub fn help(self) -> String {
         let advice = match self {
-            Rule::Check(check) => return check_help(check).unwrap_or_else(|| self.short().into()),
-            Rule::Regression => {
+            CiRule::Check(check) => {
+                return check_help(check).unwrap_or_else(|| self.summary().into());
+            }
+            CiRule::Regression => {
                 "The verdict or the set of findings differs from the entry in `regressions.json`. \
                  Run the replay command to see why. If the new result is correct, record it with \
                  `rebound check --bless`."
             }
-            Rule::Drift => {
+            CiRule::Drift => {
                 "The verdict and the findings match the entry in `regressions.json`, but the trace \
                  hash does not. This is expected after a change to the scenario or to the model \
                  version. Record the new hash with `rebound check --bless`."
             }
-            Rule::Expectation => {
+            CiRule::Expectation => {
                 "At least one seed contradicts an entry of the scenario's `expect` list. Run the \
                  replay command to see that seed, then correct the configuration or the \
                  expectation."
             }
-            Rule::Inconclusive => {
+            CiRule::Inconclusive => {
                 "A time limit or an interrupt ended the command early. Raise `--max-time`, or use \
                  `--resume FILE` to continue a sweep where it stopped."
             }
-            Rule::File => {
+            CiRule::File => {
                 "The message names the invalid value and its position. `rebound schema scenario` \
                  and `rebound schema regressions` print the file formats."
             }
-            Rule::Command => {
+            CiRule::Command => {
                 "The message gives the error that ended the command. `rebound --help` lists the \
                  exit codes."
             }
         };
-        format!("{} {advice}", self.short())
+        format!("{} {advice}", self.summary())
     }
 }
 
@@ -181,34 +185,34 @@ mod tests {
     fn the_documentation_has_every_rule_of_its_own() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/reference/ci-formats.md");
         let page = std::fs::read_to_string(path).expect("a page");
-        for rule in Rule::all() {
+        for rule in CiRule::all() {
             let level = match rule.level() {
                 Level::Error => "error",
                 Level::Warning => "warning",
             };
             let row = format!("| `{}` | {level} |", rule.id());
             match rule {
-                Rule::Check(_) => {}
-                Rule::Regression
-                | Rule::Drift
-                | Rule::Expectation
-                | Rule::Inconclusive
-                | Rule::File
-                | Rule::Command => assert!(page.contains(&row), "{row}"),
+                CiRule::Check(_) => {}
+                CiRule::Regression
+                | CiRule::Drift
+                | CiRule::Expectation
+                | CiRule::Inconclusive
+                | CiRule::File
+                | CiRule::Command => assert!(page.contains(&row), "{row}"),
             }
         }
     }
 
     #[test]
     fn every_rule_has_a_unique_id_and_help_beyond_its_summary() {
-        let mut ids: Vec<_> = Rule::all().map(Rule::id).collect();
+        let mut ids: Vec<_> = CiRule::all().map(CiRule::id).collect();
         ids.sort_unstable();
         let many = ids.len();
         ids.dedup();
         assert_eq!(ids.len(), many);
-        for rule in Rule::all() {
+        for rule in CiRule::all() {
             let help = rule.help();
-            assert!(help.len() > rule.short().len() + 50, "{help}");
+            assert!(help.len() > rule.summary().len() + 50, "{help}");
             assert!(!help.contains(".md)"), "{help}");
         }
     }

@@ -7,9 +7,9 @@ use serde::Serialize;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::checked::{Case, Checked, Ending};
 use super::place::Place;
-use super::rule::{Level, Rule};
+use super::report::{CaseStatus, CiCase, CiReport};
+use super::rule::{CiRule, Level};
 use super::story::Story;
 use crate::render::text::format::instant;
 
@@ -27,21 +27,21 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
 
 /// The whole file.
 #[derive(Serialize)]
-pub struct Log {
+pub struct SarifLog {
     #[serde(rename = "$schema")]
     schema: &'static str,
     version: &'static str,
-    runs: [Run; 1],
+    runs: [SarifRun; 1],
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Run {
+struct SarifRun {
     tool: Tool,
     automation_details: Automation,
     invocations: [Invocation; 1],
     column_kind: &'static str,
-    results: Vec<Finding>,
+    results: Vec<SarifResult>,
     #[serde(skip_serializing_if = "Map::is_empty")]
     properties: Map<String, Value>,
 }
@@ -57,35 +57,35 @@ struct Driver {
     name: &'static str,
     version: &'static str,
     information_uri: String,
-    rules: Vec<Descriptor>,
+    rules: Vec<RuleDescriptor>,
 }
 
 /// A rule.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Descriptor {
+struct RuleDescriptor {
     id: &'static str,
-    short_description: Text,
-    full_description: Text,
-    help: Help,
+    short_description: SarifMessage,
+    full_description: SarifMessage,
+    help: RuleHelp,
     help_uri: String,
-    default_configuration: Configuration,
+    default_configuration: RuleConfiguration,
 }
 
 #[derive(Serialize)]
-struct Configuration {
+struct RuleConfiguration {
     level: &'static str,
 }
 
 /// The help shown beside a result. GitHub prefers the Markdown.
 #[derive(Serialize)]
-struct Help {
+struct RuleHelp {
     text: String,
     markdown: String,
 }
 
 #[derive(Serialize)]
-struct Text {
+struct SarifMessage {
     text: String,
 }
 
@@ -104,11 +104,11 @@ struct Invocation {
 /// A result.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Finding {
+struct SarifResult {
     rule_id: &'static str,
     rule_index: usize,
     level: &'static str,
-    message: Text,
+    message: SarifMessage,
     locations: [Value; 1],
     #[serde(skip_serializing_if = "Option::is_none")]
     code_flows: Option<[Value; 1]>,
@@ -119,23 +119,26 @@ struct Finding {
 }
 
 /// The log of what was checked.
-pub fn log(checked: &Checked) -> Log {
-    let rules: Vec<Rule> = Rule::all().collect();
-    let results = checked
+pub fn log(ci_report: &CiReport) -> SarifLog {
+    let rules: Vec<CiRule> = CiRule::all().collect();
+    let results = ci_report
         .problems()
-        .map(|(rule, case)| finding(&rules, rule, case))
+        .map(|(rule, case)| result(&rules, rule, case))
         .collect();
-    let broken = |case: &Case| case.ending == Ending::Broken;
+    let broken = |case: &CiCase| case.status == CaseStatus::Broken;
     // As results of the state `absent` they would be alerts for those who do not heed that.
-    let resolved: Vec<String> = checked.resolved().flat_map(Case::further).collect();
+    let resolved: Vec<String> = ci_report
+        .resolved()
+        .flat_map(CiCase::detail_lines)
+        .collect();
     let mut properties = Map::new();
     if !resolved.is_empty() {
         properties.insert("resolved".to_owned(), json!(resolved));
     }
-    Log {
+    SarifLog {
         schema: SCHEMA,
         version: "2.1.0",
-        runs: [Run {
+        runs: [SarifRun {
             tool: Tool {
                 driver: Driver {
                     name: "Rebound",
@@ -145,10 +148,10 @@ pub fn log(checked: &Checked) -> Log {
                 },
             },
             automation_details: Automation {
-                id: format!("{}/", plain(&checked.series)),
+                id: format!("{}/", plain(&ci_report.series)),
             },
             invocations: [Invocation {
-                execution_successful: !checked.cases.iter().any(broken),
+                execution_successful: !ci_report.cases.iter().any(broken),
             }],
             column_kind: "unicodeCodePoints",
             results,
@@ -164,30 +167,30 @@ fn data_uri(text: &str) -> String {
     format!("data:text/plain;charset=utf-8,{encoded}")
 }
 
-fn descriptor(rule: Rule) -> Descriptor {
-    let short = || text(rule.short().to_owned());
-    Descriptor {
+fn descriptor(rule: CiRule) -> RuleDescriptor {
+    let summary = || text(rule.summary().to_owned());
+    RuleDescriptor {
         id: rule.id(),
-        short_description: short(),
-        full_description: short(),
-        help: Help {
+        short_description: summary(),
+        full_description: summary(),
+        help: RuleHelp {
             text: rule.help(),
             markdown: rule.help(),
         },
-        help_uri: data_uri(rule.short()),
-        default_configuration: Configuration {
+        help_uri: data_uri(rule.summary()),
+        default_configuration: RuleConfiguration {
             level: level(rule.level()),
         },
     }
 }
 
-fn finding(rules: &[Rule], rule: Rule, case: &Case) -> Finding {
+fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
     // GitHub shows the first sentence wherever there is room for one only.
     let mut message = match &case.story {
-        Some(_) => format!("{}\n{}", case.message(), case.whereabouts()),
-        None => format!("{}: {}", case.whereabouts(), case.message()),
+        Some(_) => format!("{}\n{}", case.message(), case.context()),
+        None => format!("{}: {}", case.context(), case.message()),
     };
-    for line in case.further() {
+    for line in case.detail_lines() {
         message.push_str(&format!("\n{line}"));
     }
     let mut properties = Map::new();
@@ -199,14 +202,14 @@ fn finding(rules: &[Rule], rule: Rule, case: &Case) -> Finding {
     property("scenario", &case.scenario);
     property("behaviour", case.behaviour.as_deref().unwrap_or_default());
     property("seeds", case.seeds.as_deref().unwrap_or_default());
-    if let Some(shown) = &case.shown_by {
+    if let Some(shown) = &case.reproducer {
         property("seed", &shown.seed.to_string());
         property("replay", &shown.replay());
     }
     property("expected", &case.expected);
     property("found", &case.found);
     let fingerprint = fingerprint(rule, case);
-    Finding {
+    SarifResult {
         rule_id: rule.id(),
         rule_index: rules.iter().position(|r| *r == rule).unwrap_or_default(),
         level: level(rule.level()),
@@ -227,8 +230,8 @@ fn finding(rules: &[Rule], rule: Rule, case: &Case) -> Finding {
     }
 }
 
-fn text(text: String) -> Text {
-    Text { text }
+fn text(text: String) -> SarifMessage {
+    SarifMessage { text }
 }
 
 const fn level(level: Level) -> &'static str {
@@ -240,7 +243,7 @@ const fn level(level: Level) -> &'static str {
 
 /// What makes a result the same one as in an earlier run, whatever line it stands in now and
 /// whatever seed shows it.
-fn fingerprint(rule: Rule, case: &Case) -> String {
+fn fingerprint(rule: CiRule, case: &CiCase) -> String {
     let parts = [&*case.scenario, &*case.name(), rule.id()];
     format!("{:032x}", xxh3_128(parts.join("\0").as_bytes()))
 }
@@ -282,32 +285,32 @@ fn artifact(file: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::render::ci::checked::Subject;
+    use crate::render::ci::report::CaseSubject;
 
     /// A fingerprint that changes makes every alert a new one for those who upload them.
     #[test]
-    fn fingerprints_stay() {
+    fn fingerprints_are_stable() {
         let place = Place {
             file: "scenarios/a.json".to_owned(),
             position: Some((3, 5)),
         };
-        let mut case = Case {
-            ending: Ending::Failed,
+        let mut case = CiCase {
+            status: CaseStatus::Failed,
             behaviour: Some("8.0.1".to_owned()),
-            ..Case::broken(Subject::Expectation, place, "found".to_owned())
+            ..CiCase::broken(CaseSubject::Expectation, place, "found".to_owned())
         };
-        let first = fingerprint(Rule::Expectation, &case);
+        let first = fingerprint(CiRule::Expectation, &case);
         assert_eq!(first, "89d85fdd334c2046d2456922a91f1608");
         case.place.position = Some((9, 1));
         case.found = "something else".to_owned();
-        assert_eq!(fingerprint(Rule::Expectation, &case), first);
+        assert_eq!(fingerprint(CiRule::Expectation, &case), first);
         case.behaviour = Some("8.1".to_owned());
-        assert_ne!(fingerprint(Rule::Expectation, &case), first);
+        assert_ne!(fingerprint(CiRule::Expectation, &case), first);
     }
 
     #[cfg(unix)]
     #[test]
-    fn files_are_addressed() {
+    fn paths_become_uris() {
         let inside = artifact("s/a b%:\n.json");
         assert_eq!(inside["uri"], "s/a%20b%25%3A%0A.json");
         let outside = artifact("/tmp/ä.json");

@@ -1,31 +1,35 @@
 //! A summary in Markdown, for the page of a build.
 
-use super::checked::{Case, Checked, Ending, Subject};
-use super::markdown::{block, table, words};
+use super::markdown::{code_block, escape, table};
+use super::report::{CaseStatus, CaseSubject, CiCase, CiReport};
 use crate::render::text::format::{count, grouped};
 
 /// Bytes of a step's summary that GitHub takes are 1 MiB, with other summaries of the same step.
-const LIMIT: usize = 1_000_000;
+const MAX_BYTES: usize = 1_000_000;
 
 /// The summary of what was checked.
-pub fn of(checked: &Checked) -> String {
-    let mut text = format!("## {}: {}\n", checked.command, words(&checked.heading));
-    text.push_str(&problems(checked));
-    if !checked.figures.is_empty() {
-        let rows: Vec<_> = (checked.figures.iter())
-            .map(|(name, value)| vec![(*name).to_owned(), words(value)])
+pub fn render(ci_report: &CiReport) -> String {
+    let mut text = format!("## {}: {}\n", ci_report.command, escape(&ci_report.heading));
+    text.push_str(&problems(ci_report));
+    if !ci_report.figures.is_empty() {
+        let rows: Vec<_> = (ci_report.figures.iter())
+            .map(|(name, value)| vec![(*name).to_owned(), escape(value)])
             .collect();
         text.push_str(&format!("\n{}", table(&["", ""], &rows)));
     }
-    text.push_str(&totals(checked));
+    text.push_str(&totals(ci_report));
     text.push('\n');
     text
 }
 
 /// The problems, each with the command that shows it.
-fn problems(checked: &Checked) -> String {
-    let mut cases = checked.problems().map(|(_, case)| case);
-    let mut text: String = cases.by_ref().take(Checked::TOLD).map(problem).collect();
+fn problems(ci_report: &CiReport) -> String {
+    let mut cases = ci_report.problems().map(|(_, case)| case);
+    let mut text: String = cases
+        .by_ref()
+        .take(CiReport::MAX_EXPLAINED)
+        .map(problem)
+        .collect();
     let more = cases.count() as u64;
     if more > 0 {
         text.push_str(&format!("\n… and {} more problems.\n", grouped(more)));
@@ -34,38 +38,38 @@ fn problems(checked: &Checked) -> String {
 }
 
 /// An item of a numbered list.
-fn problem(case: &Case) -> String {
+fn problem(case: &CiCase) -> String {
     let seeds = case.seeds.as_deref().unwrap_or_default();
     let what = match (case.subject, seeds) {
-        (Subject::Regression(_), _) | (_, "") => case.name(),
+        (CaseSubject::Regression(_), _) | (_, "") => case.name(),
         (
-            Subject::Expectation
-            | Subject::Check(_)
-            | Subject::Verdict
-            | Subject::File
-            | Subject::Command,
+            CaseSubject::Expectation
+            | CaseSubject::Check(_)
+            | CaseSubject::Verdict
+            | CaseSubject::File
+            | CaseSubject::Command,
             seeds,
         ) => format!("{}, {seeds}", case.name()),
     };
     let place = case.place.shown();
-    let ending = case.ending.name();
-    let contrast = words(&case.contrast());
+    let status = case.status.name();
+    let expected_and_found = escape(&case.expected_and_found());
     let mut lines = match &case.story {
         Some(story) => vec![
-            format!("**{}:** {}", words(&story.title), words(&story.why)),
-            words(&format!("{ending}: {what}, {place}")),
-            contrast,
+            format!("**{}:** {}", escape(&story.title), escape(&story.why)),
+            escape(&format!("{status}: {what}, {place}")),
+            expected_and_found,
         ],
         None => vec![
-            format!("**{}:** {contrast}", words(&what)),
-            words(&format!("{ending}: {place}")),
+            format!("**{}:** {expected_and_found}", escape(&what)),
+            escape(&format!("{status}: {place}")),
         ],
     };
     let details = case.details.iter();
-    lines.extend(details.map(|(name, value)| format!("{name}: {}", words(value))));
+    lines.extend(details.map(|(name, value)| format!("{name}: {}", escape(value))));
     let mut text = format!("\n1. {}\n", lines.join("<br>\n   "));
-    if let Some(shown) = &case.shown_by {
-        let command = block(&[shown.replay()]);
+    if let Some(shown) = &case.reproducer {
+        let command = code_block(&[shown.replay()]);
         let command = command.lines().map(|line| format!("   {line}\n"));
         text.push_str(&format!("\n{}", command.collect::<String>()));
     }
@@ -73,9 +77,9 @@ fn problem(case: &Case) -> String {
 }
 
 /// How many cases of each scenario ended how, folded away.
-fn totals(checked: &Checked) -> String {
+fn totals(ci_report: &CiReport) -> String {
     let mut scenarios: Vec<(&str, [u64; 6])> = Vec::new();
-    for case in &checked.cases {
+    for case in &ci_report.cases {
         let place = scenarios
             .iter()
             .position(|(name, _)| *name == case.scenario);
@@ -83,62 +87,62 @@ fn totals(checked: &Checked) -> String {
             scenarios.push((&case.scenario, [0; 6]));
             scenarios.len() - 1
         });
-        scenarios[place].1[column(case.ending)] += 1;
+        scenarios[place].1[column(case.status)] += 1;
     }
     if scenarios.is_empty() {
         return String::new();
     }
     // The last column appears only if it has something to count.
-    let all_judged = checked
+    let all_judged = ci_report
         .cases
         .iter()
-        .all(|case| case.ending != Ending::NotJudged);
-    let columns = ENDINGS.len() - usize::from(all_judged);
+        .all(|case| case.status != CaseStatus::NotJudged);
+    let columns = STATUSES.len() - usize::from(all_judged);
     let rows: Vec<_> = scenarios
         .iter()
         .map(|(name, counts)| {
             let counts = counts[..columns].iter().map(|n| grouped(*n));
-            [words(name)].into_iter().chain(counts).collect()
+            [escape(name)].into_iter().chain(counts).collect()
         })
         .collect();
-    let names = ENDINGS.map(Ending::name).into_iter().take(columns);
+    let names = STATUSES.map(CaseStatus::name).into_iter().take(columns);
     let head: Vec<_> = ["scenario"].into_iter().chain(names).collect();
     format!(
         "\n<details><summary>{} of {}</summary>\n\n{}\n</details>\n",
-        count(checked.cases.len() as u64, "case"),
+        count(ci_report.cases.len() as u64, "case"),
         count(scenarios.len() as u64, "scenario"),
         table(&head, &rows)
     )
 }
 
 /// The columns of the totals.
-const ENDINGS: [Ending; 6] = [
-    Ending::Passed,
-    Ending::Drifted,
-    Ending::Failed,
-    Ending::Inconclusive,
-    Ending::Broken,
-    Ending::NotJudged,
+const STATUSES: [CaseStatus; 6] = [
+    CaseStatus::Passed,
+    CaseStatus::Drifted,
+    CaseStatus::Failed,
+    CaseStatus::Inconclusive,
+    CaseStatus::Broken,
+    CaseStatus::NotJudged,
 ];
 
-/// The place of an ending in [`ENDINGS`].
-const fn column(ending: Ending) -> usize {
-    match ending {
-        Ending::Passed => 0,
-        Ending::Drifted => 1,
-        Ending::Failed => 2,
-        Ending::Inconclusive => 3,
-        Ending::Broken => 4,
-        Ending::NotJudged => 5,
+/// The place of an ending in [`STATUSES`].
+const fn column(status: CaseStatus) -> usize {
+    match status {
+        CaseStatus::Passed => 0,
+        CaseStatus::Drifted => 1,
+        CaseStatus::Failed => 2,
+        CaseStatus::Inconclusive => 3,
+        CaseStatus::Broken => 4,
+        CaseStatus::NotJudged => 5,
     }
 }
 
 /// `text`, cut after a line if a step's summary could not hold it.
-pub fn within_limit(text: String) -> String {
-    if text.len() <= LIMIT {
+pub fn truncate(text: String) -> String {
+    if text.len() <= MAX_BYTES {
         return text;
     }
-    let mut end = LIMIT;
+    let mut end = MAX_BYTES;
     while !text.is_char_boundary(end) {
         end -= 1;
     }
@@ -153,9 +157,9 @@ mod tests {
     #[test]
     fn a_summary_that_is_too_long_is_cut_after_a_line() {
         let line = "ä|\n";
-        let text = within_limit(line.repeat(LIMIT / 2));
-        assert!(text.len() <= LIMIT + 50);
+        let text = truncate(line.repeat(MAX_BYTES / 2));
+        assert!(text.len() <= MAX_BYTES + 50);
         assert!(text.ends_with("ä|\n\n… cut: a summary has room for 1 MB.\n"));
-        assert_eq!(within_limit(line.to_owned()), line);
+        assert_eq!(truncate(line.to_owned()), line);
     }
 }

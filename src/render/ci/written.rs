@@ -19,16 +19,16 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
     let faults = plan.faults.specs.iter().enumerate();
     let faults = faults.map(|(place, spec)| (format!("faults.may[{place}]"), &spec.action, None));
     let entries = timeline.chain(faults);
-    let able: Vec<(String, Option<Time>)> = entries
-        .filter(|(_, action, _)| brings(action, &record.event))
+    let candidates: Vec<(String, Option<Time>)> = entries
+        .filter(|(_, action, _)| can_cause(action, &record.event))
         .map(|(place, _, at)| (place, at))
         .collect();
-    let ends = matches!(record.event, Event::Fault { kind, of, .. } if kind != of);
-    let now: Vec<&String> = (able.iter())
-        .filter(|(_, at)| *at == Some(record.at) && !ends)
+    let is_end = matches!(record.event, Event::Fault { kind, of, .. } if kind != of);
+    let due_now: Vec<&String> = (candidates.iter())
+        .filter(|(_, at)| *at == Some(record.at) && !is_end)
         .map(|(place, _)| place)
         .collect();
-    match (&able[..], &now[..]) {
+    match (&candidates[..], &due_now[..]) {
         ([(place, _)], _) => Some(place.clone()),
         (_, [place]) => Some((*place).clone()),
         (_, _) => None,
@@ -36,7 +36,7 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
 }
 
 /// Whether an event can be the beginning, the end or the answer of what an entry does.
-fn brings(action: &Action, event: &Event) -> bool {
+fn can_cause(action: &Action, event: &Event) -> bool {
     match *event {
         Event::Fault { of, from, .. } => fault(action).is_some_and(|(kind, node)| {
             kind == of && node.is_none_or(|node| HostId(u32::from(node.0)) == from)
@@ -44,7 +44,7 @@ fn brings(action: &Action, event: &Event) -> bool {
         Event::Node(node, Note::Operator { command, .. }) => {
             let mut commands = action.commands().iter();
             matches!(action, Action::Operator(to, _) if *to == node)
-                && commands.any(|own| own.kind() == command)
+                && commands.any(|sent| sent.kind() == command)
         }
         Event::Node(..) | Event::Net(_) | Event::Client(..) | Event::Sentinel { .. } => false,
     }

@@ -11,7 +11,7 @@ use crate::render::text::format::{count, grouped};
 pub fn page(report: &CheckReport) -> String {
     let totals = &report.totals;
     let (verdict, word) = verdict(report);
-    let below = markup!(
+    let subtitle = markup!(
         "Regression seeds, and what scenarios expect of each behaviour: <span class=\"verdict \
          {}\">{}</span>. Model {}.",
         verdict.name(),
@@ -29,7 +29,7 @@ pub fn page(report: &CheckReport) -> String {
         ][..3 + usize::from(totals.not_judged > 0)],
     );
     let body = [
-        html::heading("Check", &below),
+        html::heading("Check", &subtitle),
         shares,
         matrix(report),
         filter(report),
@@ -89,14 +89,14 @@ fn matrix(report: &CheckReport) -> Markup {
     for (scenario, items) in &scenarios {
         let mut cells = vec![Cell::text(scenario)];
         cells.extend(behaviours.iter().map(|behaviour| {
-            let own = items
+            let matching = items
                 .iter()
                 .filter(|(_, item)| item.behaviour == *behaviour);
-            let worst = own.min_by_key(|(_, item)| rank(item.outcome));
+            let worst = matching.min_by_key(|(_, item)| rank(item.outcome));
             worst.map_or_else(
                 || Cell::text(""),
                 |(number, item)| {
-                    let word = outcome(item.outcome);
+                    let word = outcome_badge(item.outcome);
                     Cell::html(markup!("<a href=\"#item-{}\">{}</a>", number, word))
                 },
             )
@@ -112,11 +112,14 @@ fn matrix(report: &CheckReport) -> Markup {
 }
 
 /// An outcome as a word of its colour.
-fn outcome(outcome: CheckOutcome) -> Markup {
-    markup!("<span class=\"outcome {0}\">{0}</span>", name(outcome))
+fn outcome_badge(outcome: CheckOutcome) -> Markup {
+    markup!(
+        "<span class=\"outcome {0}\">{0}</span>",
+        outcome_name(outcome)
+    )
 }
 
-const fn name(outcome: CheckOutcome) -> &'static str {
+const fn outcome_name(outcome: CheckOutcome) -> &'static str {
     match outcome {
         CheckOutcome::Passed => "passed",
         CheckOutcome::Drifted => "drifted",
@@ -138,12 +141,12 @@ const fn rank(outcome: CheckOutcome) -> u8 {
 /// Shown by the script that makes it work.
 fn filter(report: &CheckReport) -> Markup {
     let totals = &report.totals;
-    let button = |value, words, count: u64, pressed| {
+    let button = |value, label, count: u64, pressed| {
         markup!(
             "<button type=\"button\" value=\"{}\" aria-pressed=\"{}\">{} ({})</button>\n",
             value,
             pressed,
-            words,
+            label,
             grouped(count)
         )
     };
@@ -168,12 +171,12 @@ fn items(report: &CheckReport) -> Markup {
     let mut items: Vec<Numbered<'_>> = report.items.iter().enumerate().collect();
     // Stable: items of one outcome stay in the order in which they were checked.
     items.sort_by_key(|(_, item)| rank(item.outcome));
-    let items: Markup = items.into_iter().map(tell).collect();
+    let items: Markup = items.into_iter().map(render_item).collect();
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
 }
 
 /// What was found comes first, where it is not what was expected.
-fn tell((number, item): Numbered<'_>) -> Markup {
+fn render_item((number, item): Numbered<'_>) -> Markup {
     let kind = match item.kind {
         CheckKind::Regression => "regression, seed",
         CheckKind::Expectation => "seeds",
@@ -200,8 +203,8 @@ fn tell((number, item): Numbered<'_>) -> Markup {
         "<li id=\"item-{0}\" data-outcome=\"{1}\">\n<div class=\"item-head\">{2}\
          <span class=\"of\"><strong>{3}</strong> under {4}</span> <span>{5} {6}</span></div>\n{7}</li>\n",
         number,
-        name(item.outcome),
-        outcome(item.outcome),
+        outcome_name(item.outcome),
+        outcome_badge(item.outcome),
         item.scenario,
         item.behaviour,
         kind,

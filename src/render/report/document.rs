@@ -21,7 +21,7 @@ pub enum Document {
 
 impl Document {
     /// Why a run is not drawn, if it is not.
-    pub fn not_drawn(&self) -> Option<&str> {
+    pub fn no_diagram_reason(&self) -> Option<&str> {
         match self {
             Document::Run(run) => run.shown.as_ref().err().map(String::as_str),
             Document::Beside(_)

@@ -14,11 +14,11 @@ pub fn section(followed: &[Followed]) -> Markup {
         .text("Finding")
         .text("Since")
         .text("How often");
-    for one in followed {
+    for finding in followed {
         table.row(vec![
-            Cell::text(&one.same.to_string()),
-            Cell::text(one.course.name()),
-            Cell::text(&baseline::how_often(one)),
+            Cell::text(&finding.same.to_string()),
+            Cell::text(finding.course.name()),
+            Cell::text(&baseline::frequency(finding)),
         ]);
     }
     markup!(

@@ -2,27 +2,27 @@
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::about::About;
 use super::look;
+use super::metadata::PageMetadata;
 use crate::render::html::{self, Cell, Page, Table, markup};
 use crate::render::text::format::count;
 
 /// Behaviours that are named in a row.
-const NAMED: usize = 6;
+const MAX_NAMED_BEHAVIOURS: usize = 6;
 
 /// A page of the folder.
-pub struct Listed {
+pub struct IndexEntry {
     pub file: String,
     pub title: String,
     /// Nothing in a page of an earlier build.
-    pub about: Option<About>,
+    pub metadata: Option<PageMetadata>,
 }
 
 /// What a list says that it is.
 pub const KIND: &str = "index";
 
 /// Renders the index.
-pub fn page(pages: &[Listed]) -> String {
+pub fn page(pages: &[IndexEntry]) -> String {
     let number = count(pages.len() as u64, "page");
     let mut table = Table::new("The pages of this folder")
         .text("Page")
@@ -46,20 +46,20 @@ pub fn page(pages: &[Listed]) -> String {
         styles: look::STYLES,
         scripts: look::SCRIPTS,
     };
-    let about = About {
+    let metadata = PageMetadata {
         kind: KIND.to_owned(),
         verdict: None,
         result: number,
         seeds: String::new(),
         behaviours: Vec::new(),
     };
-    about.put(&page.render())
+    metadata.insert_into(&page.render())
 }
 
-fn row(page: &Listed) -> Vec<Cell> {
+fn row(page: &IndexEntry) -> Vec<Cell> {
     let address = utf8_percent_encode(&page.file, NON_ALPHANUMERIC);
     let link = markup!("<a href=\"{}\">{}</a>", address.to_string(), page.title);
-    let Some(about) = &page.about else {
+    let Some(metadata) = &page.metadata else {
         let earlier = Cell::text("not known: written by an earlier Rebound");
         return vec![
             Cell::html(link),
@@ -69,22 +69,26 @@ fn row(page: &Listed) -> Vec<Cell> {
             Cell::text(""),
         ];
     };
-    let behaviours = match about.behaviours.len() {
-        0..=NAMED => about.behaviours.join(", "),
+    let behaviours = match metadata.behaviours.len() {
+        0..=MAX_NAMED_BEHAVIOURS => metadata.behaviours.join(", "),
         more => count(more as u64, "behaviour"),
     };
-    let result = match about.verdict {
+    let result = match metadata.verdict {
         Some(verdict) => {
             let class = verdict.name();
-            markup!("<span class=\"verdict {}\">{}</span>", class, about.result)
+            markup!(
+                "<span class=\"verdict {}\">{}</span>",
+                class,
+                metadata.result
+            )
         }
-        None => markup!("{}", about.result),
+        None => markup!("{}", metadata.result),
     };
     vec![
         Cell::html(link),
-        Cell::text(&about.kind),
+        Cell::text(&metadata.kind),
         Cell::html(result),
-        Cell::text(&about.seeds),
+        Cell::text(&metadata.seeds),
         Cell::text(&behaviours),
     ]
 }

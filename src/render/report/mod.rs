@@ -1,12 +1,12 @@
 //! Self-contained HTML pages for a run, a sweep, a comparison or a check, and an index of pages.
 
-pub mod about;
 mod check;
 mod compare;
 mod document;
 mod followed;
 pub mod index;
 mod look;
+pub mod metadata;
 mod replay;
 pub mod run;
 mod sweep;
@@ -18,8 +18,8 @@ use rebound_view::Window;
 use crate::exit::Failure;
 use crate::render::html;
 use crate::render::text::format::model_notice;
-use about::About;
 pub use document::{Document, Kind};
+use metadata::PageMetadata;
 
 /// Runs `case` and returns its document, with a diagram of the whole run.
 ///
@@ -46,5 +46,5 @@ pub fn page(document: &Document, followed: &[Followed]) -> String {
         Some(notice) => html::with_notice(&page, &format!("This result {notice}.")),
         None => page,
     };
-    About::of(document).put(&page)
+    PageMetadata::of(document).insert_into(&page)
 }

@@ -6,10 +6,10 @@ use rebound_sim::scenario::plain;
 use super::format::{count, grouped, labelled};
 
 /// How often a finding is there or was, in words.
-pub fn how_often(one: &Followed) -> String {
-    let seen = &one.seen;
+pub fn frequency(finding: &Followed) -> String {
+    let seen = &finding.seen;
     let share = format!("{} of {}", grouped(seen.runs), count(seen.of, "run"));
-    match one.missed_by_chance() {
+    match finding.missed_by_chance() {
         None => format!("{share}, first seed {}", seen.seed),
         Some(missed) if missed < 1.0 => format!("was in {share}"),
         Some(missed) => {
@@ -19,8 +19,8 @@ pub fn how_often(one: &Followed) -> String {
 }
 
 /// A finding and how often it is there, on one line.
-pub fn line(one: &Followed) -> String {
-    plain(&format!("{}: {}", one.same, how_often(one)))
+pub fn line(finding: &Followed) -> String {
+    plain(&format!("{}: {}", finding.same, frequency(finding)))
 }
 
 /// All findings, for a terminal.
@@ -29,8 +29,12 @@ pub fn text(followed: &[Followed]) -> String {
         return String::new();
     }
     let mut text = "\n  since the last report\n".to_owned();
-    for one in followed {
-        text += &labelled(&format!("    {}", one.course.name()), 15, &line(one));
+    for finding in followed {
+        text += &labelled(
+            &format!("    {}", finding.course.name()),
+            15,
+            &line(finding),
+        );
     }
     text
 }

@@ -21,8 +21,8 @@ use crate::render::text::width;
 pub fn grouped(n: u64) -> String {
     let digits = n.to_string();
     let mut text = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             text.push(',');
         }
         text.push(digit);
@@ -31,27 +31,27 @@ pub fn grouped(n: u64) -> String {
 }
 
 /// `text` broken into indented lines that fit the terminal.
-pub fn wrapped(text: &str, indent: &str) -> String {
-    wrapped_to(text, indent, width::text())
+pub fn wrap(text: &str, indent: &str) -> String {
+    wrap_to(text, indent, width::text())
 }
 
 /// `text` broken into lines that fit the terminal when each is indented by `behind` columns. Without a
 /// terminal it stays one line, because programs read it by lines.
-pub fn hanging(text: &str, behind: usize) -> Cow<'_, str> {
-    let room = width::table().saturating_sub(behind);
-    if room < SOME_WORDS || text.len() <= room || display_width(text) <= room {
+pub fn wrap_hanging(text: &str, indent: usize) -> Cow<'_, str> {
+    let room = width::table().saturating_sub(indent);
+    if room < MIN_TEXT_COLUMNS || text.len() <= room || display_width(text) <= room {
         Cow::Borrowed(text)
     } else {
-        Cow::Owned(wrapped_to(text, "", room))
+        Cow::Owned(wrap_to(text, "", room))
     }
 }
 
 /// In fewer columns, lines would be single words.
-const SOME_WORDS: usize = 24;
+const MIN_TEXT_COLUMNS: usize = 24;
 
 /// Wraps `text` into indented lines of at most `width` columns. A longer word, such as a path, is
 /// never broken.
-pub fn wrapped_to(text: &str, indent: &str, width: usize) -> String {
+pub fn wrap_to(text: &str, indent: &str, width: usize) -> String {
     let options = textwrap::Options::new(width)
         .initial_indent(indent)
         .subsequent_indent(indent)
@@ -99,21 +99,21 @@ pub fn verdict(out: &Output, verdict: Verdict) -> String {
 }
 
 /// Columns in front of a summary's values.
-const LABEL: usize = 15;
+const VALUE_COLUMN: usize = 15;
 
 /// One aligned line of a summary.
 pub fn row(label: &str, value: &str) -> String {
-    format!("  {}{value}\n", Left.pad(label, LABEL - 2))
+    format!("  {}{value}\n", Left.pad(label, VALUE_COLUMN - 2))
 }
 
 /// An aligned entry of a summary whose value may be longer than a line.
-pub fn long_row(label: &str, value: &str) -> String {
-    labelled(&format!("  {label}"), LABEL, value)
+pub fn wrapped_row(label: &str, value: &str) -> String {
+    labelled(&format!("  {label}"), VALUE_COLUMN, value)
 }
 
 /// Returns `label`, followed by `value` wrapped so that its lines start at `column`.
 pub fn labelled(label: &str, column: usize, value: &str) -> String {
-    let lines = wrapped(value, &" ".repeat(column));
+    let lines = wrap(value, &" ".repeat(column));
     format!("{}{}\n", Left.pad(label, column), lines.trim())
 }
 
@@ -154,7 +154,7 @@ pub fn figure_rows(all: bool, figures: &Figures<'_>) -> String {
     let mut text = String::new();
     for (label, amount, value) in rows {
         if all || amount > 0 {
-            text.push_str(&long_row(label, &value));
+            text.push_str(&wrapped_row(label, &value));
         }
         if all && label == "redirects" {
             text.push_str(&row("per command", &histogram(figures.hops)));
@@ -212,9 +212,9 @@ impl<'a> Figures<'a> {
 }
 
 /// Whose rules no real server has confirmed; nothing if all were compared.
-pub fn from_source(not_compared: Option<&str>) -> String {
+pub fn unvalidated_row(not_compared: Option<&str>) -> String {
     not_compared.map_or(String::new(), |what| {
-        long_row("from source", &unconfirmed(what))
+        wrapped_row("from source", &unconfirmed(what))
     })
 }
 
@@ -242,19 +242,19 @@ pub fn histogram(hops: &Hops) -> String {
     };
     let bars: String = hops.histogram[..used].iter().map(|n| bar(*n)).collect();
     let last = hops.histogram.len().saturating_sub(1);
-    let figure = |place: usize| {
-        let plus = if place == last && place > 0 { "+" } else { "" };
-        format!("  {place}{plus}: {}", grouped(hops.histogram[place]))
+    let figure = |index: usize| {
+        let plus = if index == last && index > 0 { "+" } else { "" };
+        format!("  {index}{plus}: {}", grouped(hops.histogram[index]))
     };
     let mut figures: Vec<String> = (0..used)
-        .filter(|place| hops.histogram[*place] > 0)
+        .filter(|index| hops.histogram[*index] > 0)
         .map(figure)
         .collect();
     // The bars show what has no room among the figures.
-    let whole = width::text().saturating_sub(LABEL);
+    let whole = width::text().saturating_sub(VALUE_COLUMN);
     let room = match whole.saturating_sub(used + 2) {
         // The bars go first.
-        room if room < SOME_WORDS => whole,
+        room if room < MIN_TEXT_COLUMNS => whole,
         room => room,
     };
     let long = |figures: &[String]| -> usize { figures.iter().map(String::len).sum() };
@@ -396,7 +396,7 @@ pub fn instant(at_ns: u64) -> String {
 }
 
 /// Hops of a long chain that are shown at its beginning, and at its end.
-const SHOWN: (usize, usize) = (6, 3);
+const SHOWN_HOPS: (usize, usize) = (6, 3);
 
 /// A chain of redirects as a small table; the middle of a long one is left out.
 pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
@@ -430,7 +430,7 @@ pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
             format!("{line}  {belief}\n")
         }
     };
-    let (head, tail) = SHOWN;
+    let (head, tail) = SHOWN_HOPS;
     if hops.len() <= head + tail + 1 {
         return hops.iter().map(line).collect();
     }
@@ -453,7 +453,7 @@ pub fn judged_checks(real: Option<&RealServersReport>) -> impl Iterator<Item = C
 /// Returns the row that names the checks left out on real servers. It is empty for the model.
 pub fn not_judged_row(real: Option<&RealServersReport>) -> String {
     real.map_or_else(String::new, |real| {
-        long_row("not judged", &not_judged(real))
+        wrapped_row("not judged", &not_judged(real))
     })
 }
 
@@ -560,7 +560,10 @@ mod tests {
             histogram: vec![1_000_000; 33],
         };
         let text = histogram(&hops);
-        assert!(text.chars().count() <= width::text() - LABEL, "{text}");
+        assert!(
+            text.chars().count() <= width::text() - VALUE_COLUMN,
+            "{text}"
+        );
         assert!(text.ends_with("  …  32+: 1,000,000"), "{text}");
     }
 

@@ -3,7 +3,7 @@
 
 use rebound_sim::results::{GroupReport, ServiceReport};
 
-use crate::render::text::format::{count, counts, grouped, long_row, short_span};
+use crate::render::text::format::{count, counts, grouped, short_span, wrapped_row};
 use crate::render::text::table::Align::{Left, Right};
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
@@ -54,7 +54,7 @@ pub fn outages(groups: &[GroupReport]) -> String {
         let outages: Vec<String> = outages.collect();
         if !outages.is_empty() {
             let label = if text.is_empty() { "outages" } else { "" };
-            text.push_str(&long_row(
+            text.push_str(&wrapped_row(
                 label,
                 &format!("{}: {}", group.group, outages.join(", ")),
             ));
@@ -101,7 +101,7 @@ fn errors(groups: &[GroupReport]) -> String {
     for group in groups.iter().filter(|group| !group.errors.is_empty()) {
         let label = if text.is_empty() { "errors of" } else { "" };
         let errors = format!("{}: {}", group.group, counts(&group.errors));
-        text.push_str(&long_row(label, &errors));
+        text.push_str(&wrapped_row(label, &errors));
     }
     text
 }

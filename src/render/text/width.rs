@@ -3,9 +3,9 @@
 use std::sync::OnceLock;
 
 /// Columns of text where no terminal says how many there are.
-const PIPED: usize = 100;
+const PIPED_COLUMNS: usize = 100;
 /// Longer lines of prose are hard to read, and in shorter ones tables have no room.
-const READABLE: std::ops::RangeInclusive<usize> = 40..=120;
+const PROSE_COLUMNS: std::ops::RangeInclusive<usize> = 40..=120;
 
 /// How many columns the terminal has that standard output is, if it is one.
 pub fn terminal() -> Option<usize> {
@@ -18,12 +18,12 @@ pub fn terminal() -> Option<usize> {
 
 /// How many columns text has.
 pub fn text() -> usize {
-    terminal().map_or(PIPED, |columns| {
-        columns.clamp(*READABLE.start(), *READABLE.end())
+    terminal().map_or(PIPED_COLUMNS, |columns| {
+        columns.clamp(*PROSE_COLUMNS.start(), *PROSE_COLUMNS.end())
     })
 }
 
 /// How many columns a table has: what nobody looks at, but a program or a pager, is not broken.
 pub fn table() -> usize {
-    terminal().map_or(usize::MAX, |columns| columns.max(*READABLE.start()))
+    terminal().map_or(usize::MAX, |columns| columns.max(*PROSE_COLUMNS.start()))
 }

@@ -15,7 +15,7 @@ use crate::render::text::summary::step_count;
 pub const NEGLIGIBLE: f64 = 0.01;
 
 /// What somebody pays for a remedy. All else is either what remedies are for, or follows from it.
-const PRICES: [Metric; 7] = [
+const COSTS: [Metric; 7] = [
     Metric::ReadOutage,
     Metric::WriteOutage,
     Metric::Failed,
@@ -89,16 +89,23 @@ pub fn sentences(scenario: &ScenarioComparison) -> Vec<(&str, String)> {
     let Some((first, others)) = scenario.behaviours.split_first() else {
         return Vec::new();
     };
-    let of_first = (first.behaviour.as_str(), format!("{}.", trouble(first)));
+    let of_first = (
+        first.behaviour.as_str(),
+        format!("{}.", describe_problems(first)),
+    );
     let others = others.iter().map(|column| {
-        let text = format!("{}. {}.", trouble(column), price(column, first));
+        let text = format!(
+            "{}. {}.",
+            describe_problems(column),
+            describe_cost(column, first)
+        );
         (column.behaviour.as_str(), text)
     });
     [of_first].into_iter().chain(others).collect()
 }
 
 /// What goes wrong.
-fn trouble(column: &BehaviourColumn) -> String {
+fn describe_problems(column: &BehaviourColumn) -> String {
     let runs = column.verdicts.total();
     let most = |metric| spread(column, metric).max;
     let mut parts = Vec::new();
@@ -109,7 +116,7 @@ fn trouble(column: &BehaviourColumn) -> String {
             count(most(Metric::LongestChain), "redirect")
         ));
     }
-    for (metric, before, thing, after) in [
+    for (metric, before, noun, after) in [
         (Metric::LostWriteRuns, "writes are lost in ", "run", ""),
         (
             Metric::TwoPrimariesRuns,
@@ -122,7 +129,7 @@ fn trouble(column: &BehaviourColumn) -> String {
     ] {
         let some = sum(column, metric);
         if some > 0 {
-            parts.push(format!("{before}{}{after}", count(some, thing)));
+            parts.push(format!("{before}{}{after}", count(some, noun)));
         }
     }
     if !column.errors.is_empty() {
@@ -154,12 +161,12 @@ fn trouble(column: &BehaviourColumn) -> String {
 }
 
 /// What is surely more than under the first behaviour, by more than nobody notices.
-fn price(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
+fn describe_cost(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
     let against = &first.behaviour;
     let Some(differences) = &column.against_first else {
         return format!("Its price against {against} is not known");
     };
-    let dearer = |metric: &Metric| {
+    let increase = |metric: &Metric| {
         let difference = differences.get(metric.name())?;
         let before = spread(first, *metric).mean;
         let matters = difference.low > 0.0 && difference.mean > before * NEGLIGIBLE;
@@ -171,10 +178,10 @@ fn price(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
             }
         })
     };
-    let prices: Vec<String> = PRICES.iter().filter_map(dearer).collect();
-    if prices.is_empty() {
+    let costs: Vec<String> = COSTS.iter().filter_map(increase).collect();
+    if costs.is_empty() {
         format!("Its price against {against}: none measured")
     } else {
-        format!("Its price against {against}: {}", prices.join(", "))
+        format!("Its price against {against}: {}", costs.join(", "))
     }
 }

@@ -19,24 +19,24 @@ pub struct Row {
 
 /// How a figure's spread is shown.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Shown {
+enum Statistics {
     /// As a share of the runs.
     Share,
     /// Mean, median, 99th percentile and maximum.
     Spread,
     /// Mean and maximum.
-    Ends,
+    MeanAndMax,
     /// The sum over all runs.
     Sum,
 }
 
-fn shown(metric: Metric) -> Shown {
+fn statistics_of(metric: Metric) -> Statistics {
     match metric {
         Metric::Flagged
         | Metric::LostWriteRuns
         | Metric::TwoPrimariesRuns
-        | Metric::StaleReadRuns => Shown::Share,
-        Metric::Hops | Metric::Bounces => Shown::Spread,
+        | Metric::StaleReadRuns => Statistics::Share,
+        Metric::Hops | Metric::Bounces => Statistics::Spread,
         Metric::FlaggedClients
         | Metric::LongestChain
         | Metric::Failed
@@ -47,14 +47,14 @@ fn shown(metric: Metric) -> Shown {
         | Metric::WriteOutage
         | Metric::Connections
         | Metric::BusiestNode
-        | Metric::Rush => Shown::Ends,
+        | Metric::Rush => Statistics::MeanAndMax,
         Metric::Unfinished
         | Metric::DuplicateWrites
         | Metric::FullResyncs
         | Metric::PartialResyncs
         | Metric::LostWrites
         | Metric::TwoPrimaries
-        | Metric::StaleReads => Shown::Sum,
+        | Metric::StaleReads => Statistics::Sum,
     }
 }
 
@@ -69,32 +69,32 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<Row> {
         }
         let spread = |column: &BehaviourColumn| spread(column, metric);
         let unit = metric.unit();
-        let mut row = |what: &str, cell: &dyn Fn(&BehaviourColumn) -> (f64, String)| {
+        let mut row = |statistic: &str, cell: &dyn Fn(&BehaviourColumn) -> (f64, String)| {
             let (values, cells) = columns.iter().map(cell).unzip();
             rows.push(Row {
-                label: format!("{}{what}", metric.words()),
+                label: format!("{}{statistic}", metric.words()),
                 cells,
                 values,
             });
         };
         let whole = |n: u64| (n as f64, value(unit, n));
         let average = |n: f64| (n, mean(unit, n));
-        match shown(metric) {
-            Shown::Share => row("", &|column| {
+        match statistics_of(metric) {
+            Statistics::Share => row("", &|column| {
                 let (part, runs) = (sum(column, metric), column.verdicts.total());
                 (part as f64, share(part, runs))
             }),
-            Shown::Spread => {
+            Statistics::Spread => {
                 row(", mean", &|column| average(spread(column).mean));
                 row(", p50", &|column| whole(spread(column).p50));
                 row(", p99", &|column| whole(spread(column).p99));
                 row(", max", &|column| whole(spread(column).max));
             }
-            Shown::Ends => {
+            Statistics::MeanAndMax => {
                 row(", mean", &|column| average(spread(column).mean));
                 row(", max", &|column| whole(spread(column).max));
             }
-            Shown::Sum => row(", all runs", &|column| whole(sum(column, metric))),
+            Statistics::Sum => row(", all runs", &|column| whole(sum(column, metric))),
         }
         if metric == Metric::WriteOutage {
             rows.extend(client_outages(columns));
@@ -125,13 +125,13 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<Row> {
         ("write", |column| column.client_write_outages),
     ];
     for (kind, of) in kinds {
-        for (what, pick) in [
+        for (statistic, pick) in [
             ("p50", (|spread| spread.p50) as fn(Spread) -> u64),
             ("p99", |spread| spread.p99),
         ] {
             let outages = || columns.iter().map(|column| pick(of(column)));
             rows.push(Row {
-                label: format!("a client's {kind} outage, {what}"),
+                label: format!("a client's {kind} outage, {statistic}"),
                 cells: outages().map(|ns| value(Unit::Nanos, ns)).collect(),
                 values: outages().map(|ns| ns as f64).collect(),
             });
@@ -158,9 +158,9 @@ fn service(columns: &[BehaviourColumn]) -> Vec<Row> {
     let groups = columns.first().map_or(&[][..], |column| &column.groups);
     let several = groups.len() > 1;
     let mut rows = Vec::new();
-    for (place, group) in groups.iter().enumerate() {
+    for (index, group) in groups.iter().enumerate() {
         for (kind, of) in kinds {
-            let served = |column: &BehaviourColumn| column.groups.get(place).map(of).copied();
+            let served = |column: &BehaviourColumn| column.groups.get(index).map(of).copied();
             let all = || {
                 columns
                     .iter()
@@ -169,15 +169,15 @@ fn service(columns: &[BehaviourColumn]) -> Vec<Row> {
             if all().all(|service| service.latency.count == 0) {
                 continue;
             }
-            let whose = if several {
+            let prefix = if several {
                 format!("{}: ", group.group)
             } else {
                 String::new()
             };
-            for (what, pick) in latencies.into_iter().chain(several.then_some(outage)) {
+            for (statistic, pick) in latencies.into_iter().chain(several.then_some(outage)) {
                 let values = || all().map(|service| pick(&service));
                 rows.push(Row {
-                    label: format!("{whose}{kind} {what}"),
+                    label: format!("{prefix}{kind} {statistic}"),
                     cells: values().map(|ns| value(Unit::Nanos, ns)).collect(),
                     values: values().map(|ns| ns as f64).collect(),
                 });
@@ -250,8 +250,8 @@ pub fn change(metric: Metric, value: f64) -> String {
 /// A mean difference and its interval.
 pub fn difference(metric: Metric, Difference { mean, low, high }: Difference) -> String {
     let text = |value| change(metric, value);
-    let sure = low == high;
-    if sure {
+    let exact = low == high;
+    if exact {
         text(mean)
     } else {
         format!("{} [{}, {}]", text(mean), text(low), text(high))
@@ -260,18 +260,18 @@ pub fn difference(metric: Metric, Difference { mean, low, high }: Difference) ->
 
 fn signed(value: f64) -> String {
     let sign = if value < 0.0 { "-" } else { "+" };
-    format!("{sign}{}", plain(value.abs()))
+    format!("{sign}{}", significant(value.abs()))
 }
 
 fn mean(unit: Unit, mean: f64) -> String {
     match unit {
-        Unit::Runs | Unit::Count => plain(mean),
+        Unit::Runs | Unit::Count => significant(mean),
         Unit::Nanos => short_span(mean.round() as u64),
     }
 }
 
 /// A figure with as many digits as tell something.
-fn plain(value: f64) -> String {
+fn significant(value: f64) -> String {
     if value >= 100.0 || value == 0.0 {
         grouped(value.round() as u64)
     } else if value >= 10.0 {
@@ -303,25 +303,25 @@ mod tests {
             (12.34, "12.3"),
             (1234.5, "1,235"),
         ] {
-            assert_eq!(plain(number), text);
+            assert_eq!(significant(number), text);
         }
     }
 
     #[test]
-    fn a_difference_without_doubt_has_no_interval() {
-        let sure = Difference {
+    fn an_exact_difference_has_no_interval() {
+        let exact = Difference {
             mean: -1.0,
             low: -1.0,
             high: -1.0,
         };
-        assert_eq!(difference(Metric::Flagged, sure), "-100.0%");
-        let vague = Difference {
+        assert_eq!(difference(Metric::Flagged, exact), "-100.0%");
+        let uncertain = Difference {
             mean: 2_500_000.0,
             low: -1_000.0,
             high: 5_000_000.0,
         };
         assert_eq!(
-            difference(Metric::WriteOutage, vague),
+            difference(Metric::WriteOutage, uncertain),
             "+2.5ms [-1us, +5ms]"
         );
     }

@@ -25,7 +25,7 @@ impl Answer {
     pub fn of_run(report: &RunReport) -> Answer {
         let mut caveats = Vec::new();
         if let Some(stop) = &report.stopped {
-            caveats.push(format!("The run is incomplete: it {}", stopped(stop)));
+            caveats.push(format!("The run is incomplete: it {}", describe_stop(stop)));
         } else {
             let findings = report.findings.iter();
             let mut undecided = findings.filter(|it| it.check == CheckId::BudgetExceeded);
@@ -36,7 +36,7 @@ impl Answer {
             );
         }
         caveats.extend(run_steps(&report.steps, report.stopped.is_some()));
-        let totals = Totals {
+        let totals = ImpactTotals {
             clients: &report.clients,
             commands: &report.commands,
             writes: &report.writes,
@@ -67,7 +67,7 @@ impl Answer {
                 grouped(incomplete),
                 count(runs, "run"),
                 were(incomplete),
-                stopped(stop)
+                describe_stop(stop)
             ));
         }
         let mut steps: Vec<&StepSummary> = report.steps.iter().filter(|it| it.failed > 0).collect();
@@ -80,7 +80,7 @@ impl Answer {
                 .filter(|it| it.failed == 0 && it.applied == 0),
         );
         caveats.extend(steps.iter().take(EXPLAINED_STEPS).map(|it| step_count(it)));
-        let totals = Totals {
+        let totals = ImpactTotals {
             clients: &report.clients,
             commands: &report.commands,
             writes: &report.writes,
@@ -123,7 +123,7 @@ fn were(count: u64) -> &'static str {
 }
 
 /// Says how far a run got and which setting to raise, as the rest of a sentence about the run.
-fn stopped(stop: &BudgetStop) -> String {
+fn describe_stop(stop: &BudgetStop) -> String {
     let (at, planned) = (short_span(stop.at_ns), short_span(stop.planned_ns));
     let progress = if stop.at_ns < stop.planned_ns {
         format!("stopped at {at} of {planned}")
@@ -194,7 +194,7 @@ pub fn step_count(step: &StepSummary) -> String {
 }
 
 /// The figures that a run and a sweep have in common.
-struct Totals<'a> {
+struct ImpactTotals<'a> {
     clients: &'a Clients,
     commands: &'a Commands,
     writes: &'a Writes,
@@ -209,7 +209,7 @@ struct Totals<'a> {
     is_complete: bool,
 }
 
-impl Totals<'_> {
+impl ImpactTotals<'_> {
     fn impact(&self) -> String {
         if self.clients.total == 0 {
             return "The scenario has no clients, so only the servers were checked.".to_owned();
@@ -218,11 +218,11 @@ impl Totals<'_> {
             return "The clients issued no commands.".to_owned();
         }
         let found = |check: CheckId| self.findings.get(check.name()).copied().unwrap_or(0);
-        let counted = |number: u64, thing: &str, rest: &str| {
-            (number > 0).then(|| format!("{} {rest}.", count(number, thing)))
+        let counted = |number: u64, noun: &str, rest: &str| {
+            (number > 0).then(|| format!("{} {rest}.", count(number, noun)))
         };
-        let passive = |number: u64, thing: &str, rest: &str| {
-            counted(number, thing, &format!("{} {rest}", were(number)))
+        let passive = |number: u64, noun: &str, rest: &str| {
+            counted(number, noun, &format!("{} {rest}", were(number)))
         };
         let failed = format!("failed ({})", counts(self.errors));
         let sentences = [

@@ -2,7 +2,7 @@
 
 use textwrap::core::display_width;
 
-use crate::render::text::format::wrapped_to;
+use crate::render::text::format::wrap_to;
 use crate::render::text::width;
 
 /// The width for which the height of a report is calculated.
@@ -10,7 +10,7 @@ const COLUMNS: usize = 80;
 
 /// Wraps prose to 80 columns, or to the terminal if that is narrower.
 pub fn paragraph(text: &str, indent: &str) -> String {
-    wrapped_to(text, indent, width::text().min(COLUMNS))
+    wrap_to(text, indent, width::text().min(COLUMNS))
 }
 
 /// The parts of a report, in the order in which they are printed.

@@ -7,13 +7,13 @@ use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::plain;
 
 use super::place::Place;
-use super::rule::Rule;
+use super::rule::CiRule;
 use super::story::{Shown, Story};
 use crate::exit::Failure;
 use crate::render::text::format::count;
 
 /// Everything that a command checked.
-pub struct Checked {
+pub struct CiReport {
     /// The command, such as `rebound check`.
     pub command: &'static str,
     /// What tells this series of results from others of the same repository.
@@ -23,39 +23,39 @@ pub struct Checked {
     /// Figures of the whole, each with its name.
     pub figures: Vec<(&'static str, String)>,
     /// What was checked, in the command's order.
-    pub cases: Vec<Case>,
+    pub cases: Vec<CiCase>,
     /// Renders the HTML page. `None` until there is a result.
     pub page: Option<Box<dyn Fn() -> String>>,
     /// What the command is about, for mistakes without a place of their own.
-    about: Place,
+    default_location: Place,
 }
 
-impl Checked {
+impl CiReport {
     /// The most problems that are told one by one.
-    pub const TOLD: usize = 50;
+    pub const MAX_EXPLAINED: usize = 50;
 
     /// Nothing is checked yet.
-    pub fn new(command: &'static str, about: impl AsRef<Path>) -> Checked {
-        Checked {
+    pub fn new(command: &'static str, default_location: impl AsRef<Path>) -> CiReport {
+        CiReport {
             command,
             series: command.to_owned(),
             heading: "stopped".to_owned(),
             figures: Vec::new(),
             cases: Vec::new(),
             page: None,
-            about: Place::of(about),
+            default_location: Place::of(default_location),
         }
     }
 
     /// Problems that belong to no case.
-    pub fn problems(&self) -> impl Iterator<Item = (Rule, &Case)> {
+    pub fn problems(&self) -> impl Iterator<Item = (CiRule, &CiCase)> {
         self.cases
             .iter()
             .filter_map(|case| Some((case.rule()?, case)))
     }
 
     /// Cases in order now of which an earlier report had a finding.
-    pub fn resolved(&self) -> impl Iterator<Item = &Case> {
+    pub fn resolved(&self) -> impl Iterator<Item = &CiCase> {
         let cases = self.cases.iter();
         cases.filter(|case| case.course == Some(Course::Resolved) && case.rule().is_none())
     }
@@ -65,10 +65,17 @@ impl Checked {
     ///
     /// # Errors
     /// If the model panics.
-    pub fn tell_stories(&mut self) -> Result<(), Failure> {
-        let told = |case: &&mut Case| matches!(case.ending, Ending::Failed | Ending::Inconclusive);
-        for case in self.cases.iter_mut().filter(told).take(Checked::TOLD) {
-            let story = case.shown_by.as_ref().map(Shown::story).transpose()?;
+    pub fn explain_problems(&mut self) -> Result<(), Failure> {
+        let is_explainable = |case: &&mut CiCase| {
+            matches!(case.status, CaseStatus::Failed | CaseStatus::Inconclusive)
+        };
+        for case in self
+            .cases
+            .iter_mut()
+            .filter(is_explainable)
+            .take(CiReport::MAX_EXPLAINED)
+        {
+            let story = case.reproducer.as_ref().map(Shown::story).transpose()?;
             case.story = story.flatten();
             let origin = case.story.as_ref().and_then(|story| story.origin.as_ref());
             if let (None, Some(origin)) = (case.place.position, origin) {
@@ -79,12 +86,12 @@ impl Checked {
     }
 
     /// The command ended early. Unless a case says so already, one is added that does.
-    pub fn stopped_by(&mut self, failure: &Failure) {
-        let known = |case: &Case| case.ending == Ending::Broken;
-        if !self.cases.iter().any(known) {
-            self.cases.push(Case::broken(
-                Subject::Command,
-                self.about.clone(),
+    pub fn record_failure(&mut self, failure: &Failure) {
+        let is_broken = |case: &CiCase| case.status == CaseStatus::Broken;
+        if !self.cases.iter().any(is_broken) {
+            self.cases.push(CiCase::broken(
+                CaseSubject::Command,
+                self.default_location.clone(),
                 failure.message.clone(),
             ));
         }
@@ -93,9 +100,9 @@ impl Checked {
 
 /// One thing that was checked.
 #[derive(Clone, Debug)]
-pub struct Case {
+pub struct CiCase {
     /// What it is.
-    pub subject: Subject,
+    pub subject: CaseSubject,
     /// Where it is written down.
     pub place: Place,
     /// The scenario's file, as [`Place::file`] has it.
@@ -105,7 +112,7 @@ pub struct Case {
     /// The seed or the seeds, in words, where some are concerned.
     pub seeds: Option<String>,
     /// How it ended.
-    pub ending: Ending,
+    pub status: CaseStatus,
     /// What was expected.
     pub expected: String,
     /// What was found.
@@ -115,14 +122,14 @@ pub struct Case {
     /// More about what was found, each with its name.
     pub details: Vec<(&'static str, String)>,
     /// The run that shows the problem.
-    pub shown_by: Option<Shown>,
+    pub reproducer: Option<Shown>,
     /// What that run shows, once it is told.
     pub story: Option<Story>,
 }
 
 /// What is checked.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Subject {
+pub enum CaseSubject {
     /// A seed of the regression file.
     Regression(u64),
     /// What a scenario expects of a behaviour.
@@ -139,7 +146,7 @@ pub enum Subject {
 
 /// How a case ended.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Ending {
+pub enum CaseStatus {
     /// In order.
     Passed,
     /// As expected, by another trace than recorded.
@@ -154,67 +161,67 @@ pub enum Ending {
     NotJudged,
 }
 
-impl From<Verdict> for Ending {
-    fn from(verdict: Verdict) -> Ending {
+impl From<Verdict> for CaseStatus {
+    fn from(verdict: Verdict) -> CaseStatus {
         match verdict {
-            Verdict::Clean => Ending::Passed,
-            Verdict::Flagged => Ending::Failed,
-            Verdict::Inconclusive => Ending::Inconclusive,
+            Verdict::Clean => CaseStatus::Passed,
+            Verdict::Flagged => CaseStatus::Failed,
+            Verdict::Inconclusive => CaseStatus::Inconclusive,
         }
     }
 }
 
-impl Ending {
+impl CaseStatus {
     /// The word for it.
     pub const fn name(self) -> &'static str {
         match self {
-            Ending::Passed => "passed",
-            Ending::Drifted => "drifted",
-            Ending::Failed => "failed",
-            Ending::Inconclusive => "inconclusive",
-            Ending::Broken => "broken",
-            Ending::NotJudged => "not judged",
+            CaseStatus::Passed => "passed",
+            CaseStatus::Drifted => "drifted",
+            CaseStatus::Failed => "failed",
+            CaseStatus::Inconclusive => "inconclusive",
+            CaseStatus::Broken => "broken",
+            CaseStatus::NotJudged => "not judged",
         }
     }
 }
 
-impl Case {
+impl CiCase {
     /// Returns a case about the runs of `seeds` under `behaviour`, whose result the caller fills in.
-    pub fn pending(subject: Subject, place: Place, behaviour: &str, seeds: String) -> Case {
-        Case {
+    pub fn pending(subject: CaseSubject, place: Place, behaviour: &str, seeds: String) -> CiCase {
+        CiCase {
             behaviour: Some(behaviour.to_owned()),
             seeds: Some(seeds),
-            ..Case::broken(subject, place, String::new())
+            ..CiCase::broken(subject, place, String::new())
         }
     }
 
     /// Something that could not be checked, and why.
-    pub fn broken(subject: Subject, place: Place, why: String) -> Case {
-        Case {
+    pub fn broken(subject: CaseSubject, place: Place, why: String) -> CiCase {
+        CiCase {
             subject,
             scenario: place.file.clone(),
             place,
             behaviour: None,
             seeds: None,
-            ending: Ending::Broken,
+            status: CaseStatus::Broken,
             expected: String::new(),
             found: why,
             course: None,
             details: Vec::new(),
-            shown_by: None,
+            reproducer: None,
             story: None,
         }
     }
 
     /// Returns the case of `check` in the runs that `self` describes. `found` describes the
     /// check's findings, if it has any.
-    pub fn for_check(&self, check: CheckId, found: Option<String>) -> Case {
-        Case {
-            subject: Subject::Check(check),
-            ending: match found {
-                None => Ending::Passed,
-                Some(_) if check == CheckId::BudgetExceeded => Ending::Inconclusive,
-                Some(_) => Ending::Failed,
+    pub fn for_check(&self, check: CheckId, found: Option<String>) -> CiCase {
+        CiCase {
+            subject: CaseSubject::Check(check),
+            status: match found {
+                None => CaseStatus::Passed,
+                Some(_) if check == CheckId::BudgetExceeded => CaseStatus::Inconclusive,
+                Some(_) => CaseStatus::Failed,
             },
             expected: "no finding".to_owned(),
             found: found.unwrap_or_else(|| "none".to_owned()),
@@ -224,29 +231,31 @@ impl Case {
 
     /// The rule that is broken; none if nothing is, and none for a sweep that is flagged, since
     /// the checks that flagged it say more.
-    fn rule(&self) -> Option<Rule> {
-        match (self.ending, self.subject) {
-            (Ending::Passed | Ending::NotJudged, _)
-            | (Ending::Failed | Ending::Drifted, Subject::Verdict) => None,
-            (_, Subject::Check(check)) => Some(Rule::Check(check)),
-            (_, Subject::File) => Some(Rule::File),
-            (Ending::Broken, _) | (_, Subject::Command) => Some(Rule::Command),
-            (Ending::Inconclusive, _) => Some(Rule::Inconclusive),
-            (Ending::Drifted, Subject::Regression(_) | Subject::Expectation) => Some(Rule::Drift),
-            (Ending::Failed, Subject::Regression(_)) => Some(Rule::Regression),
-            (Ending::Failed, Subject::Expectation) => Some(Rule::Expectation),
+    fn rule(&self) -> Option<CiRule> {
+        match (self.status, self.subject) {
+            (CaseStatus::Passed | CaseStatus::NotJudged, _)
+            | (CaseStatus::Failed | CaseStatus::Drifted, CaseSubject::Verdict) => None,
+            (_, CaseSubject::Check(check)) => Some(CiRule::Check(check)),
+            (_, CaseSubject::File) => Some(CiRule::File),
+            (CaseStatus::Broken, _) | (_, CaseSubject::Command) => Some(CiRule::Command),
+            (CaseStatus::Inconclusive, _) => Some(CiRule::Inconclusive),
+            (CaseStatus::Drifted, CaseSubject::Regression(_) | CaseSubject::Expectation) => {
+                Some(CiRule::Drift)
+            }
+            (CaseStatus::Failed, CaseSubject::Regression(_)) => Some(CiRule::Regression),
+            (CaseStatus::Failed, CaseSubject::Expectation) => Some(CiRule::Expectation),
         }
     }
 
     /// What it is, without the scenario: the same in every run of the same files.
     pub fn name(&self) -> String {
         let what = match self.subject {
-            Subject::Regression(seed) => format!("regression seed {seed}"),
-            Subject::Expectation => "expectation".to_owned(),
-            Subject::Check(check) => check.name().to_owned(),
-            Subject::Verdict => "verdict".to_owned(),
-            Subject::File => "can be read".to_owned(),
-            Subject::Command => "runs to its end".to_owned(),
+            CaseSubject::Regression(seed) => format!("regression seed {seed}"),
+            CaseSubject::Expectation => "expectation".to_owned(),
+            CaseSubject::Check(check) => check.name().to_owned(),
+            CaseSubject::Verdict => "verdict".to_owned(),
+            CaseSubject::File => "can be read".to_owned(),
+            CaseSubject::Command => "runs to its end".to_owned(),
         };
         match &self.behaviour {
             Some(behaviour) => format!("{what} under {behaviour}"),
@@ -255,7 +264,7 @@ impl Case {
     }
 
     /// Scenario, behaviour and seeds, on one line.
-    pub fn whereabouts(&self) -> String {
+    pub fn context(&self) -> String {
         let mut text = plain(&self.scenario);
         if let Some(behaviour) = &self.behaviour {
             text.push_str(&format!(" under {behaviour}"));
@@ -270,12 +279,12 @@ impl Case {
     pub fn message(&self) -> String {
         match &self.story {
             Some(story) => story.lead(),
-            None => self.contrast(),
+            None => self.expected_and_found(),
         }
     }
 
     /// What was expected and what was found, on one line.
-    pub fn contrast(&self) -> String {
+    pub fn expected_and_found(&self) -> String {
         let found = plain(&self.found);
         if self.expected.is_empty() {
             found
@@ -285,12 +294,16 @@ impl Case {
     }
 
     /// What there is to say after the message, and the command that shows it, one per line.
-    pub fn further(&self) -> Vec<String> {
-        let contrast = self.story.as_ref().map(|_| self.contrast());
+    pub fn detail_lines(&self) -> Vec<String> {
+        let expected_and_found = self.story.as_ref().map(|_| self.expected_and_found());
         let details = self.details.iter();
         let details = details.map(|(name, value)| format!("{name}: {}", plain(value)));
-        let replay = self.shown_by.iter().map(|shown| plain(&shown.replay()));
-        contrast.into_iter().chain(details).chain(replay).collect()
+        let replay = self.reproducer.iter().map(|shown| plain(&shown.replay()));
+        expected_and_found
+            .into_iter()
+            .chain(details)
+            .chain(replay)
+            .collect()
     }
 
     /// Everything, a line each.
@@ -301,11 +314,15 @@ impl Case {
         }
         rows.push(("found", self.found.clone()));
         rows.extend(self.details.iter().cloned());
-        rows.extend(self.shown_by.iter().map(|shown| ("replay", shown.replay())));
+        rows.extend(
+            self.reproducer
+                .iter()
+                .map(|shown| ("replay", shown.replay())),
+        );
         let rows = rows.iter();
         let rows = rows.map(|(name, value)| format!("{name:<8}  {}", plain(value)));
         let mut lines: Vec<String> = rows.collect();
-        if let (Some(story), Some(shown)) = (&self.story, &self.shown_by) {
+        if let (Some(story), Some(shown)) = (&self.story, &self.reproducer) {
             lines.splice(..0, [story.lead(), String::new()]);
             let left_out = match story.left_out {
                 0 => String::new(),
@@ -327,38 +344,38 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_stopped_the_command_is_told_once() {
+    fn a_failure_is_recorded_once() {
         let failure = Failure::nondeterminism("seed 5 gave two traces");
-        let mut checked = Checked::new("rebound sweep", "a.json");
-        checked.stopped_by(&failure);
-        checked.stopped_by(&failure);
-        let problems: Vec<_> = checked.problems().collect();
+        let mut ci_report = CiReport::new("rebound sweep", "a.json");
+        ci_report.record_failure(&failure);
+        ci_report.record_failure(&failure);
+        let problems: Vec<_> = ci_report.problems().collect();
         assert_eq!(problems.len(), 1);
         let (rule, case) = problems[0];
         assert_eq!(
             (rule, case.place.shown()),
-            (Rule::Command, "a.json".to_owned())
+            (CiRule::Command, "a.json".to_owned())
         );
         assert_eq!(case.message(), "seed 5 gave two traces");
     }
 
     #[test]
-    fn a_flagged_sweep_is_told_by_its_checks() {
-        let mut checked = Checked::new("rebound sweep", "a.json");
-        for (subject, ending) in [
-            (Subject::Check(CheckId::Bounce), Ending::Failed),
-            (Subject::Check(CheckId::LostWrite), Ending::Passed),
-            (Subject::Verdict, Ending::Failed),
+    fn a_flagged_sweep_is_reported_through_its_checks() {
+        let mut ci_report = CiReport::new("rebound sweep", "a.json");
+        for (subject, status) in [
+            (CaseSubject::Check(CheckId::Bounce), CaseStatus::Failed),
+            (CaseSubject::Check(CheckId::LostWrite), CaseStatus::Passed),
+            (CaseSubject::Verdict, CaseStatus::Failed),
         ] {
-            checked.cases.push(Case {
-                ending,
-                ..Case::broken(subject, Place::of("a.json"), String::new())
+            ci_report.cases.push(CiCase {
+                status,
+                ..CiCase::broken(subject, Place::of("a.json"), String::new())
             });
         }
-        let rules: Vec<_> = checked.problems().map(|(rule, _)| rule.id()).collect();
+        let rules: Vec<_> = ci_report.problems().map(|(rule, _)| rule.id()).collect();
         assert_eq!(rules, ["bounce"]);
-        checked.cases[2].ending = Ending::Inconclusive;
-        let rules: Vec<_> = checked.problems().map(|(rule, _)| rule.id()).collect();
+        ci_report.cases[2].status = CaseStatus::Inconclusive;
+        let rules: Vec<_> = ci_report.problems().map(|(rule, _)| rule.id()).collect();
         assert_eq!(rules, ["bounce", "inconclusive"]);
     }
 }

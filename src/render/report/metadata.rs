@@ -14,11 +14,11 @@ use crate::render::html::markup;
 use crate::render::text::format::{check_totals, count, found_by, grouped};
 
 /// The name of the element that says it.
-const NAME: &str = "rebound-page";
+const META_NAME: &str = "rebound-page";
 
 /// What a list tells of a page, besides its title.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct About {
+pub struct PageMetadata {
     /// `run`, `sweep`, `compare`, `check` or `index`.
     pub kind: String,
     /// What its colour says; a comparison has none.
@@ -31,14 +31,14 @@ pub struct About {
     pub behaviours: Vec<String>,
 }
 
-impl About {
+impl PageMetadata {
     /// What a page of `document` says.
-    pub fn of(document: &Document) -> About {
+    pub fn of(document: &Document) -> PageMetadata {
         let kind = document.kind().name().to_owned();
         match document {
             Document::Run(run) => {
                 let report = &run.report;
-                About {
+                PageMetadata {
                     kind,
                     verdict: Some(report.verdict),
                     result: format!("{}{}", report.verdict.name(), found_by(report)),
@@ -48,22 +48,22 @@ impl About {
             }
             Document::Beside(beside) => {
                 let reports = || beside.runs.iter().map(|run| &run.report);
-                let ended =
+                let verdicts =
                     reports().map(|run| format!("{} {}", run.behaviour, run.verdict.name()));
                 let flagged = |run: &&RunReport| run.verdict == Verdict::Flagged;
                 let worst = reports().find(flagged).or(reports().next());
-                About {
+                PageMetadata {
                     kind,
                     verdict: worst.map(|run| run.verdict),
-                    result: ended.collect::<Vec<_>>().join(", "),
+                    result: verdicts.collect::<Vec<_>>().join(", "),
                     seeds: worst.map_or(String::new(), |run| run.seed.clone()),
                     behaviours: reports().map(|run| run.behaviour.clone()).collect(),
                 }
             }
-            Document::Sweep(report) => About {
+            Document::Sweep(report) => PageMetadata {
                 kind,
                 verdict: Some(sweep::verdict(report)),
-                result: runs(report),
+                result: sweep_result(report),
                 seeds: range(&report.seeds),
                 behaviours: vec![report.behaviour.clone()],
             },
@@ -73,32 +73,36 @@ impl About {
     }
 
     /// Puts it into a page.
-    pub fn put(&self, page: &str) -> String {
+    pub fn insert_into(&self, page: &str) -> String {
         let json = serde_json::to_string(self).expect("names and numbers are JSON");
-        let said = markup!(
+        let element = markup!(
             "<meta name=\"{}\" content=\"{}\">\n",
-            NAME,
+            META_NAME,
             &*sanitize::json(&json)
         );
         // No text comes before the title.
-        page.replacen("<title>", &format!("{}<title>", said.into_text()), 1)
+        page.replacen("<title>", &format!("{}<title>", element.into_text()), 1)
     }
 
     /// What the beginning of a page says.
-    pub fn read(page: &str) -> Option<About> {
-        let said = between(page, &format!("<meta name=\"{NAME}\" content=\""), "\"")?;
-        serde_json::from_str(&said).ok()
+    pub fn read(page: &str) -> Option<PageMetadata> {
+        let element = unescape_between(
+            page,
+            &format!("<meta name=\"{META_NAME}\" content=\""),
+            "\"",
+        )?;
+        serde_json::from_str(&element).ok()
     }
 }
 
 /// The title of a page that Rebound has made, of whatever build.
 pub fn title(page: &str) -> Option<String> {
-    between(page, "<meta name=\"generator\" content=\"rebound ", "\"")?;
-    between(page, "<title>", "</title>")
+    unescape_between(page, "<meta name=\"generator\" content=\"rebound ", "\"")?;
+    unescape_between(page, "<title>", "</title>")
 }
 
 /// A text in markup, as it was before it was written there.
-fn between(page: &str, begin: &str, end: &str) -> Option<String> {
+fn unescape_between(page: &str, begin: &str, end: &str) -> Option<String> {
     let (_, rest) = page.split_once(begin)?;
     let (text, _) = rest.split_once(end)?;
     let text = text
@@ -108,18 +112,18 @@ fn between(page: &str, begin: &str, end: &str) -> Option<String> {
     Some(text.replace("&amp;", "&"))
 }
 
-fn of_comparison(kind: String, report: &CompareReport) -> About {
+fn of_comparison(kind: String, report: &CompareReport) -> PageMetadata {
     let columns = || report.scenarios.iter().flat_map(|one| &one.behaviours);
     let first = report.scenarios.first();
     let behaviours = first.map_or(&[][..], |scenario| &scenario.behaviours);
     let names = behaviours.iter().map(|one| one.behaviour.clone());
     let is_clean = |name: &&String| {
-        let mut own = columns().filter(|column| column.behaviour == **name);
-        own.all(|column| column.verdicts.clean == column.verdicts.total())
+        let mut matching = columns().filter(|column| column.behaviour == **name);
+        matching.all(|column| column.verdicts.clean == column.verdicts.total())
     };
     let names: Vec<String> = names.collect();
     let clean: Vec<&str> = names.iter().filter(is_clean).map(String::as_str).collect();
-    About {
+    PageMetadata {
         kind,
         verdict: None,
         result: if clean.is_empty() {
@@ -132,9 +136,9 @@ fn of_comparison(kind: String, report: &CompareReport) -> About {
     }
 }
 
-fn of_check(kind: String, report: &CheckReport) -> About {
+fn of_check(kind: String, report: &CheckReport) -> PageMetadata {
     let behaviours: BTreeSet<&String> = report.items.iter().map(|item| &item.behaviour).collect();
-    About {
+    PageMetadata {
         kind,
         verdict: Some(check::verdict(report).0),
         result: check_totals(&report.totals),
@@ -143,7 +147,7 @@ fn of_check(kind: String, report: &CheckReport) -> About {
     }
 }
 
-fn runs(report: &SweepReport) -> String {
+fn sweep_result(report: &SweepReport) -> String {
     let all = count(report.verdicts.total(), "run");
     match sweep::verdict(report) {
         Verdict::Flagged => format!("flagged: {} of {all}", grouped(report.verdicts.flagged)),
@@ -161,8 +165,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_page_says_is_what_was_put_into_it() {
-        let about = About {
+    fn metadata_survives_a_round_trip() {
+        let about = PageMetadata {
             kind: "run".to_owned(),
             verdict: Some(Verdict::Flagged),
             result: "\"><script>&quot;\u{200b}".to_owned(),
@@ -173,8 +177,8 @@ mod tests {
             "<meta name=\"generator\" content=\"rebound 9\">\n<title>{}</title><title>",
             "a & b &lt; \"c\""
         );
-        let page = about.put(&page.into_text());
-        assert_eq!(About::read(&page), Some(about));
+        let page = about.insert_into(&page.into_text());
+        assert_eq!(PageMetadata::read(&page), Some(about));
         assert_eq!(title(&page).as_deref(), Some("a & b &lt; \"c\""));
         assert!(!page.contains("<script>"), "{page}");
         assert_eq!(title("<title>Somebody else's</title>"), None);

@@ -18,19 +18,19 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 
 use super::Arguments;
-use super::list::Step;
+use super::list::UnsupportedPart;
 use super::random::{self, RandomTrial};
+use super::repeated::{RepeatCollector, RepeatedRuns};
 use super::report::ConformRun;
-use super::scenarios::named_or_live;
-use super::together::{Gathered, Together};
-use super::trial::{Driven, Trial};
+use super::scenarios::load_live;
+use super::trial::{PunctualRun, Trial};
 use crate::exit::Failure;
 use crate::output::Output;
-use crate::panic::guard;
+use crate::panic::catch;
 use rebound_batch::files;
 
 /// One run to drive.
-struct Item<'a> {
+struct LiveJob<'a> {
     binary: &'a Binary,
     plan: &'a Arc<Plan>,
     /// What is driven: the plan, with the faults of a seed.
@@ -43,11 +43,11 @@ struct Item<'a> {
 type Envelopes = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<Envelope>>>>;
 
 /// What came of all runs.
-pub struct Worked {
+pub struct Comparisons {
     /// Each run.
     pub runs: Vec<ConformRun>,
     /// With `--repeat`: the runs of each scenario on each server, taken together.
-    pub together: Vec<Together>,
+    pub together: Vec<RepeatedRuns>,
     /// Why the others were not driven to their end.
     pub failure: Option<Failure>,
 }
@@ -61,13 +61,13 @@ pub fn run(
     arguments: &Arguments,
     forced: Option<&'static Behaviour>,
     out: &Output,
-) -> Result<Worked, Failure> {
+) -> Result<Comparisons, Failure> {
     let plans = match arguments.random {
         Some(_) => Vec::new(),
-        None => named_or_live(&arguments.scenarios, &arguments.folder)?,
+        None => load_live(&arguments.scenarios, &arguments.folder)?,
     };
     for plan in &plans {
-        can_be_driven(plan, arguments.seed)?;
+        check_supported(plan, arguments.seed)?;
     }
     for folder in arguments.record.iter().chain(&arguments.out) {
         let failed = |error: std::io::Error| {
@@ -81,27 +81,27 @@ pub fn run(
         .map(|path| Ok(Binary::find(path, forced)?))
         .collect();
     let binaries = binaries?;
-    let patience = Duration::from_secs(arguments.timeout);
+    let timeout = Duration::from_secs(arguments.timeout);
     if let Some(seeds) = &arguments.random {
         if let Some(folder) = &arguments.out {
-            random::keep_all(seeds, folder)?;
+            random::save_all(seeds, folder)?;
         }
         // All servers in turn for each seed, so that the first seeds are done first.
         let items = seeds.0.clone().flat_map(|seed| {
             binaries.iter().map(move |binary| RandomTrial {
                 binary,
                 seed,
-                patience,
+                timeout,
                 tries: arguments.tries,
             })
         });
         let items: Vec<RandomTrial<'_>> = items.collect();
-        let (runs, failure) = all(&items, arguments.jobs, out, |item| {
+        let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
             let name = || format!("while running {}", random::name(item.seed));
-            let looked = guard(name, || item.look(arguments.out.as_deref()))??;
-            Ok(ConformRun::random(item.binary, looked))
+            let outcome = catch(name, || item.run(arguments.out.as_deref()))??;
+            Ok(ConformRun::random(item.binary, outcome))
         });
-        return Ok(Worked {
+        return Ok(Comparisons {
             runs,
             together: Vec::new(),
             failure,
@@ -111,7 +111,7 @@ pub fn run(
     for binary in &binaries {
         for plan in &plans {
             let (driven, left_out) = fixed(plan, arguments.seed.unwrap_or(0));
-            items.extend((1..=arguments.repeat).map(|n| Item {
+            items.extend((1..=arguments.repeat).map(|n| LiveJob {
                 binary,
                 plan,
                 driven: driven.clone(),
@@ -121,18 +121,16 @@ pub fn run(
         }
     }
     let envelopes = Envelopes::default();
-    let gathered = Gathered::new(arguments.repeat, arguments.seed);
-    let (runs, failure) = all(&items, arguments.jobs, out, |item| {
+    let repeats = RepeatCollector::new(arguments.repeat, arguments.seed);
+    let (runs, failure) = run_all(&items, arguments.jobs, out, |item| {
         let name = || format!("while running {}", item.plan.path);
-        guard(name, || {
-            item.work(arguments, patience, &envelopes, &gathered)
-        })?
+        catch(name, || item.work(arguments, timeout, &envelopes, &repeats))?
     });
     let pairs = items.iter().filter(|item| item.n == 1);
-    Ok(Worked {
+    Ok(Comparisons {
         runs,
         together: pairs
-            .filter_map(|item| gathered.take(item.binary, item.plan))
+            .filter_map(|item| repeats.take(item.binary, item.plan))
             .collect(),
         failure,
     })
@@ -140,18 +138,18 @@ pub fn run(
 
 /// Does the work on all items, `jobs` at a time: the runs in the items' order, and the first
 /// failure.
-fn all<I: Sync>(
+fn run_all<I: Sync>(
     items: &[I],
     jobs: u16,
     out: &Output,
     work: impl Fn(&I) -> Result<ConformRun, Failure> + Sync,
 ) -> (Vec<ConformRun>, Option<Failure>) {
     let bar = out.progress(items.len() as u64, "{bar:24} {pos}/{len} runs  {msg}");
-    let mut driven = Collected {
+    let mut driven = RunCollector {
         runs: Vec::new(),
         bar: &bar,
     };
-    let ended = Pool::new(usize::from(jobs), Order::AsDone).run(
+    let outcome = Pool::new(usize::from(jobs), Order::AsDone).run(
         items,
         || (),
         |(), item, _| Outcome::from(work(item)),
@@ -159,20 +157,20 @@ fn all<I: Sync>(
     );
     bar.finish_and_clear();
     let mut runs = driven.runs;
-    runs.sort_by_key(|(place, _)| *place);
+    runs.sort_by_key(|(index, _)| *index);
     let runs = runs.into_iter().map(|(_, run)| run).collect();
-    (runs, ended.err())
+    (runs, outcome.err())
 }
 
 /// The runs that were driven so far, each with its place.
-struct Collected<'a> {
+struct RunCollector<'a> {
     runs: Vec<(usize, ConformRun)>,
     bar: &'a ProgressBar,
 }
 
-impl Collector<ConformRun> for Collected<'_> {
-    fn done(&mut self, place: usize, run: ConformRun) {
-        self.runs.push((place, run));
+impl Collector<ConformRun> for RunCollector<'_> {
+    fn done(&mut self, index: usize, run: ConformRun) {
+        self.runs.push((index, run));
         self.bar.inc(1);
     }
 
@@ -187,7 +185,7 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// With a seed, faults that it draws and that cannot be driven are left out and said; whatever
 /// else cannot be driven makes the run worthless.
-fn can_be_driven(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
+fn check_supported(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
     let mut steps = undrivable(plan);
     if seed.is_some() {
         steps.retain(|step| !step.place.starts_with("faults.may"));
@@ -208,23 +206,23 @@ fn can_be_driven(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
     )))
 }
 
-impl Item<'_> {
+impl LiveJob<'_> {
     fn work(
         &self,
         arguments: &Arguments,
-        patience: Duration,
+        timeout: Duration,
         envelopes: &Envelopes,
-        gathered: &Gathered,
+        repeats: &RepeatCollector,
     ) -> Result<ConformRun, Failure> {
         let trial = Trial {
             binary: self.binary,
             plan: &self.driven,
             // Clients that choose the same in each run would make runs more alike than the model's.
             seed: arguments.seed.unwrap_or(u64::from(self.n) - 1),
-            patience,
+            timeout,
         };
-        let Driven { run, thrown_away } = trial.drive(self.n)?;
-        gathered.add(self.binary, &self.driven, run.measured(&self.driven));
+        let PunctualRun { run, thrown_away } = trial.drive(self.n)?;
+        repeats.add(self.binary, &self.driven, run.measured(&self.driven));
         let behaviour = self.binary.behaviour;
         let key = (self.plan.path.clone(), behaviour.name);
         let envelope = lock(envelopes)
@@ -240,7 +238,7 @@ impl Item<'_> {
             None => Vec::new(),
         };
         let recording = match &arguments.record {
-            Some(folder) => Some(keep(folder, self, &run.lines)?),
+            Some(folder) => Some(save_recording(folder, self, &run.lines)?),
             None => None,
         };
         Ok(ConformRun {
@@ -250,13 +248,18 @@ impl Item<'_> {
             not_judged: CheckId::ALL
                 .into_iter()
                 .filter_map(|check| {
-                    Some(Step {
-                        place: check.name().to_owned(),
+                    Some(UnsupportedPart {
+                        index: check.name().to_owned(),
                         why: judged_live(check).err()?.to_owned(),
                     })
                 })
                 .collect(),
-            left_out: self.left_out.iter().cloned().map(Step::from).collect(),
+            left_out: self
+                .left_out
+                .iter()
+                .cloned()
+                .map(UnsupportedPart::from)
+                .collect(),
             findings,
             recording,
             random: None,
@@ -265,7 +268,7 @@ impl Item<'_> {
 }
 
 /// Keeps a recording.
-fn keep(folder: &Path, item: &Item<'_>, lines: &[Line]) -> Result<String, Failure> {
+fn save_recording(folder: &Path, item: &LiveJob<'_>, lines: &[Line]) -> Result<String, Failure> {
     let name = format!("{}-{}-{}.jsonl", item.binary.label, item.plan.name, item.n);
     let path: PathBuf = folder.join(name);
     let mut text = String::new();

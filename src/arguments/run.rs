@@ -11,7 +11,7 @@ use rebound_sim::valkey::Behaviour;
 use super::load::{behaviour_named, load};
 use super::{TargetArguments, session};
 use crate::exit::Failure;
-use crate::output::complain;
+use crate::output::print_message;
 
 /// Which behaviour nodes have.
 #[derive(Args, Clone)]
@@ -33,7 +33,7 @@ impl BehaviourArgument {
 
 /// A run, all but for its seed.
 #[derive(Args)]
-pub struct OneRun {
+pub struct RunArguments {
     /// A scenario file, or the name of a built-in scenario
     pub scenario: PathBuf,
     /// The behaviour.
@@ -49,34 +49,34 @@ pub struct OneRun {
 
 /// A run.
 #[derive(Args)]
-pub struct SeededRun {
+pub struct SeededRunArguments {
     /// The run's seed [default: 1]
     #[arg(long, allow_negative_numbers = true, value_name = "N")]
     seed: Option<u64>,
     #[command(flatten)]
-    run: OneRun,
+    run: RunArguments,
 }
 
-impl SeededRun {
+impl SeededRunArguments {
     /// The run.
     ///
     /// # Errors
-    /// As [`OneRun::case`].
+    /// As [`RunArguments::case`].
     pub fn case(&self) -> Result<Case, Failure> {
         self.run.case(self.seed)
     }
 }
 
-impl OneRun {
+impl RunArguments {
     /// The seed, where none is given.
-    pub const SEED: u64 = 1;
+    pub const DEFAULT_SEED: u64 = 1;
 
     /// The run with this seed, or the session that the file is.
     ///
     /// # Errors
     /// A message that says what is wrong with the scenario, the behaviour or the schedule.
     pub fn case(&self, seed: Option<u64>) -> Result<Case, Failure> {
-        if session::is_one(&self.scenario) {
+        if session::is_session(&self.scenario) {
             return self.session(seed);
         }
         let mut target = self.behaviour.clone();
@@ -85,7 +85,7 @@ impl OneRun {
         let mut case = Case {
             plan,
             behaviour,
-            seed: seed.unwrap_or(OneRun::SEED),
+            seed: seed.unwrap_or(RunArguments::DEFAULT_SEED),
             schedule: None,
         };
         if let Some(path) = &self.schedule {
@@ -98,16 +98,16 @@ impl OneRun {
     fn session(&self, seed: Option<u64>) -> Result<Case, Failure> {
         let (behaviour, case) = (self.behaviour.find()?, session::read(&self.scenario)?);
         if seed.is_some_and(|seed| seed != case.seed) {
-            session::refuse(&case, &format!("a seed other than {}", case.seed))?;
+            session::reject(&case, &format!("a seed other than {}", case.seed))?;
         }
         if behaviour.is_some_and(|other| other.name != case.behaviour.name) {
-            session::refuse(
+            session::reject(
                 &case,
                 &format!("a behaviour other than {}", case.behaviour.name),
             )?;
         }
         if self.schedule.is_some() {
-            session::refuse(&case, "--schedule")?;
+            session::reject(&case, "--schedule")?;
         }
         Ok(case)
     }
@@ -116,7 +116,7 @@ impl OneRun {
 fn read_schedule(path: &Path, case: &Case) -> Result<RecordedChoices, Failure> {
     let loaded = rebound_batch::schedule::read(path, case)?;
     for stream in &loaded.unconverted {
-        complain(&format!(
+        print_message(&format!(
             "{}: no counterpart in this model version for stream {stream}",
             path.display()
         ));

@@ -3,16 +3,16 @@
 use rebound_batch::compare::{BehaviourColumn, Metric, ScenarioComparison};
 use rebound_sim::scenario::shell_path;
 
-use crate::commands::compare::table::aligned;
+use crate::commands::compare::table::text_table;
 use crate::output::{Output, Style};
 use crate::render::text::comparison::conclusion::{conclusion, sentences};
 use crate::render::text::comparison::rows::{Row, spread, sum};
 use crate::render::text::format::behaviour_options;
-use crate::render::text::format::{from_source, grouped, short_span};
+use crate::render::text::format::{grouped, short_span, unvalidated_row};
 use crate::render::text::summary::{Layout, paragraph, warnings};
 
 /// The most lines for one scenario.
-const LINES: usize = 50;
+const MAX_LINES: usize = 50;
 
 /// Returns the text for one scenario. `--verbose` keeps every part.
 pub fn text(
@@ -40,14 +40,14 @@ pub fn text(
     }
     layout.optional(1, key_figures(out, scenario));
     for column in &scenario.behaviours {
-        layout.optional(1, from_source(column.not_compared.as_deref()));
+        layout.optional(1, unvalidated_row(column.not_compared.as_deref()));
     }
     if out.verbose() {
         return layout.fit(usize::MAX);
     }
     layout.required("\n--verbose prints every figure and difference.\n");
     // A blank line separates scenarios.
-    layout.fit(LINES - 1)
+    layout.fit(MAX_LINES - 1)
 }
 
 /// Returns the command that shows the first behaviour that is not clean.
@@ -112,5 +112,5 @@ fn key_figures(out: &Output, scenario: &ScenarioComparison) -> String {
         "Totals over all runs; outages are the longest of any run.",
         "",
     );
-    format!("\n{caption}{}", aligned(out, "", &heads, &rows))
+    format!("\n{caption}{}", text_table(out, "", &heads, &rows))
 }

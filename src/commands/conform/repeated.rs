@@ -12,13 +12,14 @@ use rebound_sim::scenario::Plan;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::work::lock;
+use super::live::lock;
 use crate::output::{Output, Style};
 
 /// All runs of a scenario on a server, taken together: whether lengths of phases and counts are
 /// distributed as in the model's runs.
 #[derive(Serialize, JsonSchema)]
-pub struct Together {
+#[schemars(rename = "Together")]
+pub struct RepeatedRuns {
     /// The server's binary.
     source: String,
     /// What its version is called.
@@ -35,37 +36,37 @@ pub struct Together {
 
 /// What came of it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum RepeatVerdict {
     Agrees,
     Differs,
     NotCompared,
 }
 
-impl Together {
+impl RepeatedRuns {
     /// Whether all that was compared agrees.
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> RepeatVerdict {
         let mut all = self.observations.iter();
         let agrees = all.any(|one| one.outcome == Outcome::Agrees);
         if self.observations.iter().any(Observation::differs) {
-            Verdict::Differs
+            RepeatVerdict::Differs
         } else if agrees {
-            Verdict::Agrees
+            RepeatVerdict::Agrees
         } else {
-            Verdict::NotCompared
+            RepeatVerdict::NotCompared
         }
     }
 
     /// In words: in full if asked for, and if it differs.
     pub fn text(&self, full: bool, out: &Output) -> String {
         let word = match self.verdict() {
-            Verdict::Agrees => out.paint(Style::Good, "agrees"),
-            Verdict::Differs => out.paint(Style::Bad, "DIFFERS"),
-            Verdict::NotCompared => out.paint(Style::Doubtful, "not compared"),
+            RepeatVerdict::Agrees => out.paint(Style::Good, "agrees"),
+            RepeatVerdict::Differs => out.paint(Style::Bad, "DIFFERS"),
+            RepeatVerdict::NotCompared => out.paint(Style::Doubtful, "not compared"),
         };
         let (label, scenario, runs) = (&self.label, &self.scenario, self.runs);
         let title = format!("{word}  {label} {DRIVEN}-{scenario}, {runs} runs together");
         let title = format!("{title}, against {}", self.behaviour);
-        if full || self.verdict() != Verdict::Agrees {
+        if full || self.verdict() != RepeatVerdict::Agrees {
             return format!("{title}\n{}", rows(&self.observations));
         }
         let compared: u32 = self.observations.iter().map(|o| o.compared).sum();
@@ -74,22 +75,22 @@ impl Together {
 }
 
 /// A server's binary, and a scenario's file.
-type Pair = (PathBuf, String);
+type RepeatKey = (PathBuf, String);
 
 /// What has been measured of runs, and what came of those that are complete.
-pub struct Gathered {
+pub struct RepeatCollector {
     /// How many runs there are of each scenario on each server.
     repeat: u32,
     /// Whether all of them repeat one run of the model.
     seed: Option<u64>,
-    measured: Mutex<BTreeMap<Pair, Vec<Measured>>>,
-    compared: Mutex<BTreeMap<Pair, Together>>,
+    measured: Mutex<BTreeMap<RepeatKey, Vec<Measured>>>,
+    compared: Mutex<BTreeMap<RepeatKey, RepeatedRuns>>,
 }
 
-impl Gathered {
+impl RepeatCollector {
     /// Nothing, yet.
-    pub fn new(repeat: u32, seed: Option<u64>) -> Gathered {
-        Gathered {
+    pub fn new(repeat: u32, seed: Option<u64>) -> RepeatCollector {
+        RepeatCollector {
             repeat,
             seed,
             measured: Mutex::default(),
@@ -102,10 +103,10 @@ impl Gathered {
         if self.repeat == 1 {
             return;
         }
-        let pair = (binary.path.clone(), plan.path.clone());
+        let key = (binary.path.clone(), plan.path.clone());
         let runs = {
             let mut measured = lock(&self.measured);
-            let runs = measured.entry(pair.clone()).or_default();
+            let runs = measured.entry(key.clone()).or_default();
             runs.push(run);
             if runs.len() < self.repeat as usize {
                 return;
@@ -118,7 +119,7 @@ impl Gathered {
                 not_compared("with --seed, clients make the same choices in every run".to_owned())
             }
         };
-        let together = Together {
+        let together = RepeatedRuns {
             source: binary.path.display().to_string(),
             label: binary.label.clone(),
             behaviour: binary.behaviour.name,
@@ -126,12 +127,12 @@ impl Gathered {
             runs: self.repeat,
             observations,
         };
-        lock(&self.compared).insert(pair, together);
+        lock(&self.compared).insert(key, together);
     }
 
     /// What came of this scenario on this server, if all its runs were driven.
-    pub fn take(&self, binary: &Binary, plan: &Plan) -> Option<Together> {
-        let pair = (binary.path.clone(), plan.path.clone());
-        lock(&self.compared).remove(&pair)
+    pub fn take(&self, binary: &Binary, plan: &Plan) -> Option<RepeatedRuns> {
+        let key = (binary.path.clone(), plan.path.clone());
+        lock(&self.compared).remove(&key)
     }
 }

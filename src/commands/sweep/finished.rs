@@ -10,14 +10,14 @@ use rebound_sim::scenario::{Plan, replay_command};
 use rebound_sim::valkey::Behaviour;
 
 use super::{TimedReport, cases, text};
-use crate::arguments::baseline::{self, Since};
+use crate::arguments::baseline::{self, BaselineArguments};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::ci::Checked;
+use crate::render::ci::CiReport;
 use crate::render::text::format::model_notice;
 
 /// A sweep that is over, with what it was of.
-pub struct Over<'a> {
+pub struct FinishedSweep<'a> {
     /// The scenario. A merged sweep lacks it if the file is missing or has changed.
     pub plan: Option<&'a Arc<Plan>>,
     /// The behaviour of the nodes.
@@ -36,36 +36,36 @@ pub struct Over<'a> {
     pub timing: bool,
 }
 
-impl<'a> Over<'a> {
+impl<'a> FinishedSweep<'a> {
     /// The sweep of these options, after earlier ones.
     pub fn new(
         options: &'a SweepOptions,
         report: &'a SweepReport,
         progress: Option<&'a SweepProgress>,
         earlier: &[Sightings],
-    ) -> Over<'a> {
-        Over {
+    ) -> FinishedSweep<'a> {
+        FinishedSweep {
             plan: Some(&options.plan),
             behaviour: options.behaviour,
             requested: None,
             seeds: &options.seeds,
             report,
             progress,
-            followed: baseline::followed(earlier, report),
+            followed: baseline::classify(earlier, report),
             timing: false,
         }
     }
 
     /// A sweep that was merged from checkpoints, after earlier ones.
-    pub fn stored(sweep: &'a StoredSweep, earlier: &[Sightings]) -> Over<'a> {
-        Over {
+    pub fn stored(sweep: &'a StoredSweep, earlier: &[Sightings]) -> FinishedSweep<'a> {
+        FinishedSweep {
             plan: sweep.plan.as_ref(),
             behaviour: sweep.behaviour,
             requested: None,
             seeds: &sweep.seeds,
             report: &sweep.report,
             progress: None,
-            followed: baseline::followed(earlier, &sweep.report),
+            followed: baseline::classify(earlier, &sweep.report),
             timing: false,
         }
     }
@@ -91,14 +91,14 @@ impl<'a> Over<'a> {
     ///
     /// # Errors
     /// If standard output cannot be written.
-    pub fn print(&self, checked: &mut Checked, out: &mut Output) -> Result<(), Failure> {
-        checked.series = format!(
+    pub fn print(&self, ci_report: &mut CiReport, out: &mut Output) -> Result<(), Failure> {
+        ci_report.series = format!(
             "{} {} under {}",
-            checked.command,
+            ci_report.command,
             self.path(),
             self.behaviour.name
         );
-        cases::add(checked, self);
+        cases::add(ci_report, self);
         if out.json_wanted() {
             let timing = self.progress.filter(|_| self.timing);
             out.json(&TimedReport::new(self.report, timing))?;
@@ -110,17 +110,17 @@ impl<'a> Over<'a> {
     }
 
     /// What it comes to.
-    pub fn judged(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         let verdicts = &self.report.verdicts;
         if verdicts.flagged > 0 {
             Verdict::Flagged
         } else {
-            self.unflagged()
+            self.verdict_ignoring_findings()
         }
     }
 
     /// The same, if nobody minds findings.
-    fn unflagged(&self) -> Verdict {
+    fn verdict_ignoring_findings(&self) -> Verdict {
         let done = self.report.verdicts.total();
         if self.report.verdicts.inconclusive > 0 || done < self.seeds.count() {
             Verdict::Inconclusive
@@ -130,15 +130,15 @@ impl<'a> Over<'a> {
     }
 
     /// How the program ends.
-    pub fn exit(&self, since: &Since) -> Exit {
+    pub fn exit(&self, since: &BaselineArguments) -> Exit {
         if self.report.verdicts.total() == 0 {
             return Exit::NothingRan;
         }
-        let judged = self.judged();
-        if judged == Verdict::Flagged && !since.fails(&self.followed) {
-            self.unflagged().into()
+        let verdict = self.verdict();
+        if verdict == Verdict::Flagged && !since.fails(&self.followed) {
+            self.verdict_ignoring_findings().into()
         } else {
-            judged.into()
+            verdict.into()
         }
     }
 }
