@@ -1,4 +1,4 @@
-//! The command line as a whole: every command, and how a mistake is answered.
+//! The list of subcommands, and the parsing of the command line.
 
 use std::io::{Write, stdout};
 use std::num::{IntErrorKind, ParseIntError};
@@ -24,15 +24,13 @@ use crate::output::{Format, GlobalOptions, ignore_broken_pipe, print_message, pr
                   70 internal error."
 )]
 pub struct Cli {
-    /// The options that every command has.
     #[command(flatten)]
     pub global: GlobalOptions,
-    /// The command.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// The commands.
+/// A subcommand with its arguments.
 #[derive(Subcommand)]
 pub enum Command {
     /// Run a scenario once and explain its findings
@@ -82,7 +80,7 @@ pub enum Command {
 }
 
 impl Command {
-    /// The command's name.
+    /// Returns the name on the command line.
     pub const fn name(&self) -> &'static str {
         match self {
             Command::Run(_) => "run",
@@ -110,10 +108,7 @@ impl Command {
         }
     }
 
-    /// Whether the command can print in a format.
-    ///
-    /// # Errors
-    /// A message that says which command can.
+    /// Checks that the command supports `--format`.
     pub fn check_format(&self, format: Format) -> Result<(), Failure> {
         let name = match format {
             Format::Text | Format::Json => return Ok(()),
@@ -151,8 +146,7 @@ impl Command {
     }
 }
 
-/// What is wrong with the command line, or its help. What the standard library says of numbers is put
-/// in words of ours.
+/// Renders a usage error or the help, replacing the standard library's messages about integers.
 fn render_error(error: &clap::Error) -> String {
     let text = error.render().to_string();
     let source = std::error::Error::source(error);
@@ -174,10 +168,8 @@ pub fn command() -> clap::Command {
     crate::help::arrange(Cli::command())
 }
 
-/// Reads the command line; answers help and mistakes at once.
-///
-/// # Errors
-/// The exit code, when there is nothing left to do.
+/// Parses the command line. For help and usage errors, it prints the text and returns the exit
+/// code.
 pub fn parse() -> Result<Cli, ExitCode> {
     let matches = command().try_get_matches();
     let cli = matches.and_then(|matches| Cli::from_arg_matches(&matches));

@@ -1,4 +1,4 @@
-//! How the program ends: exit codes, and the errors that lead to them.
+//! Exit codes, and the errors that map to them.
 
 use std::process::ExitCode;
 
@@ -14,7 +14,7 @@ use rebound_sim::results::Verdict;
 pub enum Exit {
     /// Nothing was found, or the command has nothing to find.
     Clean = 0,
-    /// A run was flagged, or something expected did not hold.
+    /// A run was flagged, or an expectation failed.
     Flagged = 1,
     /// Bad usage, bad input, or an output that cannot be written.
     Usage = 2,
@@ -22,16 +22,16 @@ pub enum Exit {
     Inconclusive = 3,
     /// There was nothing to run.
     NothingRan = 4,
-    /// The same run gave two different results: a defect of Rebound.
+    /// The same run gave two different results, which is a bug in Rebound.
     Nondeterminism = 5,
-    /// A regression seed has the expected result, but another trace hash than recorded.
+    /// A regression seed has the expected result, but a different trace hash.
     Drifted = 6,
-    /// The program itself failed: a defect of Rebound.
+    /// Rebound panicked.
     Internal = 70,
 }
 
 impl Exit {
-    /// What `git bisect run` takes for good, for bad, and for neither.
+    /// Maps the code for `git bisect run`: 0 is good, 1 is bad, and 125 skips the commit.
     pub fn for_git_bisect(self) -> ExitCode {
         const SKIP: u8 = 125;
         match self {
@@ -62,17 +62,16 @@ impl From<Verdict> for Exit {
     }
 }
 
-/// Why the program ends early: one message for a person, and the exit code.
+/// An error that ends the program.
 #[derive(Debug)]
 pub struct Failure {
-    /// The exit code.
     pub exit: Exit,
     /// The message, without the program's name.
     pub message: String,
 }
 
 impl Failure {
-    /// Bad usage or input.
+    /// Creates a failure for bad usage or input.
     pub fn usage(message: impl Into<String>) -> Failure {
         Failure {
             exit: Exit::Usage,
@@ -80,7 +79,7 @@ impl Failure {
         }
     }
 
-    /// The same run gave two different results.
+    /// Creates a failure for a run that did not reproduce.
     pub fn nondeterminism(message: impl Into<String>) -> Failure {
         Failure {
             exit: Exit::Nondeterminism,

@@ -1,4 +1,5 @@
-//! Ctrl-C: the first one ends long work after what is in hand, the second one ends it at once.
+//! Ctrl-C handling. The first interrupt stops a batch after the seeds in progress, and the second
+//! exits immediately.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
@@ -6,31 +7,25 @@ use crate::exit::Failure;
 use crate::output::print_message;
 
 static INTERRUPTS: AtomicU32 = AtomicU32::new(0);
-/// Whether the running command looks at [`interrupted`].
+/// True if the running command polls [`interrupted`].
 static GRACEFUL: AtomicBool = AtomicBool::new(false);
 
-/// The exit code of a program that was interrupted, as shells give it.
+/// The shell convention of 128 plus the signal number.
 const EXIT_INTERRUPTED: i32 = 130;
 
-/// Whether there was one.
+/// Returns whether Ctrl-C was pressed.
 pub fn interrupted() -> bool {
     INTERRUPTS.load(Ordering::Relaxed) > 0
 }
 
-/// Lets the first interrupt stop the work in an orderly way.
-///
-/// # Errors
-/// If the system does not allow it.
+/// Makes the first interrupt set [`interrupted`] instead of exiting.
 pub fn enable_graceful_stop() -> Result<(), Failure> {
     GRACEFUL.store(true, Ordering::Relaxed);
     install_handler()
 }
 
-/// Makes an interrupt end the program with a message, until [`listen`] is called. The kernel then
-/// kills any real servers, and the next run removes their files.
-///
-/// # Errors
-/// If the system does not allow it.
+/// Makes an interrupt exit with a message, until [`enable_graceful_stop`] is called. The kernel
+/// then kills any real servers, and the next run removes their files.
 pub fn install_handler() -> Result<(), Failure> {
     let installed = ctrlc::set_handler(|| {
         if !GRACEFUL.load(Ordering::Relaxed) {

@@ -1,17 +1,14 @@
-//! Panics: a defect of Rebound is one message and an exit code, not a wall of addresses.
+//! Panic handling. A panic becomes one message and exit code 70.
 
 use crate::exit::Failure;
 
-/// Lets panics be noted instead of printed. With `RUST_BACKTRACE` set they are printed as well.
+/// Records panics instead of printing them. With `RUST_BACKTRACE` set, they are also printed.
 pub fn install_hook() {
     let backtrace = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0");
     rebound_batch::guard::note_panics(backtrace);
 }
 
-/// Does `work`, whose place in the program `what` names.
-///
-/// # Errors
-/// If `work` panics.
+/// Calls `work` and converts a panic into a failure. `describe` says what was running.
 pub fn catch<T>(describe: impl FnOnce() -> String, work: impl FnOnce() -> T) -> Result<T, Failure> {
     Ok(rebound_batch::guard::guard_described(describe, work)?)
 }

@@ -1,4 +1,4 @@
-//! What has become of findings since earlier reports, in words.
+//! `--since` and `--exit-zero-on-findings`, which compare findings with earlier reports.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,7 @@ use super::input::{ReportInput, read_input};
 use crate::exit::Failure;
 use crate::render::report::Document;
 
-/// The options of commands that judge a sweep.
+/// The baseline options of `sweep` and `merge`.
 #[derive(Args, Clone)]
 pub struct BaselineArguments {
     /// Label findings as new or known, compared with these JSON sweep results, oldest first
@@ -27,25 +27,25 @@ pub struct BaselineArguments {
     exit_zero_on_findings: Option<ExitZeroOn>,
 }
 
-/// Findings that are no failure.
+/// The findings that do not fail the command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
 enum ExitZeroOn {
-    /// All of them.
+    /// All findings
     All,
-    /// Those that the last report has, too.
+    /// Findings that the latest --since report also has
     Known,
 }
 
 impl BaselineArguments {
-    /// Whether anything is asked for.
+    /// Returns whether either option was given.
     pub fn is_given(&self) -> bool {
         !self.since.is_empty() || self.exit_zero_on_findings.is_some()
     }
 
-    /// Reads the earlier reports, which are to be of this scenario.
+    /// Reads the findings of the `--since` reports.
     ///
     /// # Errors
-    /// If one is not, a file has no findings to follow, or there is nothing that could be known.
+    /// If a file is not a run or sweep of `scenario`, or `=known` is given without `--since`.
     pub fn load(&self, scenario: &str) -> Result<Vec<Sightings>, Failure> {
         if self.exit_zero_on_findings == Some(ExitZeroOn::Known) && self.since.is_empty() {
             return Err(Failure::usage(
@@ -58,7 +58,7 @@ impl BaselineArguments {
         Ok(earlier)
     }
 
-    /// Whether what was found is a failure.
+    /// Returns whether a flagged sweep with these findings fails the command.
     pub fn fails(&self, statuses: &[Followed]) -> bool {
         let is_new = |finding: &Followed| matches!(finding.course, Course::New | Course::Regressed);
         match self.exit_zero_on_findings {
@@ -69,7 +69,8 @@ impl BaselineArguments {
     }
 }
 
-/// What has become of a sweep's findings; nothing if there is no earlier report.
+/// Labels each finding as new, ongoing, regressed or resolved. The result is empty if there is no
+/// earlier report.
 pub fn classify(earlier: &[Sightings], report: &SweepReport) -> Vec<Followed> {
     match earlier {
         [] => Vec::new(),
@@ -87,10 +88,7 @@ fn read_findings(path: &Path) -> Result<Sightings, Failure> {
     }
 }
 
-/// The findings of a report.
-///
-/// # Errors
-/// If it is of something else than a run or a sweep.
+/// Returns the findings of a run or a sweep. Any other document is an error.
 pub fn findings_of(document: &Document, path: &Path) -> Result<Sightings, Failure> {
     match document {
         Document::Run(run) => Ok((&run.report).into()),

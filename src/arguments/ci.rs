@@ -11,7 +11,7 @@ use crate::output::{Output, print_message};
 use crate::render::ci::{CiReport, annotations, junit, sarif, summary};
 use rebound_batch::files;
 
-/// The option that every command with a verdict has.
+/// `--summary`, the only CI option that `compare` has.
 #[derive(Args, Clone, Default)]
 #[command(next_help_heading = "For CI")]
 pub struct SummaryArgument {
@@ -20,7 +20,7 @@ pub struct SummaryArgument {
     summary: Option<PathBuf>,
 }
 
-/// The formats that are asked for.
+/// The options that select CI formats.
 #[derive(Args, Clone, Default)]
 #[command(next_help_heading = "For CI")]
 pub struct CiArguments {
@@ -41,22 +41,19 @@ pub struct CiArguments {
 }
 
 impl CiArguments {
-    /// Whether any is asked for.
+    /// Returns whether any format was requested.
     pub fn is_given(&self) -> bool {
         self.outputs().next().is_some() || self.annotations
     }
 
-    /// Whether the page is asked for.
+    /// Returns whether `--html` was given.
     pub fn has_page(&self) -> bool {
         self.html.is_some()
     }
 }
 
 impl SummaryArgument {
-    /// Tries whether the summary can be written.
-    ///
-    /// # Errors
-    /// A message that names the file.
+    /// Checks that the summary file is writable.
     pub fn probe(&self) -> Result<(), Failure> {
         match self.summary.as_deref() {
             None => Ok(()),
@@ -65,10 +62,7 @@ impl SummaryArgument {
         }
     }
 
-    /// Writes `text`, made only if it is wanted.
-    ///
-    /// # Errors
-    /// A message that names the file.
+    /// Writes the summary. `text` is called only if `--summary` was given.
     pub fn write(&self, text: impl FnOnce() -> String) -> Result<(), Failure> {
         let Some(path) = self.summary.as_deref() else {
             return Ok(());
@@ -82,10 +76,8 @@ impl SummaryArgument {
 }
 
 impl CiArguments {
-    /// The summary, which is all that there is of a comparison.
-    ///
-    /// # Errors
-    /// If another format is wanted.
+    /// Returns `--summary`, or an error if another format was requested: a comparison has no
+    /// verdict to put in one.
     pub fn summary_only(&self) -> Result<&SummaryArgument, Failure> {
         let other = self.outputs().find(|(option, _)| *option != "--summary");
         let other = other.map(|(option, _)| option);
@@ -97,7 +89,7 @@ impl CiArguments {
         }
     }
 
-    /// The files to be written, each with its option.
+    /// Returns each output file with its option.
     fn outputs(&self) -> impl Iterator<Item = (&'static str, &Path)> {
         [
             ("--junit", &self.junit),
@@ -109,18 +101,13 @@ impl CiArguments {
         .filter_map(|(option, path)| Some((option, path.as_deref()?)))
     }
 
-    /// Tries whether everything can be written, before any work is done.
-    ///
-    /// # Errors
-    /// A message that names the file.
+    /// Checks that the output files are writable and distinct, so that a bad path fails before the
+    /// work starts.
     pub fn probe(&self) -> Result<(), Failure> {
         self.probe_with(None)
     }
 
-    /// The same, with a further file and the option that names it.
-    ///
-    /// # Errors
-    /// A message that names the file.
+    /// Like [`probe`](Self::probe), with one more option and its file.
     pub fn probe_with(&self, extra: Option<(&'static str, &Path)>) -> Result<(), Failure> {
         let paths = [&self.junit, &self.sarif, &self.html].into_iter().flatten();
         for path in paths
@@ -143,10 +130,10 @@ impl CiArguments {
         Ok(())
     }
 
-    /// Writes everything, however the command ended: what stopped it stands among the cases.
+    /// Writes the requested formats and passes `outcome` on. If the command failed, the failure is
+    /// reported as a case.
     ///
-    /// # Errors
-    /// What the command ended with; a message that names the file if one cannot be written.
+    /// The command's own failure takes precedence over a failure to write.
     pub fn finish(
         &self,
         mut ci_report: CiReport,
@@ -161,7 +148,7 @@ impl CiArguments {
         if let Err(failure) = &outcome {
             ci_report.record_failure(failure);
         }
-        // Annotations come after the results, on a terminal and in a log.
+        // Flush first, so that annotations follow the results in a terminal or a log.
         let flushed = out.flush();
         let written = self.write(&ci_report);
         match (outcome, flushed.and(written)) {
@@ -175,7 +162,7 @@ impl CiArguments {
         }
     }
 
-    /// Writes all of it; one that cannot be written keeps no other from being written.
+    /// Tries every format, even after one has failed, and returns the first error.
     fn write(&self, ci_report: &CiReport) -> Result<(), Failure> {
         let junit = self.junit.as_deref().map_or(Ok(()), |path| {
             Ok(files::write(path, junit::document(ci_report)?.as_bytes())?)
@@ -187,20 +174,21 @@ impl CiArguments {
             (Some(path), Some(page)) => {
                 files::write(path, page().as_bytes()).map_err(Failure::from)
             }
-            // Without a result there is nothing to draw.
+            // A command that failed early has no page.
             (Some(_), None) | (None, _) => Ok(()),
         };
         let summary = self.summary.write(|| summary::render(ci_report));
         if self.annotations {
             let lines = annotations::lines(ci_report);
-            // A closed standard error is no error.
+            // A closed standard error is ignored.
             let _ = std::io::stderr().write_all(lines.as_bytes());
         }
         junit.and(sarif).and(html).and(summary)
     }
 }
 
-/// Whether `path` is the file that GitHub's runner collects a step's summaries in.
+/// Returns whether `path` is the job summary of a GitHub runner, which other commands also append
+/// to.
 fn is_step_summary(path: &Path) -> bool {
     std::env::var_os("GITHUB_STEP_SUMMARY")
         .is_some_and(|summary| !summary.is_empty() && files::are_same(Path::new(&summary), path))

@@ -1,4 +1,4 @@
-//! Recognises what a file holds: a report of this build, or something else, which is then named.
+//! Input files of `report` and `--since`: detects their format, and explains unsupported ones.
 
 use std::io::Read;
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::exit::Failure;
 use crate::render::report::run::Drawn;
 use crate::render::report::{Document, Kind};
 
-/// Other files of Rebound that carry a schema, and what they are.
+/// Rebound's other JSON formats, each with a description for error messages.
 const OTHER_SCHEMAS: [(&str, &str); 10] = [
     (
         "rebound.serve",
@@ -34,27 +34,26 @@ const OTHER_SCHEMAS: [(&str, &str); 10] = [
     ("rebound.recording", "a recording of real servers"),
 ];
 
-/// What the file should have been.
+/// The end of most error messages.
 const EXPECTED: &str =
     "expected a scenario, or JSON that run, sweep, compare or check wrote with --format json";
 
-/// What a file holds.
+/// The contents of an input path.
 pub enum ReportInput {
-    /// A scenario or a session, to be read by its own rules.
+    /// A scenario or a session. The caller parses it.
     Scenario,
-    /// A folder, whose scenarios are to be checked.
+    /// A folder of scenarios to check.
     Folder,
-    /// A report.
+    /// A JSON result or a checkpoint.
     Document(Document),
 }
 
-/// Largest file that is read.
 const MAX_BYTES: u64 = 256 << 20;
 
-/// Looks what `path` holds; `-` is standard input.
+/// Reads `path`, or standard input for `-`.
 ///
 /// # Errors
-/// A message that says what the file is instead of a report or a scenario.
+/// If it is neither a result nor a scenario. The message says what it is instead.
 pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
     let piped = path == Path::new("-");
     if path.is_dir() {
@@ -115,7 +114,8 @@ fn read(path: &Path, piped: bool) -> std::io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// What the bytes are; else the end of a sentence that begins with the file's name.
+/// Detects the format of `bytes`. An error is the rest of a sentence that starts with the file
+/// name.
 fn recognise(bytes: &[u8]) -> Result<ReportInput, String> {
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     if bytes.iter().all(u8::is_ascii_whitespace) {
@@ -237,7 +237,7 @@ fn deserialize<T: DeserializeOwned>(bytes: &[u8], kind: Kind) -> Result<T, Strin
 }
 
 fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error) -> String {
-    // Several values, one after the other, are what `replay --format json` prints.
+    // `replay --format json` prints a sequence of values.
     let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<Value>();
     let first = values.next().and_then(Result::ok);
     if let Some(Value::Object(first)) = &first

@@ -1,8 +1,8 @@
-//! How many threads a command uses.
+//! The `--jobs` option.
 
 use clap::Args;
 
-/// The option of every command that runs many seeds.
+/// The thread count of a command that runs many seeds.
 #[derive(Args, Clone, Copy)]
 pub struct JobsArgument {
     /// Number of threads [default: all cores]
@@ -11,12 +11,12 @@ pub struct JobsArgument {
 }
 
 impl JobsArgument {
-    /// Whether a number was given.
+    /// Returns whether `--jobs` was given.
     pub fn is_given(self) -> bool {
         self.jobs.is_some()
     }
 
-    /// As many threads as asked for, or as the machine has.
+    /// Returns the requested number of threads, or else the number of cores.
     pub fn threads(self) -> usize {
         self.jobs
             .map_or_else(rebound_batch::available_threads, usize::from)

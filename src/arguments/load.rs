@@ -156,10 +156,10 @@ fn suggest(stem: &str, directories: &[&Path]) -> String {
     }
 }
 
-/// The behaviour of that name, alias or combination.
+/// Looks up a behaviour by name, alias or `VERSION+REMEDY` combination.
 ///
 /// # Errors
-/// A message with the part that is wrong, the nearest name and all names.
+/// If a part is unknown. The message suggests the nearest name.
 pub fn behaviour_named(name: &str) -> Result<&'static Behaviour, Failure> {
     scenario::behaviour_named(name).map_err(Failure::usage)
 }

@@ -1,4 +1,4 @@
-//! Arguments that several commands share. No module here knows a command.
+//! Arguments that several commands share. These modules do not depend on any command.
 
 pub mod baseline;
 mod checks;

@@ -1,4 +1,4 @@
-//! The run that a command is about.
+//! Arguments that select a single run.
 
 use std::path::{Path, PathBuf};
 
@@ -13,7 +13,7 @@ use super::{TargetArguments, session};
 use crate::exit::Failure;
 use crate::output::print_message;
 
-/// Which behaviour nodes have.
+/// `--behaviour`, for commands that cannot run real servers.
 #[derive(Args, Clone)]
 pub struct BehaviourArgument {
     /// The server version to simulate, such as 9.1 or 9.1+target-holds [default: the scenario's]
@@ -22,21 +22,17 @@ pub struct BehaviourArgument {
 }
 
 impl BehaviourArgument {
-    /// The behaviour, if one was named.
-    ///
-    /// # Errors
-    /// A message that says what is wrong with the name.
+    /// Returns the named behaviour, if any.
     pub fn find(&self) -> Result<Option<&'static Behaviour>, Failure> {
         self.behaviour.as_deref().map(behaviour_named).transpose()
     }
 }
 
-/// A run, all but for its seed.
+/// The arguments of a run, except for its seed.
 #[derive(Args)]
 pub struct RunArguments {
     /// A scenario file, or the name of a built-in scenario
     pub scenario: PathBuf,
-    /// The behaviour.
     #[command(flatten)]
     pub behaviour: TargetArguments,
     /// Replay the random choices saved by `run --record`
@@ -47,7 +43,7 @@ pub struct RunArguments {
     pub stop_at: Option<Duration>,
 }
 
-/// A run.
+/// The arguments of a run, including its seed.
 #[derive(Args)]
 pub struct SeededRunArguments {
     /// The run's seed [default: 1]
@@ -58,23 +54,16 @@ pub struct SeededRunArguments {
 }
 
 impl SeededRunArguments {
-    /// The run.
-    ///
-    /// # Errors
-    /// As [`RunArguments::case`].
+    /// Loads the selected run.
     pub fn case(&self) -> Result<Case, Failure> {
         self.run.case(self.seed)
     }
 }
 
 impl RunArguments {
-    /// The seed, where none is given.
     pub const DEFAULT_SEED: u64 = 1;
 
-    /// The run with this seed, or the session that the file is.
-    ///
-    /// # Errors
-    /// A message that says what is wrong with the scenario, the behaviour or the schedule.
+    /// Loads the scenario, behaviour and schedule for `seed`, or the session if the file is one.
     pub fn case(&self, seed: Option<u64>) -> Result<Case, Failure> {
         if session::is_session(&self.scenario) {
             return self.session(seed);
@@ -94,7 +83,8 @@ impl RunArguments {
         Ok(case)
     }
 
-    /// A session has its own seed and behaviour. They may be named, as its findings do.
+    /// Loads a session. Its seed and behaviour are fixed, but the options may repeat them, as
+    /// printed replay commands do.
     fn session(&self, seed: Option<u64>) -> Result<Case, Failure> {
         let (behaviour, case) = (self.behaviour.find()?, session::read(&self.scenario)?);
         if seed.is_some_and(|seed| seed != case.seed) {

@@ -1,4 +1,4 @@
-//! Seeds, as they are named on the command line, and the part of them that one process runs.
+//! Seed ranges and shards: `--seeds`, `--resume` and `--shard`.
 
 use std::path::PathBuf;
 
@@ -9,22 +9,19 @@ use rebound_batch::{Seeds, Shard};
 
 use crate::exit::Failure;
 
-/// Seeds `A..B`, or `random:N`: as many, from wherever the operating system's chance says.
+/// The value of `--seeds`: `A..B`, or `random:N` for N consecutive seeds with a random start.
 #[derive(Clone, Debug)]
 pub struct SeedRange {
-    /// The seeds; B is excluded. random:N picks N fresh seeds
     pub seeds: Seeds,
-    /// Whether they are others each time.
+    /// True for `random:N`, which gives a different range each time.
     is_random: bool,
 }
 
-/// Random ranges begin below this: 15 digits can be read out, and as many seeds are never used up.
+/// The exclusive limit for the start of a random range. Fifteen digits are still readable, and
+/// ranges practically never overlap.
 const RANDOM_START_LIMIT: u64 = 1_000_000_000_000_000;
 
-/// Reads a range of seeds.
-///
-/// # Errors
-/// What is wrong with it.
+/// Parses `A..B` or `random:N`.
 pub fn parse_seed_range(text: &str) -> Result<SeedRange, String> {
     let Some(count) = text.strip_prefix("random:") else {
         let seeds = text.parse()?;
@@ -50,10 +47,10 @@ pub fn parse_seed_range(text: &str) -> Result<SeedRange, String> {
     }
 }
 
-/// The options of a command that runs many seeds, perhaps as one of several processes.
+/// The seed options of a command that can be resumed and sharded.
 #[derive(Args)]
 pub struct SeedArguments {
-    /// The seeds, from A up to but not including B; random:N for N that begin anywhere
+    /// The seeds; B is excluded. random:N picks N fresh seeds
     #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
     seeds: SeedRange,
     /// Keep a checkpoint in this file, and continue from it if it exists
@@ -66,10 +63,10 @@ pub struct SeedArguments {
 }
 
 impl SeedArguments {
-    /// The seeds to run, and those of which they are a part.
+    /// Returns the seeds that this process runs and, for a shard, the whole range.
     ///
     /// # Errors
-    /// If there are fewer seeds than parts, or they cannot be the same as before.
+    /// If there are fewer seeds than shards, or a random range is sharded or resumed.
     pub fn resolve(&self) -> Result<(Seeds, Option<Seeds>), Failure> {
         let whole = &self.seeds.seeds;
         if self.seeds.is_random {
@@ -95,7 +92,7 @@ impl SeedArguments {
     }
 }
 
-/// Where job arrays say which of their jobs a process is, counted from 0.
+/// The variables in which job arrays pass a job's zero-based index.
 const JOB_INDEX_VARIABLES: [&str; 3] = [
     "SLURM_ARRAY_TASK_ID",
     "JOB_COMPLETION_INDEX",

@@ -167,7 +167,6 @@ pub struct TargetArguments {
         conflicts_with = "servers"
     )]
     pub behaviour: Option<String>,
-    /// The real binaries.
     #[command(flatten)]
     pub servers: ServerArguments,
 }

@@ -1,4 +1,4 @@
-//! What `rebound serve --record` wrote, where a scenario is expected.
+//! Session files from `rebound serve --record`, which some commands accept in place of a scenario.
 
 use std::fs::File;
 use std::io::Read;
@@ -13,8 +13,8 @@ use rebound_sim::scenario::quoted;
 use crate::exit::Failure;
 use crate::output::print_message;
 
-/// Whether a file begins as a session of any version does. A pipe is not looked into: that would take
-/// its bytes.
+/// Returns whether `path` starts like a session file of any version. Pipes are not inspected,
+/// because that would consume their bytes.
 pub fn is_session(path: &Path) -> bool {
     let mut start = Vec::new();
     let read = |file: File| file.take(200).read_to_end(&mut start);
@@ -25,8 +25,8 @@ pub fn is_session(path: &Path) -> bool {
     start.starts_with(br#"{"schema":"rebound.session/"#)
 }
 
-/// The run of a session, whose findings say that it is in `file`; nothing if the servers answer
-/// differently now.
+/// Converts a session into a run whose replay commands name `file`. Returns `None` if the servers
+/// do not repeat their recorded replies.
 pub fn to_case(session: Session, file: &str) -> Option<(Case, WireReport)> {
     let (seed, behaviour) = (session.setting.seed, session.setting.behaviour);
     let (plan, wire) = session.judge(file)?;
@@ -39,10 +39,7 @@ pub fn to_case(session: Session, file: &str) -> Option<(Case, WireReport)> {
     Some((case, wire))
 }
 
-/// The run that a file has recorded.
-///
-/// # Errors
-/// A message that says what is wrong with it.
+/// Loads the run that a session file records.
 pub fn read(path: &Path) -> Result<Case, Failure> {
     let shown = path.display().to_string();
     let invalid = |why: &str| Failure::usage(format!("{shown}: {why}"));
@@ -65,7 +62,7 @@ pub fn read(path: &Path) -> Result<Case, Failure> {
     Ok(case)
 }
 
-/// The answer to whoever wants a session run differently.
+/// Returns the error for using `feature` on the session at `path`.
 pub fn needs_scenario(path: &str, feature: &str) -> Failure {
     Failure::usage(format!(
         "{path} is a session of real clients, which can only be shown as it happened, by run, replay, \
@@ -73,10 +70,7 @@ pub fn needs_scenario(path: &str, feature: &str) -> Failure {
     ))
 }
 
-/// Refuses a session, since `what` needs a scenario.
-///
-/// # Errors
-/// If the run is one.
+/// Fails if `case` is a session, because `feature` needs a scenario.
 pub fn reject(case: &Case, feature: &str) -> Result<(), Failure> {
     match case.plan.visit {
         Some(_) => Err(needs_scenario(&case.plan.path, feature)),

@@ -1,4 +1,4 @@
-//! The part of a run's time that is shown.
+//! `--from` and `--until`, which select the part of a run to show.
 
 use clap::Args;
 use rebound_engine::{Duration, Time};
@@ -6,7 +6,7 @@ use rebound_view::Window;
 
 use crate::exit::Failure;
 
-/// Where the part begins and ends.
+/// A half-open range of virtual time.
 #[derive(Args, Clone, Copy, Default)]
 pub struct WindowArguments {
     /// Leave out what happens before this time, such as 1.2s
@@ -18,10 +18,7 @@ pub struct WindowArguments {
 }
 
 impl WindowArguments {
-    /// The first time that is shown, and the first after it that is not.
-    ///
-    /// # Errors
-    /// If nothing lies between them.
+    /// Returns the inclusive start and the exclusive end. An empty range is an error.
     pub fn times(self) -> Result<(Time, Time), Failure> {
         let time = |span: Option<Duration>, other| span.map_or(other, |span| Time(span.as_nanos()));
         let from = time(self.from, Time::ZERO);

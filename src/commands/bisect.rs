@@ -1,4 +1,4 @@
-//! `rebound bisect`: which version, rule or remedy cures a finding, and which brings it.
+//! `rebound bisect`: finds the version, rule or remedy that fixes or introduces a finding.
 
 use std::path::PathBuf;
 
@@ -34,7 +34,6 @@ pub struct Arguments {
     jobs: JobsArgument,
 }
 
-/// Looks for the finding under other rules.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let (plan, behaviour) = load(
         &arguments.scenario,
@@ -119,7 +118,7 @@ fn version_rows(tried: &[Tried], seeds: u64) -> String {
     tried.iter().map(line).collect()
 }
 
-/// The rules that cure it or bring it; the others make no difference alone.
+/// Lists the rules that fix or introduce the finding in isolation, and counts the others.
 fn rules(turn: &Turned, seeds: u64) -> String {
     let matters = |rule: &&RuleTried| rule.runs_cured == 0 || rule.runs_broken > 0;
     let (with, without) = (&turn.with, &turn.without);

@@ -1,4 +1,4 @@
-//! `rebound cause`: when it became inevitable that a run shows something, and what mattered.
+//! `rebound cause`: finds the time at which a finding became inevitable, and the choices behind it.
 
 use std::fmt::Write;
 
@@ -27,7 +27,6 @@ pub struct Arguments {
     jobs: JobsArgument,
 }
 
-/// Explains the run.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     let report = analyse(&case, arguments.check, arguments.jobs.threads(), out)?;
@@ -39,10 +38,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Clean)
 }
 
-/// Explains the first finding of a run that another command shows.
+/// Analyses the run's first finding, for the `--cause` option of other commands.
 ///
 /// # Errors
-/// If it has none, or the model panics.
+/// If the run has no finding, or the model panics.
 pub fn of(case: &Case, out: &Output) -> Result<CauseReport, Failure> {
     analyse(case, None, rebound_batch::available_threads(), out)
 }
@@ -86,7 +85,7 @@ fn text(report: &CauseReport) -> String {
     text
 }
 
-/// When it was decided, in a clause.
+/// Describes the time from which every continuation reproduces the finding.
 fn inevitable_since(report: &CauseReport) -> String {
     let certain = |point: &&Point| point.alike == report.futures;
     let last_open = report.curve.iter().rposition(|point| !certain(&point));
@@ -101,7 +100,7 @@ fn inevitable_since(report: &CauseReport) -> String {
     }
 }
 
-/// The share of futures, over the run's time.
+/// Plots the number of continuations that reproduce the finding, over virtual time.
 fn curve(report: &CauseReport) -> String {
     let heading = format!(
         "\nrandom continuations that reproduce it, out of {}\n",
@@ -110,7 +109,8 @@ fn curve(report: &CauseReport) -> String {
     let mut table = TextTable::new(2, [Left, Right, Left]).min_widths(&[14, 3]);
     let mut last: Option<u64> = None;
     for (index, point) in report.curve.iter().enumerate() {
-        // A few futures are a small sample: only what differs much from the last line is another.
+        // The sample is small, so skip points that do not differ significantly from their
+        // neighbours.
         let next = report.curve.get(index + 1).map(|next| next.alike);
         let differs = |other: Option<u64>| {
             other.is_none_or(|other| differ(other, point.alike, report.futures))
@@ -149,7 +149,7 @@ fn describe_turn(turn: &Turn, futures: u64) -> String {
     text
 }
 
-/// Choices that were made calm. Those that matter by themselves come first; of others a few are named.
+/// Lists choices that were reset to their defaults: all needed ones, then a few of the others.
 fn describe_choices(heading: &str, choices: &[ChoiceTried]) -> String {
     const MAX_UNNEEDED: usize = 3;
     if choices.is_empty() {

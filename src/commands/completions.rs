@@ -1,4 +1,4 @@
-//! `rebound completions`: a shell's completion script.
+//! `rebound completions`: prints a shell completion script.
 
 use clap::Args;
 
@@ -12,7 +12,6 @@ pub struct Arguments {
     shell: clap_complete::Shell,
 }
 
-/// Prints the script that completes `program`.
 pub fn run(
     arguments: &Arguments,
     mut program: clap::Command,

@@ -1,4 +1,4 @@
-//! `rebound explore`: every order in which a scenario's events can come, within bounds.
+//! `rebound explore`: model-checks every interleaving of a scenario's events, within bounds.
 
 use std::path::PathBuf;
 
@@ -57,7 +57,6 @@ pub struct Arguments {
     jobs: JobsArgument,
 }
 
-/// Explores the scenario.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let (plan, behaviour) = load(
         &arguments.scenario,
@@ -111,7 +110,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     })
 }
 
-/// What the file with a run that breaks a check is called.
+/// Returns the file name for a counterexample to `check`.
 fn file_name(report: &ExploreReport, check: CheckId) -> String {
     format!("{}-{}.json", report.scenario, check.name())
 }
@@ -168,7 +167,7 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
     text
 }
 
-/// Why a search stopped, and whether a higher limit would help.
+/// Explains why the search stopped, and estimates the cost of going deeper.
 fn describe_stop(arguments: &Arguments, stopped: Stopped) -> String {
     let why = match stopped.by {
         Limit::States => format!("It reached --states {}.", arguments.states),
@@ -186,7 +185,7 @@ fn describe_stop(arguments: &Arguments, stopped: Stopped) -> String {
     format!("{why} At the current growth rate, five more steps would reach {states}.")
 }
 
-/// `bounce, lost-write or stuck-client`
+/// Formats a list such as `bounce, lost-write or stuck-client`.
 fn join_with_or(checks: &[&Explored]) -> String {
     let names: Vec<&str> = checks.iter().map(|check| check.check.name()).collect();
     match names.as_slice() {

@@ -1,4 +1,4 @@
-//! `rebound man`: the manual's pages, made of what `--help` says.
+//! `rebound man`: generates man pages from the help text.
 
 use std::path::PathBuf;
 
@@ -15,7 +15,6 @@ pub struct Arguments {
     out: Option<PathBuf>,
 }
 
-/// Prints or writes the pages.
 pub fn run(
     arguments: &Arguments,
     program: clap::Command,

@@ -1,4 +1,4 @@
-//! `rebound merge`: the results of shards, put together.
+//! `rebound merge`: combines the checkpoints of shards into one result.
 
 use std::path::PathBuf;
 
@@ -28,12 +28,10 @@ pub struct Arguments {
     table: TableArgument,
     #[command(flatten)]
     since: BaselineArguments,
-    /// The formats for build servers.
     #[command(flatten)]
     formats: CiArguments,
 }
 
-/// Puts the results together and prints the report.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let formats = &arguments.formats;
     formats.probe()?;

@@ -1,5 +1,4 @@
-//! `rebound policies`: the client libraries that can be simulated, and where each of their
-//! parameters was read.
+//! `rebound policies`: lists the simulated client libraries and the sources of their parameters.
 
 use clap::Args;
 use rebound_sim::client::{Origin, PRESETS, Parameter, Preset, preset};
@@ -22,35 +21,35 @@ pub struct Arguments {
     name: Option<String>,
 }
 
-/// The policies: `rebound policies --format json`.
+/// The output of `rebound policies --format json`.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PolicyList {
     /// Always `rebound.policies/1`.
     schema: &'static str,
-    /// The policies.
+    /// All presets, or the named one.
     policies: Vec<PolicyEntry>,
 }
 
-/// A policy.
+/// A preset that models a client library.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct PolicyEntry {
-    /// Its name in scenarios.
+    /// The name in scenarios.
     name: &'static str,
-    /// Its aliases.
+    /// Other accepted names.
     aliases: Vec<&'static str>,
-    /// Its family.
+    /// The preset's family.
     id: &'static str,
-    /// What it stands for.
+    /// The library or kind of client that it models.
     represents: &'static str,
-    /// The library's release; null if there is no such library.
+    /// The library's release; null if the preset models no real library.
     release: Option<&'static str>,
-    /// Where it was read.
+    /// The repository or document that the parameters come from.
     source: &'static str,
-    /// Whether it is for clusters; the others are for standalone servers.
+    /// True for a cluster client, false for a standalone one.
     cluster: bool,
-    /// Its parameters.
+    /// The preset's parameters.
     parameters: Vec<ParameterEntry>,
 }
 
@@ -58,14 +57,14 @@ struct PolicyEntry {
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct ParameterEntry {
-    /// The field in a scenario; one of its part about clusters as `cluster.every`.
+    /// The field in a scenario's `policy`. Nested fields are dotted, as in `cluster.every`.
     name: String,
-    /// Its value, as a scenario would say it.
+    /// The value, in scenario syntax.
     value: Value,
-    /// `read` in the library's source or in a document, `not-looked-up`, `chosen` because there is
-    /// no such library, or `without-effect` beside the others.
+    /// `read` from the library's source or documentation, `not-looked-up`, `chosen` for a preset
+    /// without a real library, or `without-effect` given the other parameters.
     origin: &'static str,
-    /// Where it was read: a file and its lines, or a document.
+    /// The file and lines, or the document, that the value was read from.
     place: Option<&'static str>,
 }
 
@@ -101,7 +100,6 @@ impl From<Parameter> for ParameterEntry {
     }
 }
 
-/// Prints the policies.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let chosen: Vec<&'static Preset> = match &arguments.name {
         Some(name) => vec![named(name)?],

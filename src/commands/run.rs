@@ -1,4 +1,4 @@
-//! `rebound run`: one run, what it found, and the command that tells its story.
+//! `rebound run`: runs a scenario once and explains its findings.
 
 use std::path::{Path, PathBuf};
 
@@ -28,7 +28,6 @@ pub struct Arguments {
     /// Determines every random choice of the run [default: 1]
     #[arg(long, allow_negative_numbers = true, value_name = "N")]
     seed: Option<u64>,
-    /// The run.
     #[command(flatten)]
     run: RunArguments,
     /// Run twice and compare even if nothing was found
@@ -42,7 +41,6 @@ pub struct Arguments {
     history: Option<PathBuf>,
 }
 
-/// Runs the scenario once.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
     let report = out.with_spinner(&case.title(), || execute(arguments, &case))?;
@@ -64,7 +62,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(report.verdict.into())
 }
 
-/// The run, made twice if it matters, with the files that are asked for.
+/// Executes the run and writes the requested files. It is repeated if it is flagged or `--verify`
+/// is given.
 fn execute(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
     let paths = [&arguments.record, &arguments.history];
     for path in paths.into_iter().flatten() {
@@ -77,7 +76,8 @@ fn execute(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
         let why = format!("--record and --history both name {path}: expected two files");
         return Err(Failure::usage(why));
     }
-    // A second run that nobody needs would slow the first, where cores share a processor.
+    // Start the repeat in parallel only if it is likely to be needed: on shared cores it slows the
+    // first run.
     let ahead = (arguments.verify || may_be_flagged(case)).then(|| case.reproduce_ahead());
     let report = match &arguments.history {
         Some(path) => {
@@ -97,7 +97,7 @@ fn execute(arguments: &Arguments, case: &Case) -> Result<RunReport, Failure> {
     Ok(report)
 }
 
-/// Whether the scenario expects findings under the run's behaviour.
+/// Returns whether the scenario expects findings under the run's behaviour.
 fn may_be_flagged(case: &Case) -> bool {
     case.plan.expect.iter().any(|expectation| {
         expectation.behaviours.contains(&case.behaviour)
@@ -105,7 +105,7 @@ fn may_be_flagged(case: &Case) -> bool {
     })
 }
 
-/// The run, with its random choices in a file if that is asked for.
+/// Executes the run, and saves its schedule for `--record`.
 fn run_and_record(
     arguments: &Arguments,
     case: &Case,
@@ -157,7 +157,7 @@ pub struct RunText<'a> {
     /// Text that follows the figures.
     pub more: &'a str,
     pub warnings: &'a [String],
-    /// Whether the run was repeated with the same result.
+    /// True if the run was repeated with the same result.
     pub verified: bool,
 }
 
@@ -312,7 +312,7 @@ fn details(report: &RunReport) -> String {
     text + &latency::table(&report.groups)
 }
 
-/// The choices that the run was given and nothing asked for, if there are any.
+/// Lists the scheduled choices that the run never reached, if there are any.
 fn unused_choices_row(choices: &[String]) -> String {
     const MAX_NAMED: usize = 10;
     if choices.is_empty() {
@@ -328,10 +328,10 @@ fn unused_choices_row(choices: &[String]) -> String {
     wrapped_row("choices", &what)
 }
 
-/// Findings of one cause that are printed; JSON has more of them.
+/// The most findings to print for one cause. The JSON output has more.
 const PRINTED_PER_CAUSE: usize = 2;
 
-/// The findings by cause, the most important check's first.
+/// Lists the findings by cause, starting with the most important check.
 fn findings(out: &Output, report: &RunReport) -> String {
     let mut text = String::new();
     for group in report.by_cause() {

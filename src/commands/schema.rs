@@ -1,4 +1,4 @@
-//! `rebound schema`: the JSON Schema of what is read and printed.
+//! `rebound schema`: prints the JSON Schema of a file or output format.
 
 use clap::{Args, ValueEnum};
 use rebound_batch::check::RegressionFile;
@@ -28,7 +28,7 @@ pub struct Arguments {
     of: SchemaName,
 }
 
-/// What has a schema.
+/// A format that has a schema.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
 enum SchemaName {
     /// Scenario files
@@ -59,17 +59,17 @@ enum SchemaName {
     Policies,
     /// The output of `scenarios --format json`
     Scenarios,
-    /// `bisect --format json`
+    /// The output of `bisect --format json`
     Bisect,
-    /// `mutate --format json`
+    /// The output of `mutate --format json`
     Mutate,
     /// The file of regression seeds
     Regressions,
-    /// `shrink --format json`
+    /// The output of `shrink --format json`
     Shrink,
-    /// `cause --format json`
+    /// The output of `cause --format json`
     Cause,
-    /// `explore --format json`
+    /// The output of `explore --format json`
     Explore,
     /// The schedules of `run --record` and `run --schedule`
     Schedule,
@@ -81,7 +81,6 @@ enum SchemaName {
     Session,
 }
 
-/// Prints the schema.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     match arguments.of {
         SchemaName::Scenario => out.json(&rebound_sim::scenario::schema()),

@@ -1,4 +1,4 @@
-//! `rebound shrink`: the smallest run that shows what a run showed.
+//! `rebound shrink`: minimises a run while preserving its finding.
 
 use std::path::PathBuf;
 use std::time;
@@ -36,7 +36,6 @@ pub struct Arguments {
     max_time: Option<Duration>,
 }
 
-/// Shrinks the run.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     session::reject(&case, "shrinking")?;

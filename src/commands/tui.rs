@@ -23,7 +23,6 @@ pub struct Arguments {
     cause: bool,
 }
 
-/// Shows the run until somebody has seen enough of it.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if out.json_wanted() {
         return Err(Failure::usage(

@@ -1,5 +1,5 @@
-//! Standard output: text or JSON, coloured or not, and quiet about a pipe that closes. Nothing that a
-//! terminal would obey leaves the program, colours aside.
+//! Standard output and standard error: text or JSON, with optional colours and with control
+//! characters escaped.
 
 mod options;
 pub mod sanitize;
@@ -14,10 +14,10 @@ use crate::exit::Failure;
 use options::Color;
 pub use options::{Format, GlobalOptions};
 
-/// Where a command prints its results.
+/// Buffered standard output.
 ///
-/// When the reader closes the pipe, what follows is dropped and the command ends with the exit
-/// code it would have had.
+/// If the reader closes the pipe, further output is dropped and the command still ends with its
+/// usual exit code.
 pub struct Output {
     stdout: BufWriter<Stdout>,
     global: GlobalOptions,
@@ -25,23 +25,23 @@ pub struct Output {
     closed: bool,
 }
 
-/// How a piece of text looks on a terminal.
+/// A text style on a terminal.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Style {
-    /// Headings and what matters most.
+    /// Headings.
     Bold,
-    /// What is in order.
+    /// A good result.
     Good,
-    /// What is not.
+    /// A failure or a finding.
     Bad,
-    /// What needs a second look.
+    /// A warning or an inconclusive result.
     Doubtful,
-    /// What may be overlooked.
+    /// Secondary information.
     Faint,
 }
 
 impl Style {
-    /// What turns it on.
+    /// Returns the ANSI escape sequence that starts the style.
     const fn code(self) -> &'static str {
         match self {
             Style::Bold => "\x1b[1m",
@@ -53,10 +53,9 @@ impl Style {
     }
 }
 
-/// What turns every style off.
 const RESET: &str = "\x1b[0m";
 
-/// All that a terminal is to obey.
+/// The only escape sequences that reach the terminal.
 const STYLE_CODES: [&str; 6] = [
     RESET,
     Style::Bold.code(),
@@ -67,7 +66,6 @@ const STYLE_CODES: [&str; 6] = [
 ];
 
 impl Output {
-    /// Standard output as the global options want it.
     pub fn new(global: &GlobalOptions) -> Output {
         let color = match global.color {
             Color::Always => true,
@@ -86,17 +84,17 @@ impl Output {
         }
     }
 
-    /// How results are wanted.
+    /// Returns the value of `--format`.
     pub fn format(&self) -> Format {
         self.global.format
     }
 
-    /// Whether JSON is wanted.
+    /// Returns whether `--format json` was given.
     pub fn json_wanted(&self) -> bool {
         self.global.format == Format::Json
     }
 
-    /// Whether only problems are wanted.
+    /// Returns whether `--quiet` was given.
     pub fn quiet(&self) -> bool {
         self.global.quiet
     }
@@ -106,12 +104,12 @@ impl Output {
         self.global.verbose
     }
 
-    /// Whether nobody reads any more.
+    /// Returns whether a write has failed, usually because the reader closed the pipe.
     pub fn closed(&self) -> bool {
         self.closed
     }
 
-    /// A progress bar on standard error; hidden if nobody could see it or it is not wanted.
+    /// Returns a progress bar on standard error. It is hidden with `--quiet` or without a terminal.
     pub fn progress(&self, length: u64, template: &str) -> ProgressBar {
         if self.quiet() || !std::io::stderr().is_terminal() {
             return ProgressBar::hidden();
@@ -124,12 +122,12 @@ impl Output {
         bar
     }
 
-    /// Whether colours are wanted.
+    /// Returns whether colours are enabled.
     pub fn coloured(&self) -> bool {
         self.color
     }
 
-    /// `text` in a style, if colours are wanted.
+    /// Returns `text` in `style`, or unchanged if colours are disabled.
     pub fn paint(&self, style: Style, text: &str) -> String {
         if !self.color {
             return text.to_owned();
@@ -137,11 +135,10 @@ impl Output {
         format!("{}{text}{RESET}", style.code())
     }
 
-    /// Prints `text`, lines and colours included. Whatever else a terminal would obey is written
-    /// out.
+    /// Prints `text`, escaping all control characters except newlines, tabs and [`Style`] codes.
     ///
     /// # Errors
-    /// If it cannot be written, unless that is because nobody reads.
+    /// If the write fails for a reason other than a closed pipe.
     pub fn text(&mut self, text: &str) -> Result<(), Failure> {
         if self.closed {
             return Ok(());
@@ -152,18 +149,12 @@ impl Output {
         self.check_write(written)
     }
 
-    /// Prints one JSON object and a newline.
-    ///
-    /// # Errors
-    /// As [`Output::text`].
+    /// Prints `value` as indented JSON.
     pub fn json(&mut self, value: &impl Serialize) -> Result<(), Failure> {
         self.json_text(serde_json::to_string_pretty(value))
     }
 
-    /// Prints one JSON object on a line of its own.
-    ///
-    /// # Errors
-    /// As [`Output::text`].
+    /// Prints `value` as one line of JSON.
     pub fn json_line(&mut self, value: &impl Serialize) -> Result<(), Failure> {
         self.json_text(serde_json::to_string(value))
     }
@@ -177,10 +168,7 @@ impl Output {
         self.check_write(written)
     }
 
-    /// Hands over everything printed so far.
-    ///
-    /// # Errors
-    /// As [`Output::text`].
+    /// Flushes the buffer.
     pub fn flush(&mut self) -> Result<(), Failure> {
         if self.closed {
             return Ok(());
@@ -195,10 +183,7 @@ impl Output {
     }
 }
 
-/// What came of writing to standard output: a reader that has left is no error.
-///
-/// # Errors
-/// Whatever else went wrong.
+/// Converts the result of a write to standard output. A closed pipe is not an error.
 pub fn ignore_broken_pipe(result: io::Result<()>) -> Result<(), Failure> {
     match result {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(Failure::usage(format!(
@@ -208,12 +193,12 @@ pub fn ignore_broken_pipe(result: io::Result<()>) -> Result<(), Failure> {
     }
 }
 
-/// Prints the program's message on standard error. A closed standard error is no error.
+/// Prints a one-line message on standard error, after the program's name. Write errors are ignored.
 pub fn print_message(message: &str) {
     let _ = writeln!(io::stderr(), "rebound: {}", sanitize::message(message));
 }
 
-/// Prints a message that has several lines of its own.
+/// Like [`print_message`], but keeps line breaks.
 pub fn print_multiline(message: &str) {
     let lines: Vec<String> = message.lines().map(sanitize::message).collect();
     let _ = writeln!(io::stderr(), "rebound: {}", lines.join("\n"));

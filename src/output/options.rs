@@ -23,20 +23,20 @@ pub struct GlobalOptions {
     pub color: Color,
 }
 
-/// How results are printed.
+/// The value of `--format`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people.
+    /// Plain text
     Text,
-    /// For programs.
+    /// JSON, as described by `rebound schema`
     Json,
-    /// A sequence diagram for pasting into an issue; `replay` only.
+    /// A sequence diagram to paste into an issue (replay only)
     Mermaid,
-    /// A picture; `replay` only.
+    /// A sequence diagram as an image (replay only)
     Svg,
 }
 
-/// When to use colours.
+/// The value of `--color`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Color {
     /// On a terminal, unless NO_COLOR is set.

@@ -1,21 +1,21 @@
-//! What leaves the program is seen, not obeyed: no text from a file moves a terminal's cursor, sets
-//! its title or begins a line of its own.
+//! Escaping of control characters in all output, so that text from a file cannot move the cursor,
+//! set the terminal's title or forge a line.
 
 use std::borrow::Cow;
 use std::fmt::Write;
 
 use rebound_sim::scenario::{is_unseen, plain};
 
-/// Whether all of a text is seen, as far as its bytes tell. Most texts are of this kind, and the fold has
-/// no branch in it: it is many times as fast as a look at each character.
+/// Returns whether `text` has only printable ASCII, newlines and tabs. This is the fast path: the
+/// fold has no branch, and is many times faster than decoding characters.
 fn is_plain_ascii(text: &str) -> bool {
     let is_printable = |byte: u8| matches!(byte, b' '..=b'~' | b'\n' | b'\t');
     text.bytes()
         .fold(true, |all, byte| all & is_printable(byte))
 }
 
-/// `text` with what is neither visible nor a line's end nor one of `codes` written out. Who prints
-/// a name has done so already, line ends included; this is for what somebody forgets.
+/// Escapes invisible characters, except newlines, tabs and the sequences in `codes`. Callers escape
+/// names themselves, including newlines; this is the safety net.
 pub fn lines<'t>(text: &'t str, codes: &[&str]) -> Cow<'t, str> {
     let is_control = |char: char| is_unseen(char) && !matches!(char, '\n' | '\t');
     if is_plain_ascii(text) || !text.contains(is_control) {
@@ -43,8 +43,8 @@ pub fn lines<'t>(text: &'t str, codes: &[&str]) -> Cow<'t, str> {
     Cow::Owned(escaped)
 }
 
-/// JSON that says the same as `json`. Strings alone can hold what is not visible, and there an
-/// escape means the same.
+/// Replaces invisible characters with `\u` escapes. In JSON they occur only inside strings, so the
+/// value is unchanged.
 pub fn json(json: &str) -> Cow<'_, str> {
     if is_plain_ascii(json) {
         return Cow::Borrowed(json);
@@ -52,7 +52,7 @@ pub fn json(json: &str) -> Cow<'_, str> {
     let mut escaped = String::with_capacity(json.len());
     for char in json.chars() {
         if is_unseen(char) && char != '\n' {
-            // None of these lies beyond what four digits say.
+            // All invisible characters are in the Basic Multilingual Plane, so four digits suffice.
             let _ = write!(escaped, "\\u{:04x}", u32::from(char));
         } else {
             escaped.push(char);
@@ -61,11 +61,11 @@ pub fn json(json: &str) -> Cow<'_, str> {
     Cow::Owned(escaped)
 }
 
-/// The most characters of a message: more than any has that does not repeat a file.
+/// Only a message that quotes a large input is longer than this.
 const MAX_MESSAGE_CHARS: usize = 1_000;
 
-/// A message on one line. A very long one loses its middle: the beginning says where, and the end
-/// what was expected.
+/// Escapes a message to one line. An overlong one loses its middle, because its start has the
+/// location and its end what was expected.
 pub fn message(message: &str) -> String {
     let plain = plain(message);
     let length = plain.chars().count();

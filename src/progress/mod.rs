@@ -1,4 +1,4 @@
-//! What takes long says how far it is on a terminal, and batches are stopped by Ctrl-C.
+//! Wrappers that run the library's batch operations with a progress bar and Ctrl-C handling.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -22,10 +22,7 @@ use crate::render::text::format::{count, rate};
 
 mod title_bar;
 
-/// Sweeps; the first Ctrl-C ends it after the seeds in hand.
-///
-/// # Errors
-/// As [`rebound_batch::sweep()`].
+/// Runs a sweep. The first Ctrl-C stops it after the seeds in progress.
 pub fn sweep(options: &SweepOptions, out: &Output) -> Result<Swept, Failure> {
     interrupts::enable_graceful_stop()?;
     let seeds = options.seeds.count();
@@ -34,10 +31,7 @@ pub fn sweep(options: &SweepOptions, out: &Output) -> Result<Swept, Failure> {
     Ok(rebound_batch::sweep(options, &mut observer)?)
 }
 
-/// Searches; the first Ctrl-C ends it after the seeds in hand.
-///
-/// # Errors
-/// As [`rebound_batch::swarm()`].
+/// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
 pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<Swarmed, Failure> {
     interrupts::enable_graceful_stop()?;
     let seeds = options.seeds.count();
@@ -46,10 +40,7 @@ pub fn swarm(options: &SwarmOptions, out: &Output) -> Result<Swarmed, Failure> {
     Ok(rebound_batch::swarm(options, &mut observer)?)
 }
 
-/// Compares; if the state is kept, the first Ctrl-C ends it after the seeds in hand.
-///
-/// # Errors
-/// As [`rebound_batch::compare()`].
+/// Runs a comparison. With a checkpoint, the first Ctrl-C stops it after the seeds in progress.
 pub fn compare(options: &CompareOptions, out: &Output) -> Result<Compared, Failure> {
     if options.resume.is_some() {
         interrupts::enable_graceful_stop()?;
@@ -61,30 +52,21 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<Compared, Failu
     Ok(rebound_batch::compare(options, &mut observer)?)
 }
 
-/// Shrinks; the first Ctrl-C ends it with the smallest run so far.
-///
-/// # Errors
-/// As [`rebound_batch::shrink()`].
+/// Minimises a run. The first Ctrl-C returns the smallest run so far.
 pub fn shrink(options: &ShrinkOptions, out: &Output) -> Result<ShrinkReport, Failure> {
     interrupts::enable_graceful_stop()?;
     let mut observer = ProgressObserver::new(out, 0, "{spinner} {pos} runs tried  {msg}", &[]);
     Ok(rebound_batch::shrink(options, &mut observer)?)
 }
 
-/// Explores; the first Ctrl-C ends it with what was found.
-///
-/// # Errors
-/// As [`rebound_explore::explore()`].
+/// Runs the model checker. The first Ctrl-C returns the results so far.
 pub fn explore(options: &ExploreOptions, out: &Output) -> Result<ExploreReport, Failure> {
     interrupts::enable_graceful_stop()?;
     let mut observer = ProgressObserver::new(out, 0, "{spinner} {human_pos} states  {msg}", &[]);
     Ok(rebound_explore::explore(options, &mut observer)?)
 }
 
-/// Breaks the model; the first Ctrl-C ends it.
-///
-/// # Errors
-/// As [`rebound_batch::mutate()`].
+/// Runs the mutation tests. The first Ctrl-C stops them.
 pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Failure> {
     interrupts::enable_graceful_stop()?;
     let template = "{bar:24} {human_pos}/{human_len} models tried  ETA {eta}";
@@ -92,10 +74,7 @@ pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Fai
     Ok(rebound_batch::mutate(options, &mut observer)?)
 }
 
-/// Checks.
-///
-/// # Errors
-/// As [`rebound_batch::check()`].
+/// Checks a scenario folder against the model, or against `servers` if given.
 pub fn check(
     options: &CheckOptions,
     servers: Option<&'static Behaviour>,
@@ -109,7 +88,7 @@ pub fn check(
     }
 }
 
-/// Shows how far the work is.
+/// Drives a progress bar, and clears it on drop.
 struct ProgressObserver<'a> {
     bar: ProgressBar,
     plans: &'a [Arc<Plan>],
@@ -130,7 +109,8 @@ impl ProgressObserver<'_> {
         }
     }
 
-    /// Moves the bar. What was done before this program began says nothing about its speed.
+    /// Moves the bar, and breaks after Ctrl-C. Work `resumed` from a checkpoint is excluded from
+    /// the ETA.
     fn advance(&mut self, resumed: u64, done: u64) -> ControlFlow<()> {
         if let Some(length) = self.bar.length().filter(|length| *length > 0)
             && !self.bar.is_hidden()

@@ -1,14 +1,14 @@
-//! Progress in the title bars and tabs of terminals that show it, by the sequence OSC 9;4.
+//! Progress in a terminal's title bar or tab, through the OSC 9;4 sequence.
 //!
-//! To others the sequence means nothing, or that somebody is to be notified: only terminals that are known
-//! to show it get it. <https://learn.microsoft.com/windows/terminal/tutorials/progress-bar-sequences>
+//! Some terminals show OSC 9 as a notification, so it is sent only to those known to support
+//! progress. See <https://learn.microsoft.com/windows/terminal/tutorials/progress-bar-sequences>.
 
 use std::env;
 use std::io::{Write, stderr};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Whether the terminal shows progress, by what it says of itself.
+/// Detects a supporting terminal from its environment variables.
 fn is_supported() -> bool {
     static SUPPORTED: OnceLock<bool> = OnceLock::new();
     *SUPPORTED.get_or_init(|| {
@@ -19,10 +19,9 @@ fn is_supported() -> bool {
     })
 }
 
-/// What was shown last: a sequence for each seed would be more than for the work.
+/// The last value sent. A sequence for every seed would cost more than the seed itself.
 static LAST_PERCENT: AtomicU64 = AtomicU64::new(u64::MAX);
 
-/// Shows how much is done.
 pub fn show(percent: u128) {
     let percent = percent.min(100) as u64;
     if is_supported() && LAST_PERCENT.swap(percent, Ordering::Relaxed) != percent {
@@ -30,14 +29,13 @@ pub fn show(percent: u128) {
     }
 }
 
-/// Shows nothing any more.
 pub fn clear() {
     if is_supported() {
         send("0;");
     }
 }
 
-/// A closed standard error is no error.
+/// Sends the sequence, ignoring a closed standard error.
 fn send(parameters: &str) {
     let _ = write!(stderr(), "\x1b]9;4;{parameters}\x07");
 }

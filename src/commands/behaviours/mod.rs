@@ -1,5 +1,4 @@
-//! `rebound behaviours`: the server versions that can be simulated, side by side, and the remedies
-//! that can be added.
+//! `rebound behaviours`: lists the server versions and remedies that can be simulated.
 
 mod remedies;
 mod rules;
@@ -30,72 +29,72 @@ pub struct Arguments {
     behaviour: Option<String>,
 }
 
-/// The behaviours: `rebound behaviours --format json`.
+/// The output of `rebound behaviours --format json`.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BehaviourList {
     /// Always `rebound.behaviours/1`.
     schema: &'static str,
-    /// The behaviours.
+    /// Every named behaviour, or the one given with `--behaviour`.
     behaviours: Vec<BehaviourEntry>,
-    /// The remedies that can be added to a version; with `--behaviour` those that it has.
+    /// All remedies, or those of the behaviour given with `--behaviour`.
     remedies: Vec<RemedyEntry>,
 }
 
-/// A behaviour.
+/// A server version, with any remedies.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct BehaviourEntry {
-    /// Its name in scenarios and on the command line.
+    /// The name in scenarios and on the command line.
     name: &'static str,
-    /// Its aliases.
+    /// Other accepted names.
     aliases: Vec<&'static str>,
-    /// What it is, in a sentence.
+    /// A one-sentence description.
     summary: &'static str,
-    /// Where its rules were read.
+    /// The source code or proposal that the rules come from.
     source: &'static str,
-    /// The version that it departs from.
+    /// The underlying server version.
     base: &'static str,
-    /// The remedies that change that.
+    /// The remedies applied to `base`.
     remedies: Vec<&'static str>,
-    /// The checks that a command passes, in order.
+    /// The tests in `processCommand` that a command passes, in order.
     gates: Vec<&'static str>,
-    /// Whether `CLIENT CAPA redirect` exists.
+    /// True if `CLIENT CAPA redirect` exists.
     capa: bool,
-    /// What the redirect does while the node's own failover is in progress.
+    /// The action of the redirect gate during the node's own failover.
     while_in_progress: &'static str,
-    /// What a redirect does to a transaction.
+    /// The effect of a redirect on an open transaction: `leave` it, or `spoil` it so that `EXEC`
+    /// aborts.
     redirect_in_multi: &'static str,
-    /// What a failover does to clients in a blocking command: unblock them with an error at the
-    /// demotion or at completion, or redirect them at completion.
+    /// The effect of a failover on blocked clients: an error at `demotion` or at `completion`, or a
+    /// `redirect` at completion.
     blocked_clients: &'static str,
-    /// What the target of a failover does with clients before its promotion: redirect them, or
-    /// hold them.
+    /// The failover target's treatment of clients before its promotion: `redirect` or `hold`.
     failover_target: &'static str,
-    /// When a failover demotes the old primary: before it dials the target, or when the
-    /// connection is ready.
+    /// The time at which the old primary is demoted: before it connects to the target, or once it
+    /// is connected.
     demotion: &'static str,
-    /// What a repeated PSYNC FAILOVER meets: it is refused, or answered again.
+    /// The reply to a repeated `PSYNC FAILOVER`: a refusal, or the same reply again.
     promotion: &'static str,
-    /// Whether a redirect carries an epoch.
+    /// True if a redirect carries an epoch.
     redirect_epoch: bool,
-    /// Whether clients wait before they go back to a node that has redirected them, whatever
-    /// their library.
+    /// True if all clients, whatever their library, wait before returning to a node that redirected
+    /// them.
     client_guard: bool,
-    /// Whether the handshake says `REPLCONF version`.
+    /// True if the replication handshake includes `REPLCONF version`.
     replconf_version: bool,
-    /// What CLIENT UNBLOCK does to a client whose command is postponed: with TIMEOUT the server
-    /// panics, or it refuses.
+    /// The effect of `CLIENT UNBLOCK … TIMEOUT` on a postponed client: the server panics or
+    /// refuses.
     postponed_unblock: &'static str,
-    /// How the old primary of a failover takes +DUALCHANNELSYNC: as a refusal, or as success.
+    /// The old primary's reading of `+DUALCHANNELSYNC` during a failover: a refusal, or success.
     dual_channel_reply: &'static str,
-    /// When a replica loads the snapshot of a full resynchronization: at once, or at its next
+    /// The time at which a replica loads the RDB of a full resync: at once, or in its next
     /// `replicationCron`.
     snapshot_load: &'static str,
-    /// When a primary that has never written anything begins its stream with a `PING`: when the
-    /// cron counts to it, or at a replica's first acknowledgement.
+    /// The time at which a primary with an empty replication stream sends its first `PING`: from
+    /// the cron, or on a replica's first ACK.
     empty_stream: &'static str,
-    /// What Redis 7.0 changed, by name.
+    /// The rules that changed in Redis 7.0, by name.
     redis: BTreeMap<&'static str, &'static str>,
     /// The rules of cluster mode in which versions differ, by name.
     cluster: BTreeMap<&'static str, &'static str>,
@@ -137,11 +136,10 @@ impl From<&'static Behaviour> for BehaviourEntry {
     }
 }
 
-/// The heading of the remedies.
+/// The heading above the list of all remedies.
 const HEADING: &str = "Remedies, which can be added to a version in any combination, as in \
                        8.0.1+target-holds+idempotent-promotion:";
 
-/// Prints the behaviours.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let chosen: Vec<&'static Behaviour> = match &arguments.behaviour {
         Some(name) => vec![behaviour_named(name)?],
@@ -168,8 +166,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Clean)
 }
 
-/// The gates in the order in which the table lists them: that of the first behaviour that has
-/// the most of them.
+/// Returns all gates, in the order of the first behaviour that has the most.
 fn gate_rows(behaviours: &[&Behaviour]) -> Vec<Gate> {
     let longest = behaviours.iter().rev().max_by_key(|b| b.gates.len());
     let mut rows = longest.map_or(Vec::new(), |behaviour| behaviour.gates.to_vec());

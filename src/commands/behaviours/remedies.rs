@@ -1,4 +1,4 @@
-//! The remedies: what each does, cures, costs and leaves.
+//! The remedies in the output of `rebound behaviours`.
 
 use rebound_sim::valkey::{Base, Remedy};
 use schemars::JsonSchema;
@@ -11,17 +11,17 @@ use crate::render::text::format::wrap;
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RemedyEntry {
-    /// Its name in `BASE+REMEDY`.
+    /// The name in `BASE+REMEDY`.
     name: &'static str,
-    /// What it does.
+    /// The change that the remedy makes.
     summary: &'static str,
-    /// What it cures.
+    /// The problems that it fixes.
     cures: &'static str,
-    /// What it costs.
+    /// Its drawbacks.
     costs: &'static str,
-    /// What it leaves.
+    /// The problems that remain.
     leaves: &'static str,
-    /// Where it comes from.
+    /// The issue or pull request that it comes from.
     source: &'static str,
     /// The versions that it can be added to.
     bases: Vec<&'static str>,
@@ -57,7 +57,7 @@ fn bases(remedy: Remedy) -> Vec<&'static str> {
         .collect()
 }
 
-/// The remedies in words, under a heading.
+/// Returns a paragraph for each remedy, under `heading`.
 pub(super) fn text(out: &Output, heading: &str, remedies: &[Remedy]) -> String {
     let mut text = format!("\n{}", wrap(heading, ""));
     for remedy in remedies.iter().copied() {

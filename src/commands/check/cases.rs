@@ -1,4 +1,4 @@
-//! What was judged, as the formats of build servers want it.
+//! The CI cases of `rebound check`: one for each regression seed and expectation.
 
 use std::sync::Arc;
 
@@ -9,8 +9,8 @@ use rebound_sim::scenario::ExpectedVerdict;
 
 use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Place, Shown};
 
-/// Adds what keeps things from being checked: mistakes in files, each with its place, and items
-/// that could not be judged, with what was judged beside them.
+/// Adds the cases of a check that failed with `error`: invalid files, items that could not run, and
+/// the items that did.
 pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
     let mistakes = error.mistakes.iter().map(|mistake| {
         let index = Place::from(&mistake.location);
@@ -24,7 +24,7 @@ pub fn add_broken(ci_report: &mut CiReport, error: &CheckError) {
     ci_report.cases.extend(items);
 }
 
-/// Adds what was judged.
+/// Adds a case for each item.
 pub fn add(ci_report: &mut CiReport, items: &[(Item, Judged)]) {
     let cases = items.iter().map(|(item, judged)| case(item, judged));
     ci_report.cases.extend(cases);
@@ -60,7 +60,7 @@ fn case(item: &Item, judged: &Judged) -> CiCase {
     }
 }
 
-/// The checks that are to find nothing, those first that are named.
+/// Returns the checks that must have no finding, with the explicitly named ones first.
 fn forbidden_checks(item: &Item) -> Vec<CheckId> {
     let expectation = match &item.what {
         What::Seed(_, regression) => {
@@ -78,7 +78,7 @@ fn forbidden_checks(item: &Item) -> Vec<CheckId> {
     checks
 }
 
-/// An item about which nothing is known yet.
+/// Returns the item's case without a result.
 fn pending(item: &Item) -> CiCase {
     let (subject, seeds) = match item.what {
         What::Seed(seed, _) => (CaseSubject::Regression(seed), format!("seed {seed}")),

@@ -1,4 +1,4 @@
-//! `rebound check`: all regression seeds, and what the scenarios expect of each behaviour.
+//! `rebound check`: tests the regression seeds and expectations of a scenario folder.
 
 mod cases;
 mod text;
@@ -37,12 +37,11 @@ pub struct Arguments {
     bless: bool,
     #[command(flatten)]
     servers: ServerArguments,
-    /// The formats for build servers.
     #[command(flatten)]
     formats: CiArguments,
 }
 
-/// Checks everything, and writes the formats that are asked for however that ends.
+/// Runs the checks. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.probe()?;
     let file = regression_file(&arguments.scenarios);
@@ -57,7 +56,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.finish(ci_report, outcome, out)
 }
 
-/// Checks everything and prints the report.
 fn check_and_print(
     arguments: &Arguments,
     ci_report: &mut CiReport,

@@ -1,4 +1,4 @@
-//! The report of all checks for people.
+//! The text output of `rebound check`.
 
 use rebound_batch::CheckOptions;
 use rebound_sim::results::{CheckKind, CheckOutcome, CheckReport};
@@ -7,8 +7,7 @@ use rebound_sim::scenario::plain;
 use crate::output::{Output, Style};
 use crate::render::text::format::check_totals;
 
-/// A line for each item that did not pass, and if wanted for those that did, with what was found where
-/// that differs; the last line counts.
+/// Lists the items that did not pass, then the totals. With `passed`, it lists all items.
 pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
     let mut text = String::new();
     for item in &report.items {

@@ -1,4 +1,4 @@
-//! `rebound check-history`: whether recorded histories are linearizable.
+//! `rebound check-history`: checks recorded histories for linearizability.
 
 mod report;
 mod text;
@@ -19,18 +19,17 @@ use crate::render::text::format::count;
 /// Arguments of `rebound check-history`.
 #[derive(Args)]
 pub struct Arguments {
-    /// Histories: Jepsen's EDN, or the lines of its log
+    /// Histories, as Jepsen EDN or as lines of a Jepsen log
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// What the operations were carried out on; guessed from their names without it
+    /// The data type that the operations act on [default: guessed from their names]
     #[arg(long, value_name = "OBJECT", value_parser = object_parser())]
     model: Option<ObjectKind>,
-    /// What each register held at first, in EDN; nothing without it
+    /// The initial value of each register, in EDN [default: nil]
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     initial: Option<String>,
 }
 
-/// Reads the name of an object.
 fn object_parser() -> impl TypedValueParser<Value = ObjectKind> {
     let names = PossibleValuesParser::new(ObjectKind::ALL.map(ObjectKind::name));
     names.try_map(|name| {
@@ -40,7 +39,7 @@ fn object_parser() -> impl TypedValueParser<Value = ObjectKind> {
     })
 }
 
-/// Judges each history, after all have been read.
+/// Checks each history. All files are parsed first, so that an invalid one fails early.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let reading = Reading {
         object: arguments.model,

@@ -1,4 +1,4 @@
-//! What is found of histories, as `rebound check-history --format json` prints it.
+//! The JSON output of `rebound check-history`.
 
 use std::path::Path;
 
@@ -9,11 +9,11 @@ use serde::Serialize;
 /// The output of `rebound check-history --format json`.
 #[derive(Serialize, JsonSchema)]
 pub struct HistoriesReport {
-    /// Name and version of this shape: `rebound.check-history/1`.
+    /// Always `rebound.check-history/1`.
     schema: String,
-    /// The histories, in the order in which they were named.
+    /// The histories, in command-line order.
     pub histories: Vec<HistoryReport>,
-    /// How many histories there are of each verdict.
+    /// The number of histories with each verdict.
     pub totals: HistoryTotals,
 }
 
@@ -21,44 +21,44 @@ pub struct HistoriesReport {
 #[derive(Default, Serialize, JsonSchema)]
 #[schemars(rename = "Totals")]
 pub struct HistoryTotals {
-    /// Those with an order that explains everything.
+    /// Histories that are linearizable.
     pub linearizable: u64,
-    /// Those without one.
+    /// Histories that are not linearizable.
     pub not_linearizable: u64,
-    /// Those that were given up.
+    /// Histories without a verdict.
     pub undecided: u64,
 }
 
-/// What was found of a history.
+/// The verdict on a history.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum HistoryVerdict {
-    /// There is an order of its operations that explains what each was told.
+    /// Some order of the operations explains every result.
     Linearizable,
-    /// There is none.
+    /// No order of the operations explains every result.
     NotLinearizable,
     /// The search reached its bounds, or no operation took effect.
     Undecided,
 }
 
-/// A history.
+/// The result for one history.
 #[derive(Serialize, JsonSchema)]
 pub struct HistoryReport {
-    /// Its file.
+    /// The history's path.
     pub file: String,
-    /// What was found.
+    /// The verdict.
     pub verdict: HistoryVerdict,
-    /// What it was taken for: `register`, `cas-register`, `multi-register`, `mutex` or `kv`.
+    /// The data type: `register`, `cas-register`, `multi-register`, `mutex` or `kv`.
     pub model: String,
-    /// Whether that was guessed.
+    /// True if `model` was guessed from the operations.
     pub guessed: bool,
-    /// What each register held at first, if that was said, in EDN.
+    /// The value of `--initial`, in EDN.
     pub initial: Option<String>,
-    /// Its operations by their outcome.
+    /// The number of operations with each outcome.
     pub operations: OperationCounts,
-    /// The first operation without a place, of each object that has such a one.
+    /// For each object that is not linearizable, the first operation that shows this.
     pub misfits: Vec<ViolationReport>,
-    /// Why it is not decided, if it is not.
+    /// The reason for an `undecided` verdict.
     pub why: Option<String>,
 }
 
@@ -66,44 +66,43 @@ pub struct HistoryReport {
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Operations")]
 pub struct OperationCounts {
-    /// All of them.
+    /// All operations.
     pub total: u64,
-    /// Those that took effect.
+    /// Operations that took effect.
     pub ok: u64,
-    /// Those that had no effect.
+    /// Operations that had no effect.
     pub failed: u64,
-    /// Those that may have taken effect, or not.
+    /// Operations that may or may not have taken effect.
     pub unknown: u64,
 }
 
-/// An operation that has no place in any order of what came before it.
+/// An operation that no linearization of the preceding history explains.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "MisfitReport")]
 pub struct ViolationReport {
-    /// The keys that it is about, in EDN; none where there is only one object.
+    /// The operation's keys, in EDN; empty if the history has a single object.
     pub keys: Vec<String>,
-    /// Who did it.
+    /// The process that invoked it.
     pub process: i64,
-    /// What it did, such as `cas [1 2]`.
+    /// The operation, such as `cas [1 2]`.
     pub operation: String,
-    /// What it returned, if it returned something.
+    /// The value that it returned, if any.
     pub returned: Option<String>,
-    /// The line on which it begins.
+    /// The line of its invocation.
     pub begins: u64,
-    /// The line on which it ends.
+    /// The line of its completion.
     pub ends: Option<u64>,
-    /// Operations on the same object that had ended before. They have an order.
+    /// The number of operations on the same object that completed earlier. They are linearizable.
     pub before: u64,
-    /// What the object could hold then, at most eight; nothing if that is not known.
+    /// Up to eight values that the object could have held; empty if unknown.
     pub possible: Vec<String>,
-    /// How many more possibilities there were.
+    /// The number of possible values that `possible` omits.
     pub more_possible: u64,
-    /// What it read, if nobody had written that by then.
+    /// The value that it read, if no operation had written that value yet.
     pub unwritten: Option<String>,
 }
 
 impl HistoriesReport {
-    /// Of these histories.
     pub fn new(histories: Vec<HistoryReport>) -> HistoriesReport {
         let mut totals = HistoryTotals::default();
         for history in &histories {
@@ -122,7 +121,7 @@ impl HistoriesReport {
 }
 
 impl HistoryReport {
-    /// Judges a history.
+    /// Checks `history`.
     pub fn new(path: &Path, history: &History, guessed: bool, reading: &Reading) -> HistoryReport {
         let (verdict, misfits, why) = match history.judge() {
             // Such a history is trivially linearizable, which says nothing about the system.

@@ -1,13 +1,13 @@
-//! What is found of histories, for people.
+//! The text output of `rebound check-history`.
 
 use super::report::{HistoriesReport, HistoryReport, HistoryVerdict, ViolationReport};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped, row, wrap};
 
-/// Objects without an order that are explained; JSON has all of them.
+/// The most violations to explain for one history. The JSON output has all of them.
 const MAX_EXPLAINED: usize = 2;
 
-/// Each history; if there are several, the last line counts.
+/// Returns the result for each history, followed by totals if there are several.
 pub fn text(out: &Output, report: &HistoriesReport) -> String {
     let mut text = String::new();
     for history in &report.histories {

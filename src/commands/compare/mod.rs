@@ -1,4 +1,4 @@
-//! `rebound compare`: behaviours side by side on the same seeds.
+//! `rebound compare`: runs several behaviours on the same seeds.
 
 mod overview;
 mod table;
@@ -26,7 +26,7 @@ use crate::progress;
 use crate::render::text::comparison::rows;
 use crate::render::text::summary::warnings::{self, Versions};
 
-/// The default behaviours of a comparison: the defect, and everything that was proposed.
+/// The release candidate with the redirect loop of Valkey issue 821, and the fixes proposed for it.
 pub const DEFAULT_BEHAVIOURS: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
 
 /// Arguments of `rebound compare`.
@@ -53,12 +53,11 @@ pub struct Arguments {
     jobs: JobsArgument,
     #[command(flatten)]
     table: TableArgument,
-    /// The summary for build servers.
     #[command(flatten)]
     summary: SummaryArgument,
 }
 
-/// How a comparison is printed.
+/// `--table`, shared by `compare` and `merge`.
 #[derive(Args, Clone, Copy)]
 pub struct TableArgument {
     /// Layout of a comparison's table: for a terminal, as Markdown, or as CSV with one figure per
@@ -67,18 +66,17 @@ pub struct TableArgument {
     table: TableLayout,
 }
 
-/// How the tables are laid out.
+/// The layout of a comparison's text output.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
 pub enum TableLayout {
-    /// For a terminal.
+    /// Aligned columns
     Terminal,
-    /// For a document.
+    /// Markdown tables
     Markdown,
-    /// One figure a line.
+    /// One figure per line
     Csv,
 }
 
-/// Runs the comparison and prints its report.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.summary.probe()?;
     arguments.table.check(out)?;
@@ -144,10 +142,7 @@ fn warnings_of(plan: &Plan, versions: Versions<'_>, scenario: &ScenarioCompariso
 }
 
 impl TableArgument {
-    /// Whether it goes with the format that is wanted.
-    ///
-    /// # Errors
-    /// If it does not.
+    /// Rejects `--table` in combination with `--format json`.
     pub fn check(self, out: &Output) -> Result<(), Failure> {
         if out.json_wanted() && self.table != TableLayout::Terminal {
             Err(Failure::usage(
@@ -158,10 +153,7 @@ impl TableArgument {
         }
     }
 
-    /// Prints a comparison, and says how the program ends.
-    ///
-    /// # Errors
-    /// If something cannot be written.
+    /// Prints a comparison, writes its summary and returns the exit code.
     pub fn print(
         self,
         report: &CompareReport,
@@ -192,10 +184,7 @@ impl TableArgument {
     }
 }
 
-/// The behaviours of these names.
-///
-/// # Errors
-/// If there is no such behaviour, or they cannot be compared.
+/// Looks up the named behaviours and checks that they can be compared.
 pub fn behaviours(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> {
     let behaviours = names.iter().map(|name| behaviour_named(name.trim()));
     let behaviours = behaviours.collect::<Result<Vec<_>, Failure>>()?;
@@ -203,10 +192,7 @@ pub fn behaviours(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> 
     Ok(behaviours)
 }
 
-/// The scenarios in these files.
-///
-/// # Errors
-/// A message that says what is wrong with one.
+/// Loads the scenarios and checks that each can run under all `behaviours`.
 pub fn plans(scenarios: &[PathBuf], behaviours: &[&Behaviour]) -> Result<Vec<Arc<Plan>>, Failure> {
     let plans = scenarios.iter().map(|path| {
         let plan = load_plan(path)?;

@@ -1,4 +1,4 @@
-//! The report of a comparison for people, for documents and for spreadsheets.
+//! The tables of a comparison: for a terminal, in Markdown and as CSV.
 
 use std::iter::{once, repeat_n};
 
@@ -15,7 +15,7 @@ use crate::render::text::table::Align::{Left, Right};
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
-/// What is said under the differences.
+/// Returns the footnote to the table of differences.
 fn method(report: &CompareReport) -> String {
     let intervals = &report.intervals;
     format!(
@@ -25,7 +25,7 @@ fn method(report: &CompareReport) -> String {
     )
 }
 
-/// The head of the table of checks.
+/// The top left cell of the table of checks.
 const FLAGGED_BY: &str = "runs flagged by";
 
 fn seeds(report: &CompareReport) -> String {
@@ -86,7 +86,7 @@ pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) 
     text
 }
 
-/// The verdicts alone.
+/// Returns one line of verdicts for each scenario and behaviour, for `--quiet`.
 pub fn verdicts(report: &CompareReport) -> String {
     let mut text = String::new();
     for scenario in &report.scenarios {
@@ -108,7 +108,7 @@ pub fn verdicts(report: &CompareReport) -> String {
     text
 }
 
-/// The lowest of some seeds, to follow a number of them; nothing if there are none.
+/// Returns a suffix such as `: seeds 1, 4, 7, …`, or an empty string.
 fn first_seeds(seeds: &SeedList) -> String {
     const SHOWN: usize = 3;
     let first = &seeds.first[..seeds.first.len().min(SHOWN)];
@@ -123,8 +123,7 @@ fn first_seeds(seeds: &SeedList) -> String {
     format!(": seeds {}{more}", first.join(", "))
 }
 
-/// Rows with their cells one under the other, right-aligned; `names` is the head. There are as many
-/// tables as the terminal's width asks for.
+/// Renders `rows` under the header `corner` and `names`, split to fit the terminal.
 pub(super) fn text_table(out: &Output, corner: &str, names: &[&str], rows: &[Row]) -> String {
     let columns = rows.iter().map(|row| row.cells.len()).max().unwrap_or(0);
     let mut table = TextTable::new(2, once(Left).chain(repeat_n(Right, columns)));
@@ -135,7 +134,6 @@ pub(super) fn text_table(out: &Output, corner: &str, names: &[&str], rows: &[Row
     table.render_split(out, width::table())
 }
 
-/// For a document.
 pub fn markdown(report: &CompareReport) -> String {
     let mut text = String::new();
     for scenario in &report.scenarios {
@@ -187,7 +185,7 @@ fn markdown_table(corner: &str, names: &[&str], rows: &[Row]) -> String {
     text
 }
 
-/// For a spreadsheet: a line for each figure, times in nanoseconds.
+/// Returns one CSV line for each figure. Times are in nanoseconds.
 pub fn csv(report: &CompareReport) -> String {
     let mut text = "scenario,behaviour,figure,statistic,value\n".to_owned();
     for scenario in &report.scenarios {
@@ -224,7 +222,7 @@ pub fn csv(report: &CompareReport) -> String {
     text
 }
 
-/// A cell of a CSV file (RFC 4180).
+/// Quotes a field if RFC 4180 requires it.
 fn csv_field(cell: &str) -> String {
     if cell.contains([',', '"', '\n', '\r']) {
         format!("\"{}\"", cell.replace('"', "\"\""))

@@ -1,4 +1,4 @@
-//! `rebound conform --list`: which scenarios can be driven on real servers.
+//! `rebound conform --list`: lists the scenarios that can run on live servers.
 
 use std::path::{Path, PathBuf};
 
@@ -13,31 +13,31 @@ use crate::output::{Output, Style};
 /// The output of `rebound conform --list --format json`.
 #[derive(Serialize, JsonSchema)]
 pub struct ConformList {
-    /// Name and version of this shape: `rebound.conform-list/1`.
+    /// Always `rebound.conform-list/1`.
     schema: String,
     /// The scenarios, by file name.
     scenarios: Vec<ListedScenario>,
 }
 
-/// A scenario.
+/// A scenario's support for live servers.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Listed")]
 struct ListedScenario {
-    /// Its file.
+    /// The scenario's path.
     scenario: String,
-    /// Whether it says that it is driven on real servers.
+    /// The scenario's `live` field.
     live: bool,
-    /// What cannot be driven on real servers; nothing if all of it can.
+    /// The parts that cannot run on live servers.
     cannot: Vec<UnsupportedPart>,
 }
 
-/// A part of a scenario.
+/// A part of a scenario, or a check, that live servers do not support.
 #[derive(Clone, Serialize, JsonSchema)]
 #[schemars(rename = "Step")]
 pub struct UnsupportedPart {
-    /// Where it stands, such as `timeline[2]`.
+    /// Its JSON path, such as `timeline[2]`, or the name of the check.
     pub place: String,
-    /// Why it cannot be carried out.
+    /// The reason.
     pub why: String,
 }
 
@@ -47,7 +47,6 @@ impl From<Drivability> for UnsupportedPart {
     }
 }
 
-/// Prints the list.
 pub fn run(named: &[PathBuf], folder: &Path, out: &mut Output) -> Result<Exit, Failure> {
     let plans = load_all(named, folder)?;
     let listed = plans.iter().map(|plan| ListedScenario {

@@ -1,4 +1,5 @@
-//! Drives every scenario on every server, some side by side, and compares each run.
+//! `rebound conform --server`: runs every scenario on every server binary, in parallel, and
+//! compares each run with the model.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -29,34 +30,33 @@ use crate::output::Output;
 use crate::panic::catch;
 use rebound_batch::files;
 
-/// One run to drive.
+/// One live run.
 struct LiveJob<'a> {
     binary: &'a Binary,
     plan: &'a Arc<Plan>,
-    /// What is driven: the plan, with the faults of a seed.
+    /// `plan`, with its random faults fixed to those of the seed.
     driven: Arc<Plan>,
     left_out: Vec<Drivability>,
     n: u32,
 }
 
-/// The model's runs of a plan under a behaviour: made once, by whoever needs them first.
+/// The model's runs for each scenario path and behaviour. The first job that needs them computes
+/// them.
 type Envelopes = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<Envelope>>>>;
 
-/// What came of all runs.
+/// The results of all jobs.
 pub struct Comparisons {
-    /// Each run.
     pub runs: Vec<ConformRun>,
-    /// With `--repeat`: the runs of each scenario on each server, taken together.
+    /// With `--repeat`, one entry for each scenario and server.
     pub together: Vec<RepeatedRuns>,
-    /// Why the others were not driven to their end.
+    /// The first failure, which cancelled the remaining jobs.
     pub failure: Option<Failure>,
 }
 
-/// Drives and compares. If a run cannot be driven to its end, the completed ones are returned with
-/// the failure.
+/// Runs and compares all jobs. If one fails, the completed runs are returned with the failure.
 ///
 /// # Errors
-/// If a path is not a scenario or not a server.
+/// If a scenario or a server binary is invalid.
 pub fn run(
     arguments: &Arguments,
     forced: Option<&'static Behaviour>,
@@ -86,7 +86,7 @@ pub fn run(
         if let Some(folder) = &arguments.out {
             random::save_all(seeds, folder)?;
         }
-        // All servers in turn for each seed, so that the first seeds are done first.
+        // Seeds are the outer loop, so that the lowest seeds finish first on all servers.
         let items = seeds.0.clone().flat_map(|seed| {
             binaries.iter().map(move |binary| RandomTrial {
                 binary,
@@ -136,8 +136,7 @@ pub fn run(
     })
 }
 
-/// Does the work on all items, `jobs` at a time: the runs in the items' order, and the first
-/// failure.
+/// Calls `work` on `jobs` threads. Returns the runs in the order of `items`, and the first failure.
 fn run_all<I: Sync>(
     items: &[I],
     jobs: u16,
@@ -162,7 +161,7 @@ fn run_all<I: Sync>(
     (runs, outcome.err())
 }
 
-/// The runs that were driven so far, each with its place.
+/// The finished runs, each with the index of its job.
 struct RunCollector<'a> {
     runs: Vec<(usize, ConformRun)>,
     bar: &'a ProgressBar,
@@ -183,8 +182,8 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// With a seed, faults that it draws and that cannot be driven are left out and said; whatever
-/// else cannot be driven makes the run worthless.
+/// Rejects a plan that live servers cannot run. With `--seed`, unsupported random faults are
+/// allowed: they are left out and reported.
 fn check_supported(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
     let mut steps = undrivable(plan);
     if seed.is_some() {
@@ -217,7 +216,7 @@ impl LiveJob<'_> {
         let trial = Trial {
             binary: self.binary,
             plan: &self.driven,
-            // Clients that choose the same in each run would make runs more alike than the model's.
+            // With one seed for all repeats, live runs would vary less than the model's.
             seed: arguments.seed.unwrap_or(u64::from(self.n) - 1),
             timeout,
         };
@@ -267,7 +266,7 @@ impl LiveJob<'_> {
     }
 }
 
-/// Keeps a recording.
+/// Writes a recording as JSON Lines and returns its path.
 fn save_recording(folder: &Path, item: &LiveJob<'_>, lines: &[Line]) -> Result<String, Failure> {
     let name = format!("{}-{}-{}.jsonl", item.binary.label, item.plan.name, item.n);
     let path: PathBuf = folder.join(name);

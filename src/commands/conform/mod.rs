@@ -73,7 +73,6 @@ pub struct Arguments {
     folder: PathBuf,
 }
 
-/// Runs the command.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.list {
         return list::run(&arguments.scenarios, &arguments.folder, out);

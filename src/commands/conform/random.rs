@@ -1,5 +1,5 @@
-//! `rebound conform --random`: scenarios that nobody wrote, on real servers. What differs is tried
-//! again, and made small.
+//! `rebound conform --random`: runs random scenarios on live servers, then confirms and minimises
+//! any difference from the model.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,30 +19,30 @@ use super::stories::Stories;
 use super::trial::Trial;
 use crate::exit::Failure;
 
-/// How often in a row a difference must show: races that real servers decide otherwise once in a
-/// while are no fault of the model.
+/// The number of consecutive runs that must show a difference. A race that real servers
+/// occasionally resolve the other way is not a bug in the model.
 const CONFIRMATIONS: u32 = 3;
 
-/// What `--random` says of a run beside what was compared.
+/// The part of a run's result that is specific to `--random`.
 #[derive(Serialize, JsonSchema)]
 pub struct RandomRun {
     /// The scenario's seed.
     pub seed: u64,
-    /// What differed and then did not: it is not counted.
+    /// Observations that differed only intermittently. They do not count as differences.
     pub once: Vec<String>,
-    /// For what differs each time: the smallest scenario found in which it does.
+    /// The smallest scenario found that shows a persistent difference, if there is one.
     pub smallest: Option<MinimalScenario>,
 }
 
-/// A scenario in which real servers and the model differ each time.
+/// A minimised scenario in which real servers and the model differ in every run.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Smallest")]
 pub struct MinimalScenario {
-    /// The scenario.
+    /// The scenario, as in a scenario file.
     pub scenario: Value,
-    /// What both sides do in it.
+    /// The events on real servers and in the model.
     pub stories: Stories,
-    /// Where it was kept; beside it, with `.txt` at the end, what differs and both stories.
+    /// The path of the saved scenario. A `.txt` file next to it has the differences and the events.
     pub file: Option<String>,
 }
 
@@ -51,44 +51,41 @@ pub struct RandomTrial<'a> {
     pub binary: &'a Binary,
     pub seed: u64,
     pub timeout: Duration,
-    /// How many smaller scenarios are tried if it differs; each takes some seconds.
+    /// The most candidates to try when minimising. Each takes a few seconds.
     pub tries: u32,
 }
 
-/// What came of it.
+/// The result of a [`RandomTrial`].
 pub struct RandomOutcome {
     pub agreement: Agreement,
     pub thrown_away: u32,
     pub random: RandomRun,
 }
 
-/// One run.
+/// One live run and its comparison.
 struct Attempt {
     agreement: Agreement,
-    /// None if it did not come to its end.
+    /// `None` if the run did not finish.
     run: Option<LiveRun>,
     thrown_away: u32,
 }
 
-/// Several runs of one scenario.
+/// Consecutive runs of one scenario.
 struct Attempts {
-    /// What differed in all of them.
+    /// The observations that differed in every run.
     persistent: BTreeSet<String>,
-    /// What differed in any.
+    /// The observations that differed in any run.
     observed: BTreeSet<String>,
     last: Attempt,
     thrown_away: u32,
 }
 
-/// The file's name of a seed's scenario.
+/// Returns the file name for a seed's scenario.
 pub fn name(seed: u64) -> String {
     format!("random-{seed}.json")
 }
 
-/// Writes the scenarios of all seeds.
-///
-/// # Errors
-/// If a file cannot be written.
+/// Writes the scenario of each seed to `folder`.
 pub fn save_all(seeds: &Seeds, folder: &Path) -> Result<(), Failure> {
     for seed in seeds.0.clone() {
         let scenario = rebound_generate::drivable(seed);
@@ -104,8 +101,7 @@ fn plan(scenario: &Value, seed: u64) -> Result<Arc<Plan>, Failure> {
 }
 
 impl RandomTrial<'_> {
-    /// Drives the seed's scenario; if it differs each time, looks for the smallest that does, and
-    /// keeps it in the folder.
+    /// Runs the seed's scenario. A persistent difference is minimised and saved in `folder`.
     ///
     /// # Errors
     /// If the servers cannot be started, or a file cannot be written.
@@ -162,8 +158,8 @@ impl RandomTrial<'_> {
         })
     }
 
-    /// Drives a scenario for as long as something differs each time, of what is `wanted` if that is
-    /// given.
+    /// Runs `plan` up to [`CONFIRMATIONS`] times, while some difference persists. If `wanted` is
+    /// given, only those differences count.
     fn repeat(
         &self,
         plan: &Arc<Plan>,
@@ -199,8 +195,7 @@ impl RandomTrial<'_> {
     }
 }
 
-/// # Errors
-/// If the servers cannot be started.
+/// Runs the trial once. A run that starts but does not finish counts as a difference, not an error.
 fn attempt(trial: &Trial<'_>, n: u32, envelope: &mut Envelope) -> Result<Attempt, LiveError> {
     match trial.drive(n) {
         Ok(driven) => Ok(Attempt {
@@ -218,7 +213,7 @@ fn attempt(trial: &Trial<'_>, n: u32, envelope: &mut Envelope) -> Result<Attempt
 }
 
 impl MinimalScenario {
-    /// Where it is, or all of it.
+    /// Returns the saved file's path, or else the scenario and the events themselves.
     pub fn text(&self) -> String {
         match &self.file {
             Some(file) => format!("  smallest      {file}\n"),
@@ -226,7 +221,7 @@ impl MinimalScenario {
         }
     }
 
-    /// Writes the scenario, and beside it what differs and what both sides did.
+    /// Writes the scenario, and a text file with the differences and the events.
     fn save(
         &mut self,
         folder: &Path,
@@ -243,7 +238,7 @@ impl MinimalScenario {
     }
 }
 
-/// The names of what differs.
+/// Returns the names of the observations that differ.
 fn differing(agreement: &Agreement) -> BTreeSet<String> {
     let observations = agreement.observations.iter();
     let differing = observations.filter(|observation| observation.differs());

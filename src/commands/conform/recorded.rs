@@ -1,4 +1,4 @@
-//! `rebound conform --recording`: recordings that were made before, each compared command by
+//! `rebound conform --recording`: compares recordings of real servers with the model, command by
 //! command.
 
 use std::fs::File;
@@ -14,19 +14,17 @@ use rebound_sim::valkey::Behaviour;
 use super::report::ConformRun;
 use crate::exit::Failure;
 
-/// A recording to compare.
 struct RecordingFile {
     path: PathBuf,
-    /// Whether the user has named it. One that was found in a folder may be no recording.
+    /// True if the command line names the file, and false if it was found in a folder.
     named: bool,
 }
 
-/// Compares all of them. What is wrong with one that was found in a folder is said in its place, and
-/// the others are compared.
+/// Compares every recording in `paths`. An invalid file inside a folder is reported as not
+/// compared.
 ///
 /// # Errors
-/// If one that was named cannot be read, is no recording, or is of a version that the model does not
-/// know.
+/// If a named file is unreadable, is not a recording, or has a version that is not modelled.
 pub fn run(
     paths: &[PathBuf],
     forced: Option<&'static Behaviour>,
@@ -66,7 +64,7 @@ pub fn run(
     Ok(runs)
 }
 
-/// Recordings of clusters, one after the other, of the same script and version.
+/// Consecutive cluster recordings of the same script and version.
 #[derive(Default)]
 struct RecordingSeries {
     of: Option<(String, String, &'static Behaviour)>,
@@ -86,7 +84,8 @@ impl RecordingSeries {
         self.recordings.push(lines);
     }
 
-    /// Compares them as one, if there are several, and says so behind the last of them.
+    /// Compares a series of two or more as a whole, appends the result to `last`, and starts a new
+    /// series.
     fn compare(&mut self, last: Option<&mut ConformRun>) {
         let recordings = std::mem::take(&mut self.recordings);
         if let (Some((_, _, behaviour)), Some(last)) = (self.of.take(), last)
@@ -98,7 +97,7 @@ impl RecordingSeries {
     }
 }
 
-/// The place of a file that cannot be compared.
+/// Returns the entry for a file that cannot be compared.
 fn unreadable(file: &Path, why: String) -> ConformRun {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let row = Observation {
@@ -133,7 +132,7 @@ fn recorded_run(file: &Path, agreement: Agreement) -> ConformRun {
     }
 }
 
-/// The recordings in a folder, in order, or a file itself.
+/// Adds `path` to `files` or, if it is a folder, the recordings below it in sorted order.
 fn collect_files(path: &Path, named: bool, files: &mut Vec<RecordingFile>) -> Result<(), Failure> {
     let failed =
         |error: std::io::Error| Failure::usage(format!("cannot read {}: {error}", path.display()));
@@ -174,7 +173,7 @@ fn compare(
     Ok((recorded_run(file, agreement), lines, behaviour))
 }
 
-/// More than any recording has.
+/// The limit on a recording's uncompressed size, far above that of any real one.
 const MAX_BYTES: u64 = 256 << 20;
 
 fn read_text(file: &Path) -> std::io::Result<String> {
@@ -190,7 +189,7 @@ fn read_text(file: &Path) -> std::io::Result<String> {
     Ok(text)
 }
 
-/// The behaviour of the version that a recording is of: by its label, else by its binary's line.
+/// Returns the behaviour for the recording's label, or else for its server's version line.
 fn recorded_behaviour(lines: &[Line]) -> Result<&'static Behaviour, String> {
     let meta = lines.first().map(|line| &line.event);
     let Some(Event::Meta { label, version, .. }) = meta else {

@@ -1,4 +1,4 @@
-//! The runs of a scenario on a server, taken together: what `--repeat` is for.
+//! `rebound conform --repeat`: compares the distributions of repeated live runs with the model's.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -15,26 +15,25 @@ use serde::Serialize;
 use super::live::lock;
 use crate::output::{Output, Style};
 
-/// All runs of a scenario on a server, taken together: whether lengths of phases and counts are
-/// distributed as in the model's runs.
+/// A comparison of phase lengths and counts between repeated live runs and the model's runs.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Together")]
 pub struct RepeatedRuns {
-    /// The server's binary.
+    /// The path of the server binary.
     source: String,
-    /// What its version is called.
+    /// The server's short version name.
     label: String,
-    /// The model's behaviour that it was compared with.
+    /// The behaviour that it was compared with.
     behaviour: &'static str,
     /// The scenario's name.
     scenario: String,
-    /// How many runs of real servers there were.
+    /// The number of live runs.
     runs: u32,
-    /// What was compared, or could not be.
+    /// The result for each distribution.
     observations: Vec<Observation>,
 }
 
-/// What came of it.
+/// The overall result of [`RepeatedRuns`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum RepeatVerdict {
     Agrees,
@@ -43,7 +42,6 @@ pub enum RepeatVerdict {
 }
 
 impl RepeatedRuns {
-    /// Whether all that was compared agrees.
     pub fn verdict(&self) -> RepeatVerdict {
         let mut all = self.observations.iter();
         let agrees = all.any(|one| one.outcome == Outcome::Agrees);
@@ -56,7 +54,7 @@ impl RepeatedRuns {
         }
     }
 
-    /// In words: in full if asked for, and if it differs.
+    /// Returns one line, or a table if `full` is set or the runs do not agree.
     pub fn text(&self, full: bool, out: &Output) -> String {
         let word = match self.verdict() {
             RepeatVerdict::Agrees => out.paint(Style::Good, "agrees"),
@@ -74,21 +72,20 @@ impl RepeatedRuns {
     }
 }
 
-/// A server's binary, and a scenario's file.
+/// The paths of a server binary and a scenario.
 type RepeatKey = (PathBuf, String);
 
-/// What has been measured of runs, and what came of those that are complete.
+/// Collects measurements until all repeats of a scenario on a server have finished.
 pub struct RepeatCollector {
-    /// How many runs there are of each scenario on each server.
+    /// The value of `--repeat`.
     repeat: u32,
-    /// Whether all of them repeat one run of the model.
+    /// The value of `--seed`.
     seed: Option<u64>,
     measured: Mutex<BTreeMap<RepeatKey, Vec<Measured>>>,
     compared: Mutex<BTreeMap<RepeatKey, RepeatedRuns>>,
 }
 
 impl RepeatCollector {
-    /// Nothing, yet.
     pub fn new(repeat: u32, seed: Option<u64>) -> RepeatCollector {
         RepeatCollector {
             repeat,
@@ -98,7 +95,7 @@ impl RepeatCollector {
         }
     }
 
-    /// Adds a run of this plan. The last one compares them all.
+    /// Adds a run's measurements. The last repeat triggers the comparison.
     pub fn add(&self, binary: &Binary, plan: &Arc<Plan>, run: Measured) {
         if self.repeat == 1 {
             return;
@@ -130,7 +127,7 @@ impl RepeatCollector {
         lock(&self.compared).insert(key, together);
     }
 
-    /// What came of this scenario on this server, if all its runs were driven.
+    /// Removes and returns the comparison, if all repeats have finished.
     pub fn take(&self, binary: &Binary, plan: &Plan) -> Option<RepeatedRuns> {
         let key = (binary.path.clone(), plan.path.clone());
         lock(&self.compared).remove(&key)

@@ -1,4 +1,4 @@
-//! What `rebound conform` reports: as JSON and as text.
+//! The JSON and text output of `rebound conform`.
 
 use rebound_conform::Agreement;
 use rebound_conform::live::Binary;
@@ -15,44 +15,46 @@ use crate::render::text::format::{count, grouped};
 /// The output of `rebound conform --format json`.
 #[derive(Serialize, JsonSchema)]
 pub struct ConformReport {
-    /// Name and version of this shape: `rebound.conform/1`.
+    /// Always `rebound.conform/1`.
     schema: String,
     /// Each run of real servers, in the order of servers and scenarios.
     pub runs: Vec<ConformRun>,
-    /// How many agree with the model.
+    /// The number of runs that agree with the model.
     pub agree: u64,
-    /// How many do not.
+    /// The number of runs that differ from it.
     pub differ: u64,
-    /// How many more runs were thrown away and repeated, because the program was late in them.
+    /// The number of additional runs that were discarded because the machine was too busy to keep
+    /// time.
     pub thrown_away: u64,
-    /// With `--repeat`: the runs of each scenario on each server, taken together.
+    /// With `--repeat`, the comparison of distributions for each scenario and server.
     pub together: Vec<RepeatedRuns>,
 }
 
 /// A run of real servers, compared with the model.
 #[derive(Serialize, JsonSchema)]
 pub struct ConformRun {
-    /// What it is of: the server's binary, or the recording's file.
+    /// The path of the server binary or of the recording.
     pub source: String,
-    /// What was compared with runs of the model: over the seeds for one that was driven now, op
-    /// by op for one that was recorded.
+    /// The comparison: with many seeds of the model for a live run, and operation by operation for
+    /// a recording.
     pub agreement: Agreement,
-    /// Checks that cannot be judged from outside, and why.
+    /// The checks that cannot be judged from outside a server.
     pub not_judged: Vec<UnsupportedPart>,
-    /// With `--seed`: what of the model's run could not be driven.
+    /// With `--seed`, the parts of the simulated run that live servers do not support.
     pub left_out: Vec<UnsupportedPart>,
-    /// With `--seed`: what real servers say to each finding of the model's run.
+    /// With `--seed`, the verdict of the real servers on each simulated finding.
     pub findings: Vec<FindingJudged>,
-    /// Where the recording was kept.
+    /// The path of the saved recording.
     pub recording: Option<String>,
-    /// How many runs before it were thrown away, because the program was late in them.
+    /// The number of earlier attempts that were discarded because the machine was too busy to keep
+    /// time.
     pub thrown_away: u32,
-    /// With `--random`: what became of what differed.
+    /// With `--random`, the intermittent and persistent differences.
     pub random: Option<RandomRun>,
 }
 
 impl ConformRun {
-    /// A random scenario on a server.
+    /// Returns the entry for a random scenario.
     pub fn random(binary: &Binary, outcome: RandomOutcome) -> ConformRun {
         ConformRun {
             source: binary.path.display().to_string(),
@@ -66,8 +68,8 @@ impl ConformRun {
         }
     }
 
-    /// Whether all that could be compared agrees, and no finding is refuted. Of a random scenario
-    /// only what differs each time counts.
+    /// Returns whether every comparison agrees and no finding is refuted. For a random scenario,
+    /// only persistent differences count.
     fn agrees(&self) -> bool {
         let refuted = |finding: &FindingJudged| finding.verdict == Verdict::Refuted;
         match &self.random {
@@ -78,7 +80,6 @@ impl ConformRun {
 }
 
 impl ConformReport {
-    /// The report of these runs.
     pub fn new(runs: Vec<ConformRun>, together: Vec<RepeatedRuns>) -> ConformReport {
         let agree = runs.iter().filter(|run| run.agrees()).count() as u64;
         ConformReport {
@@ -91,7 +92,7 @@ impl ConformReport {
         }
     }
 
-    /// Whether a run differs from the model, or several do when they are taken together.
+    /// Returns whether any run or any distribution differs from the model.
     pub fn differs(&self) -> bool {
         self.differ > 0 || self.count(RepeatVerdict::Differs) > 0
     }
@@ -101,7 +102,7 @@ impl ConformReport {
         all.filter(|one| one.verdict() == verdict).count() as u64
     }
 
-    /// The report in words: one run in full, of several those in full that do not agree.
+    /// Returns the text output. Among several runs, those that agree get one line each.
     pub fn text(&self, out: &Output) -> String {
         let mut text = String::new();
         let full = self.runs.len() == 1 && !out.quiet();

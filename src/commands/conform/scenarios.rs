@@ -1,4 +1,4 @@
-//! Which scenarios are meant: those that are named, or those of a folder that say they are live.
+//! Selection of the scenarios for `rebound conform`.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,11 +10,8 @@ use crate::arguments::{SCENARIO_DIRECTORY, load};
 use crate::exit::Failure;
 use crate::library::BuiltIn;
 
-/// The plans of the scenarios that are named; if none is, of all in the folder. The built-in
-/// library stands in for the default folder if that does not exist.
-///
-/// # Errors
-/// If one cannot be read.
+/// Loads the `named` scenarios, or else all in `folder`. The built-in library replaces the default
+/// folder if that does not exist.
 pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
     let files = if !named.is_empty() {
         named.to_vec()
@@ -26,11 +23,7 @@ pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Fail
     files.iter().map(|file| Ok(load(file, None)?.0)).collect()
 }
 
-/// The plans of the scenarios that are named; if none is, of those in the folder that say they
-/// are live.
-///
-/// # Errors
-/// As [`named_or_all`].
+/// Like [`load_all`], but takes only scenarios with `"live": true` from the folder.
 pub fn load_live(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
     let mut plans = load_all(named, folder)?;
     if named.is_empty() {

@@ -1,4 +1,4 @@
-//! What real servers did and what the model does, told in the same words.
+//! The events of a live run and of a simulated run, in the same format.
 
 use std::sync::Arc;
 
@@ -15,16 +15,16 @@ use serde::Serialize;
 
 use crate::render::text::format::instant;
 
-/// The same scenario, twice.
+/// The events of one scenario on real servers and in the model.
 #[derive(Serialize, JsonSchema)]
 pub struct Stories {
-    /// What was seen of the real servers.
+    /// The events observed on the real servers.
     real: Vec<StoryLine>,
     /// The model's run with seed 0.
     model: Vec<StoryLine>,
 }
 
-/// So many clients are followed.
+/// The number of clients whose commands are included.
 const CLIENTS: u32 = 3;
 
 /// Tells a run while it is read.
@@ -88,7 +88,7 @@ impl Stories {
         }
     }
 
-    /// Both, one below the other.
+    /// Returns both lists of events, one below the other.
     pub fn text(&self) -> String {
         let mut text = String::new();
         for (title, lines) in [

@@ -10,45 +10,41 @@ use rebound_conform::{Agreement, Envelope, Observation};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::Release;
 
-/// Seeds of the model that a run is compared with at first.
+/// The initial number of simulated runs that a live run is compared with.
 const SEEDS: u64 = 20;
 
-/// So many runs in a row are thrown away at most. On a machine that is never in time, the last
-/// one counts.
+/// The most consecutive runs to discard for bad timing. The next one counts regardless.
 const MAX_DISCARDED: u32 = 5;
 
-/// What is driven, and on which servers.
+/// A scenario and the server binary to run it on.
 #[derive(Clone, Copy)]
 pub struct Trial<'a> {
     pub binary: &'a Binary,
     pub plan: &'a Arc<Plan>,
-    /// Of the clients' chance.
+    /// The seed for the clients' random choices.
     pub seed: u64,
-    /// How long servers may take to start and to synchronize.
+    /// The time that servers get to start and to synchronize.
     pub timeout: Duration,
 }
 
-/// A run, and how many before it were thrown away because the program was late.
+/// A live run, and the number of attempts discarded because the machine was too busy to keep time.
 pub struct PunctualRun {
     pub run: LiveRun,
     pub thrown_away: u32,
 }
 
 impl Trial<'_> {
-    /// Runs of the model to compare with.
+    /// Returns the simulated runs to compare with.
     pub fn envelope(&self) -> Envelope {
         let mut plan = (**self.plan).clone();
         if let Some(sentinel) = &mut plan.sentinel {
-            // They run from the same binary.
+            // Live Sentinels use the same binary as the servers.
             sentinel.config.release = Release::of_server(&self.binary.label);
         }
         Envelope::new(Arc::new(plan), self.binary.behaviour, SEEDS)
     }
 
-    /// Drives the servers until the program was in time; `n` is the run's number.
-    ///
-    /// # Errors
-    /// As [`drive`].
+    /// Executes run number `n`, and repeats it until its timing is accurate.
     pub fn drive(&self, n: u32) -> Result<PunctualRun, LiveError> {
         let mut thrown_away = 0;
         loop {
@@ -60,7 +56,7 @@ impl Trial<'_> {
         }
     }
 
-    /// What a run and the model's runs agree on.
+    /// Compares a live run with the simulated runs.
     pub fn compare(&self, run: &LiveRun, n: u32, envelope: &mut Envelope) -> Agreement {
         let mut observations = judge::sound(run);
         let cluster = self.plan.cluster.as_ref();
@@ -72,7 +68,7 @@ impl Trial<'_> {
         self.agreement(n, observations)
     }
 
-    /// Run `n`, of which this was observed.
+    /// Labels the observations of run number `n`.
     pub fn agreement(&self, n: u32, observations: Vec<Observation>) -> Agreement {
         Agreement {
             label: self.binary.label.clone(),

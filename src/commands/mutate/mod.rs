@@ -1,4 +1,4 @@
-//! `rebound mutate`: which deliberately broken models scenarios notice, and which pass unseen.
+//! `rebound mutate`: tests whether scenarios detect bugs injected into the model.
 
 mod text;
 
@@ -33,7 +33,6 @@ pub struct Arguments {
     jobs: JobsArgument,
 }
 
-/// Breaks the model in each way, and says who notices.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let usual = Seeds(0..CheckOptions::SEEDS_PER_SCENARIO);
     let defects = match arguments.broken[..] {
@@ -60,7 +59,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(verdict(&report))
 }
 
-/// A scenario that notices nothing is as good as one whose expectation fails: neither guards anything.
+/// Flags a scenario that detects no defect or fails without one. Neither guards against anything.
 fn verdict(report: &MutateReport) -> Exit {
     if report.scenarios.iter().all(|scenario| scenario.can_fail()) {
         Exit::Clean

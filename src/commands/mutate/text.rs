@@ -1,4 +1,4 @@
-//! What scenarios make of broken models, for people.
+//! The text output of `rebound mutate`.
 
 use rebound_batch::MutateReport;
 use rebound_batch::mutate::{Mutated, Outcome, Tried};
@@ -7,7 +7,7 @@ use rebound_sim::valkey::Defect;
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, labelled, wrap};
 
-/// All that is to be said of one scenario, or who notices what of several.
+/// Returns the details for a single scenario, or a summary by defect for several.
 pub fn text(out: &Output, report: &MutateReport) -> String {
     let (passing, others): (Vec<&Mutated>, Vec<&Mutated>) =
         (report.scenarios.iter()).partition(|scenario| scenario.unexpected.is_none());
@@ -23,7 +23,7 @@ pub fn text(out: &Output, report: &MutateReport) -> String {
     text
 }
 
-/// Something is wrong without any defect, so that none can show more.
+/// Reports a scenario that fails without any defect, which makes its mutants meaningless.
 fn unexpected(out: &Output, scenario: &Mutated, seeds: &str) -> String {
     let (expected, found) = (&scenario.expected, &scenario.unexpected);
     let words = |words: &Option<String>| words.as_deref().unwrap_or_default().to_owned();
@@ -79,7 +79,7 @@ fn single_scenario(out: &Output, scenario: &Mutated, seeds: &str) -> String {
     )
 }
 
-/// The defects that pass, with what they are where something could notice them.
+/// Lists the undetected defects, with a description of those that changed a run.
 fn undetected(out: &Output, survived: &[&str], not_reached: &[&str]) -> String {
     let what = |name: &&str| entry(name, Defect::named(name).map_or("", Defect::what));
     let survived: String = survived.iter().map(what).collect();
@@ -134,7 +134,7 @@ fn many_scenarios(out: &Output, scenarios: &[&Mutated], seeds: &str) -> String {
     text + &section(out, "These scenarios detect nothing", &list(&insensitive))
 }
 
-/// A heading and what is below it; nothing if that is empty.
+/// Returns `lines` under a heading, or an empty string if there are none.
 fn section(out: &Output, heading: &str, lines: &str) -> String {
     if lines.is_empty() {
         String::new()
@@ -143,7 +143,7 @@ fn section(out: &Output, heading: &str, lines: &str) -> String {
     }
 }
 
-/// A defect, and beside it what is said of it.
+/// Returns a defect's name with a description beside it.
 fn entry(defect: &str, words: &str) -> String {
     labelled(&format!("  {defect}"), 31, words)
 }

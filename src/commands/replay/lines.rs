@@ -1,4 +1,5 @@
-//! A line of a story as text or as JSON. A trace has millions, so none takes memory of its own.
+//! Text and JSON formatting of story lines. A trace has millions, so they are appended to one
+//! buffer.
 
 use rebound_engine::Time;
 use rebound_view::StoryLine;
@@ -7,12 +8,12 @@ use crate::output::sanitize;
 use crate::output::{Output, Style};
 use crate::render::text::format::hanging;
 
-/// The column of times, empty.
+/// Padding as wide as the time column.
 const BLANK_TIME: &str = "            ";
-/// What lies between columns.
+/// Spaces between columns.
 const GAP: usize = 2;
 
-/// A line of a story, where names have this width.
+/// Formats one line. `width` is the width of the name column.
 pub fn story_line(out: &Output, line: &StoryLine, width: usize) -> String {
     let mut text = String::new();
     append_text(out, line, width, &mut text);
@@ -48,8 +49,8 @@ pub(super) fn append_text(out: &Output, line: &StoryLine, width: usize, text: &m
     text.push('\n');
 }
 
-/// Appends what [`Output::json_line`] would print. That escapes the names of the fields anew each
-/// time, which takes longer than the run.
+/// Appends the same bytes as [`Output::json_line`]. Serde escapes the field names for every line,
+/// which takes longer than the simulation.
 pub(super) fn append_json(line: &StoryLine, json: &mut String) {
     let StoryLine {
         at_ns,

@@ -1,4 +1,4 @@
-//! `rebound replay`: a run, event by event, or its state at an instant.
+//! `rebound replay`: prints a run event by event, as a diagram, or as its state at an instant.
 
 mod lines;
 mod state;
@@ -66,7 +66,7 @@ pub struct Arguments {
     ascii: bool,
 }
 
-/// What a line can be about.
+/// The values of `--kind`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, ValueEnum)]
 enum Kind {
     /// Roles, links, failover states
@@ -110,8 +110,9 @@ impl From<Kind> for StoryKind {
 
 /// Prints the run's story.
 ///
-/// The run is made twice, and printed as it goes, so that the longest needs no memory for its trace.
-/// The other run comes first if it has to say what is worth showing, and otherwise runs beside it.
+/// Lines are printed as the run proceeds, so no trace is kept in memory. A second run verifies
+/// determinism. It comes first if its result selects the client to follow, and otherwise runs in
+/// parallel.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     let mut filter = filter(arguments, &case)?;
@@ -160,7 +161,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     })
 }
 
-/// Makes the run and prints its story. It has a verdict if `verify` finds the other run the same.
+/// Executes the run and prints its story. `verify` compares the result with the other run's.
 fn tell(
     arguments: &Arguments,
     case: &Case,
@@ -254,7 +255,7 @@ fn closing_words(out: &Output, report: &RunReport, told: u64, cut: u64) -> Strin
 
 type Marks = std::vec::IntoIter<StoryLine>;
 
-/// Bytes of lines that are checked and written at a time.
+/// The size in bytes at which buffered lines are sanitised and written.
 const GATHERED: usize = 1 << 15;
 
 /// Prints a run's story while the run goes on.

@@ -1,4 +1,4 @@
-//! `rebound replay --state`: what every node and client is and does at one instant of a run.
+//! `rebound replay --state`: prints the state of every node and client at one instant.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,11 +15,11 @@ use crate::render::text::table::Align::Left;
 use crate::render::text::table::TextTable;
 use rebound_batch::verify::{Case, mismatch};
 
-/// Runs the case again, and prints its state right before the filter's end: the nodes and the
-/// clients that the filter names, or all of them.
+/// Repeats the run and prints its state just before `filter.until`, for the nodes and clients that
+/// the filter selects.
 ///
 /// # Errors
-/// If the run is not that of `report`, or nothing can be written.
+/// If the run differs from `report`, or the output cannot be written.
 pub fn show(
     case: &Case,
     report: &RunReport,
@@ -56,7 +56,7 @@ pub fn show(
     out.text(&text)
 }
 
-/// Follows a run up to an instant.
+/// Applies the records before `until` to `run`.
 struct StateSink {
     run: Run,
     until: Time,
@@ -112,7 +112,7 @@ fn text(out: &Output, state: &StateReport, report: &RunReport, all: bool) -> Str
     text
 }
 
-/// A node with a fault, or that is not there, stands out; so does one that is about to change.
+/// Highlights a node that is down, has a fault or is in a failover.
 fn node_style(node: &NodeState) -> Option<Style> {
     if !node.up || !node.faults.is_empty() {
         Some(Style::Bad)
@@ -133,7 +133,7 @@ fn describe_client(client: &ClientState) -> String {
     )
 }
 
-/// Clients that are not listed one by one.
+/// Summarises the clients that are not listed individually.
 fn summarize_clients(others: &[&ClientState], none_listed: bool) -> String {
     let mut by_nodes: BTreeMap<String, u64> = BTreeMap::new();
     let (mut disconnected, mut open) = (0, 0);

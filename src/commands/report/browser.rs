@@ -1,4 +1,4 @@
-//! Shows a page in the browser.
+//! `rebound report --open`: opens a page in the browser.
 
 use std::path::Path;
 

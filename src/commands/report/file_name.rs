@@ -1,12 +1,12 @@
-//! What a page's file is called if nobody says: after what it is of, so that pages of different
-//! things do not replace each other.
+//! Default file names for HTML reports. A name includes the scenario, behaviour and seeds, so that
+//! different reports do not overwrite each other.
 
 use crate::render::report::Document;
 
-/// The longest name, in characters, without its ending.
+/// The length limit, excluding the extension.
 const MAX_CHARS: usize = 120;
 
-/// A file's name without its ending.
+/// Returns the file name without its extension.
 pub fn default_stem(document: &Document) -> String {
     let name = match document {
         Document::Run(run) => {
@@ -38,7 +38,7 @@ pub fn default_stem(document: &Document) -> String {
     sanitize(&name)
 }
 
-/// A name that is one file's in one folder everywhere, whatever a report calls its scenario.
+/// Makes `name` a portable, single path component. Scenario names come from untrusted files.
 fn sanitize(name: &str) -> String {
     let sanitize: String = name
         .chars()

@@ -12,17 +12,17 @@ use crate::exit::Failure;
 use crate::render::report::index::{IndexEntry, KIND, page};
 use crate::render::report::metadata::{PageMetadata, title};
 
-/// What the list is called, so that a browser or a server finds it.
+/// The name that browsers and web servers look for.
 const INDEX_FILE: &str = "index.html";
 
-/// What a page says about itself is at its beginning.
+/// The length of the prefix that holds a page's title and metadata.
 const HEAD_BYTES: u64 = 64 << 10;
 
-/// The list of the pages in a folder, and where it is to be written; nothing if the folder has none,
-/// and its scenarios are to be checked.
+/// Returns the path and the HTML of the folder's index, or `None` if the folder has no pages.
 ///
 /// # Errors
-/// If the folder has both, or the arguments do not go with a list.
+/// If the folder mixes pages with scenarios or has only JSON results, or an option does not apply
+/// to an index.
 pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, String)>, Failure> {
     let shown = folder.display();
     let failed = |error| Failure::usage(format!("cannot read folder {shown}: {error}"));
@@ -67,7 +67,8 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
     Ok(Some((path, page(&pages))))
 }
 
-/// The list is beside the pages, to which its links lead, and replaces nothing but a list.
+/// Chooses the index's path. It must be in `folder`, because its links are relative, and by default
+/// it overwrites only another index.
 fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
     let Some(out) = out else {
         let path = folder.join(INDEX_FILE);
@@ -93,7 +94,7 @@ fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
     }
 }
 
-/// A page, unless it is a list itself or somebody else's.
+/// Returns `None` for an index, and for a page that Rebound did not write.
 fn read_entry(path: &Path) -> Option<IndexEntry> {
     let head = read_head(path);
     let metadata = PageMetadata::read(&head);
@@ -114,7 +115,7 @@ fn is_index(path: &Path) -> bool {
     PageMetadata::read(&read_head(path)).is_some_and(|metadata| metadata.kind == KIND)
 }
 
-/// Whether JSON begins as everything does that Rebound writes.
+/// Returns whether a JSON file starts with `"schema"`, as all of Rebound's results do.
 fn is_report(path: &Path) -> bool {
     let head = read_head(path);
     let json = head.trim_start_matches('\u{feff}').trim_start();
@@ -122,7 +123,7 @@ fn is_report(path: &Path) -> bool {
     fields.is_some_and(|fields| fields.starts_with("\"schema\""))
 }
 
-/// The beginning of a file; nothing of one that cannot be read.
+/// Returns the start of a file, or an empty string if it is unreadable.
 fn read_head(path: &Path) -> String {
     let mut bytes = Vec::new();
     let file = std::fs::File::open(path);

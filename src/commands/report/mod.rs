@@ -1,5 +1,5 @@
-//! `rebound report`: one self-contained page of a run, a sweep, a comparison or a check, from JSON
-//! that another command wrote or by running scenarios itself; or a list of such pages.
+//! `rebound report`: writes a self-contained HTML page from a JSON result or by running scenarios,
+//! or an index of such pages.
 
 mod browser;
 mod file_name;
@@ -76,21 +76,20 @@ pub struct Arguments {
     jobs: JobsArgument,
 }
 
-/// Where pages go if nothing else is said.
 const DEFAULT_FOLDER: &str = "reports/out";
 
-/// The answer of `rebound report --format json`.
+/// The output of `rebound report --format json`.
 #[derive(Serialize)]
 struct WrittenReport<'a> {
     schema: &'a str,
     kind: &'a str,
     path: String,
-    /// What has become of findings since earlier reports, if there are any.
+    /// The status of each finding, if earlier reports were given.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     findings: Vec<FindingEntry<'a>>,
 }
 
-/// What has become of a finding.
+/// A finding's status relative to earlier reports.
 #[derive(Serialize)]
 struct FindingEntry<'a> {
     course: &'a str,
@@ -113,7 +112,7 @@ impl<'a> From<&'a Followed> for FindingEntry<'a> {
     }
 }
 
-/// Makes the page. What it is of may be flagged: that is no failure of the page.
+/// Writes the page. The exit code is 0 even if the result on the page is flagged.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.open && out.json_wanted() {
         return Err(Failure::usage(
@@ -149,7 +148,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     announce(arguments, kind, &path, &remark, &statuses, out)
 }
 
-/// Says where the page is, and opens it if that is wanted.
+/// Prints the page's path, and opens the page for `--open`.
 fn announce(
     arguments: &Arguments,
     kind: &str,
@@ -180,7 +179,7 @@ fn announce(
 }
 
 impl Arguments {
-    /// The first option that says how a scenario is to be run.
+    /// Returns the first given option that controls how a scenario is run.
     fn run_option(&self) -> Option<&'static str> {
         let options = [
             ("--seed", self.seed.is_some()),
@@ -193,7 +192,7 @@ impl Arguments {
         given.map(|(option, _)| option)
     }
 
-    /// The first option that says how a run is to be drawn.
+    /// Returns the first given option that controls a run's diagram.
     fn diagram_option(&self) -> Option<&'static str> {
         let options = [
             ("--scenario", self.scenario.is_some()),
@@ -205,8 +204,8 @@ impl Arguments {
     }
 }
 
-/// The last document among the inputs, or what comes of running them, and what has become of its
-/// findings since the documents before.
+/// Returns the last result among the inputs, with the status of its findings relative to the
+/// earlier ones. If the inputs are scenarios, it runs them.
 fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<Followed>), Failure> {
     let mut scenarios = Vec::new();
     let mut documents = Vec::new();
@@ -247,7 +246,7 @@ fn read(arguments: &Arguments, out: &Output) -> Result<(Document, Vec<Followed>)
     Ok((add_diagram(arguments, &path, last, out)?, statuses))
 }
 
-/// A run's report with the run's picture, if it can be made; anything else as it is.
+/// Adds the diagram to a run's report, if the run can be repeated. Other documents are unchanged.
 fn add_diagram(
     arguments: &Arguments,
     path: &Path,
@@ -277,7 +276,7 @@ fn add_diagram(
     }
 }
 
-/// A finished report cannot be run differently, and is a page of its own.
+/// Rejects scenarios and run options next to a finished result.
 fn reject_run_options(
     arguments: &Arguments,
     path: &Path,

@@ -12,11 +12,11 @@ use crate::exit::Failure;
 use crate::library::BuiltIn;
 use crate::render::report::run::{Drawn, draw};
 
-/// Draws a run that was reported before, if its scenario can be found: the one named, or the one of
-/// that name next to the report, in `scenarios/` or in the built-in library with the same contents.
+/// Repeats the run of `report` to draw it. Unless a scenario is `named`, one with the same name and
+/// hash is looked for next to `source`, in `scenarios/` and in the built-in library.
 ///
 /// # Errors
-/// If a scenario is named and is another one, or the model panics.
+/// If the named scenario has another hash, or the model panics.
 pub fn redraw(
     report: RunReport,
     source: &Path,
@@ -97,9 +97,9 @@ pub fn redraw(
     })
 }
 
-/// Where the scenario of this name may be.
+/// Returns the paths at which to look for the scenario `name`.
 fn candidates(name: &str, source: &Path) -> Vec<PathBuf> {
-    // A name is no path: it comes from a file of somebody's.
+    // The name comes from an untrusted file, so it must not act as a path.
     if name.contains(['/', '\\']) {
         return Vec::new();
     }

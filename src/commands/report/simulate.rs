@@ -1,4 +1,4 @@
-//! What `rebound report` runs itself: a seed, a sweep or a comparison.
+//! The runs, sweeps, comparisons and checks that `rebound report` executes itself.
 
 use std::path::{Path, PathBuf};
 
@@ -16,10 +16,7 @@ use crate::progress;
 use crate::render::report::Document;
 use crate::render::report::run::{Beside, Drawn, draw};
 
-/// Runs `scenarios` as the arguments want it.
-///
-/// # Errors
-/// If the arguments do not go together, the input is wrong or the model fails.
+/// Executes a run, a sweep or a comparison of `scenarios`, depending on the options.
 pub fn run(
     arguments: &Arguments,
     scenarios: Vec<PathBuf>,
@@ -94,11 +91,7 @@ fn comparison_document(
     }
 }
 
-/// Checks a folder of scenarios, each expectation with as many seeds as `check` tries or as
-/// `--seeds 0..N` says.
-///
-/// # Errors
-/// If the arguments do not go together, a file is wrong or the model fails.
+/// Checks a folder of scenarios. `--seeds 0..N` sets the number of seeds per expectation.
 pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Document, Failure> {
     let shown = folder.display();
     if arguments.inputs.len() > 1 {
@@ -151,7 +144,7 @@ pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Docum
     Ok(Document::Check(Box::new(report)))
 }
 
-/// The same run under several behaviours.
+/// Runs one seed under several behaviours.
 fn side_by_side_document(
     arguments: &Arguments,
     scenario: &Path,
@@ -181,7 +174,7 @@ fn side_by_side_document(
     })
 }
 
-/// One run; what is flagged must reproduce before it is published.
+/// Runs one seed. A flagged run is repeated first, to verify that it reproduces.
 fn run_document(
     arguments: &Arguments,
     scenario: PathBuf,

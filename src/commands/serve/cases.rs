@@ -1,4 +1,4 @@
-//! A session, as the formats of build servers want it: a case for each check, one for the verdict.
+//! The CI cases of a session: one for each check, and one for the verdict.
 
 use std::sync::Arc;
 
@@ -8,7 +8,6 @@ use rebound_sim::results::{CheckId, RunReport};
 use crate::render::ci::{CaseStatus, CaseSubject, CiCase, CiReport, Place, Shown};
 use crate::render::text::format::{Figures, count, judged_checks};
 
-/// Adds the session.
 pub fn add(ci_report: &mut CiReport, run: &verify::Case, report: &RunReport) {
     let verdict = report.verdict.name();
     ci_report.heading = format!(

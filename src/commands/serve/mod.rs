@@ -1,5 +1,5 @@
-//! `rebound serve`: a scenario's servers on loopback, for real client libraries, and what became of
-//! those.
+//! `rebound serve`: exposes a scenario's servers to real clients on loopback, and checks the
+//! session.
 
 mod cases;
 mod program;
@@ -65,7 +65,6 @@ pub struct Arguments {
     /// Save the session, for run, replay, report and tui
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
-    /// The formats for build servers.
     #[command(flatten)]
     formats: CiArguments,
 }
@@ -81,22 +80,22 @@ fn pace(text: &str) -> Result<f64, &'static str> {
 /// The last line of `rebound serve --format json`.
 #[derive(Serialize, JsonSchema)]
 pub struct ServeReport {
-    /// `rebound.serve/1`
+    /// Always `rebound.serve/1`.
     schema: &'static str,
     /// The session as a run, with a group for each client.
     run: RunReport,
     #[serde(flatten)]
     wire: WireReport,
-    /// Connections above `--max-connections`.
+    /// The number of connections refused because of `--max-connections`.
     turned_away: u64,
-    /// How far the servers were behind the wall clock at most, in nanoseconds of virtual time.
+    /// The servers' largest lag behind the wall clock, in nanoseconds of virtual time.
     late_ns: u64,
 }
 
-/// Without `--record`, this stands for the file in the replay commands of findings.
+/// The placeholder for the session file in replay commands, without `--record`.
 const NO_FILE: &str = "FILE_OF_RECORD";
 
-/// Serves the scenario, and writes the formats that are asked for however that ends.
+/// Serves the scenario. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let record = arguments.record.as_deref().map(|path| ("--record", path));
     arguments.formats.probe_with(record)?;
@@ -121,8 +120,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.finish(ci_report, outcome, out)
 }
 
-/// Whether a signal has asked to stop, or the parent process is gone. A second signal ends the program
-/// at once.
+/// Returns a test for whether a signal has arrived or the parent process has exited. A second
+/// signal exits immediately.
 fn stop_requests() -> Result<impl Fn() -> bool, Failure> {
     let (requested, parent) = (Arc::new(AtomicBool::new(false)), parent_id());
     for signal in [SIGINT, SIGTERM, SIGHUP] {
@@ -133,7 +132,7 @@ fn stop_requests() -> Result<impl Fn() -> bool, Failure> {
     Ok(move || requested.load(Ordering::Relaxed) || parent_id() != parent)
 }
 
-/// The session, and what went wrong with the program.
+/// Returns the finished session, and the client program's failure if it had one.
 fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Failure>), Failure> {
     let is_stopped = stop_requests()?;
     let (plan, behaviour) = load(&arguments.scenario, arguments.behaviour.name()?)?;
@@ -193,7 +192,7 @@ fn serve(arguments: &Arguments, out: &mut Output) -> Result<(Served, Option<Fail
     Ok((served, program_failure))
 }
 
-/// Keeps the session, runs it as a run like any other, and prints that.
+/// Saves the session, replays it as an ordinary run and prints the result.
 fn report_session(
     arguments: &Arguments,
     served: Served,

@@ -1,4 +1,4 @@
-//! The program that `rebound serve` starts: told where the servers are, and never left behind.
+//! The client program that `rebound serve` starts as a child process.
 
 use std::ffi::OsString;
 use std::io;
@@ -12,14 +12,12 @@ use rebound_sim::scenario::{MONITORED, Plan};
 use crate::exit::Failure;
 use crate::output::Output;
 
-/// A program that runs. It is killed when this is dropped and, on Linux, when Rebound is killed.
+/// A running child. It is killed on drop and, on Linux, when Rebound is killed.
 pub struct Program(Child);
 
 impl Program {
-    /// Starts the first word with the others as its arguments, if there are any words.
-    ///
-    /// # Errors
-    /// If there is no such program.
+    /// Starts `command_line` with the servers' addresses in its environment. Returns `None` if
+    /// `command_line` is empty.
     pub fn start(
         command_line: &[OsString],
         plan: &Plan,
@@ -57,7 +55,7 @@ impl Program {
         Ok(Some(Program(command.spawn().map_err(failed)?)))
     }
 
-    /// How it has ended, if it has.
+    /// Returns the exit status, or `None` while the program runs.
     pub fn status(&mut self) -> Option<ExitStatus> {
         self.0.try_wait().ok().flatten()
     }
@@ -65,7 +63,7 @@ impl Program {
 
 impl Drop for Program {
     fn drop(&mut self) {
-        // Both fail only if it is gone already.
+        // These fail only if the child has already exited.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }

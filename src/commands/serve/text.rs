@@ -1,14 +1,14 @@
-//! What `rebound serve` prints beside the text of a run.
+//! The text that `rebound serve` prints in addition to a run's.
 
 use rebound_serve::{Addresses, ClientReport};
 
 use super::ServeReport;
 use crate::render::text::format::{count, counts, grouped, row, short_span, wrap, wrapped_row};
 
-/// From how far behind the clock it is said that the servers were late.
+/// The lag behind the wall clock from which the output mentions it.
 const LATE_NS: u64 = 100_000_000;
 
-/// Who listens where.
+/// Lists the address of each listener.
 pub fn addresses(title: &str, addresses: &Addresses) -> String {
     let seconds = addresses.seconds;
     let mut text = wrap(
@@ -27,7 +27,7 @@ pub fn addresses(title: &str, addresses: &Addresses) -> String {
     text + "\n"
 }
 
-/// What the wire showed.
+/// Describes each client's traffic, and anything that limits the verdict.
 pub fn wire(report: &ServeReport) -> String {
     let mut text = "\n".to_owned();
     text.extend(report.wire.clients.iter().map(|it| wrap(&client(it), "  ")));

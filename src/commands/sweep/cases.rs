@@ -1,4 +1,4 @@
-//! A sweep, as the formats of build servers want it: a case for each check, one for the verdict.
+//! The CI cases of a sweep: one for each check, and one for the verdict.
 
 use std::sync::Arc;
 
@@ -14,7 +14,6 @@ use crate::render::text::format::model_notice;
 use crate::render::text::format::{Figures, count, grouped, share};
 use crate::render::text::summary::step_count;
 
-/// Adds the sweep.
 pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     ci_report.heading = format!(
         "{} under {}, seeds {}: {}",
@@ -36,10 +35,10 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     ci_report.cases.push(finished.verdict_case());
 }
 
-/// What does not depend on the clock.
+/// Returns the summary's figures. None depends on the wall clock.
 fn figures(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> {
     let report = finished.report;
-    // What is new is read first.
+    // Changes since the last report come first.
     let followed = finished.followed.iter();
     let mut figures: Vec<_> = followed
         .map(|finding| (finding.course.name(), baseline::line(finding)))
@@ -68,7 +67,7 @@ impl FinishedSweep<'_> {
         let findings = of(&self.report.findings);
         let first = self.report.finding_first.get(check.name());
         let first = first.and_then(|seed| seed.parse().ok());
-        // The longest chain tells more than the first one.
+        // For bounces, the seed with the longest chain is a better example than the first seed.
         let longest = featured_seed(self.report).filter(|_| check == CheckId::Bounce);
         let (flagged, runs) = (of(&self.report.finding_seeds), self.report.seeds.done);
         let found = (findings > 0).then(|| {

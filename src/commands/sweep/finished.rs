@@ -1,4 +1,4 @@
-//! A sweep that is over: how it is printed, and how the program ends.
+//! The output and exit code of a finished sweep, shared by `sweep` and `merge`.
 
 use std::sync::Arc;
 
@@ -16,28 +16,26 @@ use crate::output::Output;
 use crate::render::ci::CiReport;
 use crate::render::text::format::model_notice;
 
-/// A sweep that is over, with what it was of.
+/// A sweep's result, with its inputs.
 pub struct FinishedSweep<'a> {
     /// The scenario. A merged sweep lacks it if the file is missing or has changed.
     pub plan: Option<&'a Arc<Plan>>,
-    /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
     /// The behaviour's name on the command line, if it was given there.
     pub requested: Option<String>,
-    /// The seeds that were wanted.
+    /// The requested seeds. A sweep that was stopped has run fewer.
     pub seeds: &'a Seeds,
-    /// What was found.
     pub report: &'a SweepReport,
-    /// What this process did, if it ran seeds.
+    /// This process's statistics. `None` for a merged sweep.
     pub progress: Option<&'a SweepProgress>,
-    /// What has become of the findings since earlier reports.
+    /// The status of each finding relative to the `--since` reports.
     pub followed: Vec<Followed>,
-    /// Whether the JSON report includes wall-clock figures.
+    /// True if the JSON report includes wall-clock figures.
     pub timing: bool,
 }
 
 impl<'a> FinishedSweep<'a> {
-    /// The sweep of these options, after earlier ones.
+    /// Wraps a sweep that this process ran. `earlier` holds the findings of the `--since` reports.
     pub fn new(
         options: &'a SweepOptions,
         report: &'a SweepReport,
@@ -56,7 +54,7 @@ impl<'a> FinishedSweep<'a> {
         }
     }
 
-    /// A sweep that was merged from checkpoints, after earlier ones.
+    /// Wraps a sweep that was merged from checkpoints.
     pub fn stored(sweep: &'a StoredSweep, earlier: &[Sightings]) -> FinishedSweep<'a> {
         FinishedSweep {
             plan: sweep.plan.as_ref(),
@@ -87,10 +85,7 @@ impl<'a> FinishedSweep<'a> {
         }
     }
 
-    /// Prints it, and adds it to what build servers are told.
-    ///
-    /// # Errors
-    /// If standard output cannot be written.
+    /// Prints the result, and adds its cases to `ci_report`.
     pub fn print(&self, ci_report: &mut CiReport, out: &mut Output) -> Result<(), Failure> {
         ci_report.series = format!(
             "{} {} under {}",
@@ -109,7 +104,7 @@ impl<'a> FinishedSweep<'a> {
         out.flush()
     }
 
-    /// What it comes to.
+    /// Returns the overall verdict. An incomplete sweep without findings is inconclusive.
     pub fn verdict(&self) -> Verdict {
         let verdicts = &self.report.verdicts;
         if verdicts.flagged > 0 {
@@ -119,7 +114,6 @@ impl<'a> FinishedSweep<'a> {
         }
     }
 
-    /// The same, if nobody minds findings.
     fn verdict_ignoring_findings(&self) -> Verdict {
         let done = self.report.verdicts.total();
         if self.report.verdicts.inconclusive > 0 || done < self.seeds.count() {
@@ -129,7 +123,7 @@ impl<'a> FinishedSweep<'a> {
         }
     }
 
-    /// How the program ends.
+    /// Returns the exit code, taking `--exit-zero-on-findings` into account.
     pub fn exit(&self, since: &BaselineArguments) -> Exit {
         if self.report.verdicts.total() == 0 {
             return Exit::NothingRan;

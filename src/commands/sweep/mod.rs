@@ -1,4 +1,4 @@
-//! `rebound sweep`: one scenario over a range of seeds, in parallel.
+//! `rebound sweep`: runs one scenario over a range of seeds, in parallel.
 
 mod cases;
 mod finished;
@@ -55,12 +55,11 @@ pub struct Arguments {
     since: BaselineArguments,
     #[command(flatten)]
     swarm: SwarmArguments,
-    /// The formats for build servers.
     #[command(flatten)]
     formats: CiArguments,
 }
 
-/// Runs the sweep, and writes the formats that are asked for however that ends.
+/// Runs the sweep. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.swarm.swarm {
         return swarm::run(arguments, out);
@@ -71,7 +70,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.finish(ci_report, outcome, out)
 }
 
-/// Runs the sweep and prints its report.
 fn sweep_and_print(
     arguments: &Arguments,
     ci_report: &mut CiReport,
@@ -104,7 +102,8 @@ fn sweep_and_print(
     Ok(finished.exit(&arguments.since))
 }
 
-/// The scenario and the behaviour. A mistake in the scenario is noted with its place.
+/// Loads the scenario and the behaviour. An invalid scenario also becomes a CI case with its
+/// location.
 fn load(
     arguments: &Arguments,
     ci_report: &mut CiReport,

@@ -1,4 +1,4 @@
-//! `rebound sweep --swarm`: each seed adds a few things to the scenario, where they may matter.
+//! `rebound sweep --swarm`: a coverage-guided search that injects faults and operator commands.
 
 use std::path::{Path, PathBuf};
 use std::time;
@@ -18,7 +18,7 @@ use crate::progress;
 use crate::render::text::format::server_options;
 use crate::render::text::format::{count, grouped, verdict, wrap, wrapped_row};
 
-/// The options of a search.
+/// The options that apply only with `--swarm`.
 #[derive(Args)]
 pub struct SwarmArguments {
     /// Search for bugs: add faults and operator commands to each seed, guided by coverage
@@ -36,7 +36,6 @@ pub struct SwarmArguments {
     keep: Option<PathBuf>,
 }
 
-/// Searches, and prints what was found.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     reject_sweep_options(arguments)?;
     let behaviour = arguments.behaviour.name()?;
@@ -67,7 +66,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let mut sweep = SweepOptions::new(options.plan.clone(), options.seeds.clone());
     sweep.behaviour = options.behaviour;
     if result.complete {
-        // All that were wanted, if it ended since nothing was new.
+        // A search that `--until-covered` ended is complete with the seeds that it ran.
         let first = options.seeds.0.start;
         sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
     }
@@ -92,7 +91,7 @@ fn save_finds(finds: &[Find], folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Options of a sweep that a search does not have.
+/// Rejects the sweep options that a search does not support.
 fn reject_sweep_options(arguments: &Arguments) -> Result<(), Failure> {
     let given = [
         (
@@ -160,7 +159,7 @@ fn coverage(report: &CoverageReport) -> String {
     text
 }
 
-/// What was found, and how to see it again.
+/// Lists the findings, and the commands that reproduce them.
 fn finds(finds: &[Find], arguments: &Arguments, finished: &FinishedSweep<'_>) -> String {
     if finds.is_empty() {
         return String::new();
@@ -200,8 +199,7 @@ fn finds(finds: &[Find], arguments: &Arguments, finished: &FinishedSweep<'_>) ->
     text
 }
 
-/// What has to be added for a finding: every kind of thing that is enough alone, and a few
-/// combinations.
+/// Lists a finding's triggers: every injection that suffices alone, and a few combinations.
 fn describe_triggers(ways: &[Way]) -> String {
     let single = ways.iter().filter(|way| way.needs.len() <= 1).count();
     let shown: Vec<String> = ways.iter().take(single.max(3)).map(Way::name).collect();

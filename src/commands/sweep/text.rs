@@ -1,4 +1,4 @@
-//! A sweep's report for people.
+//! The text output of `rebound sweep`.
 
 use std::iter::once;
 use std::sync::Arc;
@@ -23,8 +23,7 @@ use crate::render::text::table::Align::{Left, Right};
 use crate::render::text::table::TextTable;
 use crate::render::text::{baseline, latency, width};
 
-/// The whole report; the last line of a flagged one is the command that tells the story of its
-/// worst seed.
+/// Returns the whole text. For a flagged sweep, the last line is a replay command.
 pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let report = finished.report;
     let mut text = format!(
@@ -163,7 +162,6 @@ fn hashes(out: &Output, report: &SweepReport) -> String {
     scenario.unwrap_or_default() + &row("digest", &report.digest)
 }
 
-/// How fast this process was.
 fn describe_speed(progress: &SweepProgress) -> String {
     let seconds = progress.elapsed.as_secs_f64().max(1e-9);
     let nanos = u64::try_from(progress.elapsed.as_nanos()).unwrap_or(u64::MAX);
@@ -176,7 +174,7 @@ fn describe_speed(progress: &SweepProgress) -> String {
     )
 }
 
-/// How many seeds were run, and whether that is all.
+/// Formats progress such as `40 of 100 done: stopped early`.
 pub fn seeds_done(report: &SweepReport, seeds: &Seeds) -> String {
     let done = report.seeds.done;
     let early = if done < seeds.count() {
@@ -191,7 +189,7 @@ pub fn seeds_done(report: &SweepReport, seeds: &Seeds) -> String {
     )
 }
 
-/// How many runs had which verdict.
+/// Formats the number of runs with each verdict.
 pub fn verdicts(report: &SweepReport) -> String {
     format!(
         "{} clean, {} flagged ({}), {} inconclusive",
@@ -202,7 +200,7 @@ pub fn verdicts(report: &SweepReport) -> String {
     )
 }
 
-/// The seeds with the longest chains; nothing if no command was redirected twice.
+/// Lists the seeds with the longest chains, unless no command was redirected twice.
 pub fn worst(report: &SweepReport) -> Option<String> {
     if report.hops.max_chain <= 1 {
         return None;
@@ -256,10 +254,10 @@ fn findings(out: &Output, report: &SweepReport) -> String {
     text
 }
 
-/// Columns that the histogram keeps to, however many the terminal has.
+/// The histogram's width limit, even on a wider terminal.
 const HISTOGRAM_COLUMNS: usize = 80;
 
-/// Runs by their longest chain: how bad it was, and how often.
+/// Returns a histogram of the runs by their longest redirect chain.
 fn longest_chains(report: &SweepReport) -> String {
     let label = |lengths: &ChainLengths| match (lengths.from, lengths.to) {
         (0, _) => "none".to_owned(),
@@ -306,7 +304,8 @@ fn seed_row(label: &str, seeds: &SeedList) -> String {
     }
 }
 
-/// The seed with the longest chain if that is flagged, else the lowest flagged seed.
+/// Returns the seed to show as an example: the one with the longest chain if it is known to be
+/// flagged, or else the lowest flagged seed.
 pub fn featured_seed(report: &SweepReport) -> Option<u64> {
     let first = report.flagged_seeds.first.first()?;
     let worst = report.worst_seeds.first();

@@ -7,11 +7,11 @@ use rebound_sim::scenario::plain;
 use super::report::{CiCase, CiReport};
 use super::rule::{CiRule, Level};
 
-/// Annotations of one kind that GitHub shows for a step; what follows is dropped in silence.
+/// GitHub shows this many annotations of each level for a step, and silently drops the rest.
 const MAX_PER_LEVEL: usize = 10;
 
-/// All annotations, a line each: of a kind at most as many as are shown, the last of which then
-/// counts the others.
+/// Returns one line for each annotation. If a level has too many, its last line counts the omitted
+/// ones.
 pub fn lines(ci_report: &CiReport) -> String {
     let problems = [Level::Error, Level::Warning].map(|level| of_level(ci_report, level));
     let resolved = ci_report.resolved().take(MAX_PER_LEVEL);
@@ -62,14 +62,14 @@ fn annotation(kind: &str, rule: CiRule, case: &CiCase) -> String {
     )
 }
 
-/// Text after the second `::`.
+/// Escapes the text after the second `::`.
 fn escape_message(text: &str) -> String {
     text.replace('%', "%25")
         .replace('\r', "%0D")
         .replace('\n', "%0A")
 }
 
-/// The value of a property, which `:` and `,` would end.
+/// Escapes a property value, which `:` and `,` would otherwise end.
 fn escape_property(text: &str) -> String {
     escape_message(text).replace(':', "%3A").replace(',', "%2C")
 }

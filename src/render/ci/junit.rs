@@ -1,4 +1,4 @@
-//! JUnit XML: a suite for each scenario, a test case for each thing that was checked.
+//! JUnit XML, with a test suite for each scenario and a test case for each [`CiCase`].
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use rebound_sim::scenario::plain;
@@ -6,10 +6,7 @@ use rebound_sim::scenario::plain;
 use super::report::{CaseStatus, CiCase, CiReport};
 use crate::exit::Failure;
 
-/// The document.
-///
-/// # Errors
-/// If it cannot be made, which would be a defect.
+/// Renders the XML document.
 pub fn document(ci_report: &CiReport) -> Result<String, Failure> {
     let mut report = Report::new(ci_report.command);
     for suite in suites(ci_report) {
@@ -19,11 +16,11 @@ pub fn document(ci_report: &CiReport) -> Result<String, Failure> {
     let xml = report
         .to_string()
         .map_err(|error| Failure::usage(format!("cannot write JUnit XML: {error}")))?;
-    // The schema knows this attribute of suites, and not of the whole.
+    // The JUnit schema allows `skipped` on a suite, but not on the root element.
     Ok(xml.replacen(&skipped, "", 1))
 }
 
-/// The suites in the order in which their scenarios are first met.
+/// Groups the cases by scenario, in order of first appearance.
 fn suites(ci_report: &CiReport) -> Vec<TestSuite> {
     let mut suites: Vec<(&str, TestSuite)> = Vec::new();
     for case in &ci_report.cases {
@@ -40,10 +37,11 @@ fn suites(ci_report: &CiReport) -> Vec<TestSuite> {
     suites.into_iter().map(|(_, suite)| suite).collect()
 }
 
-/// A scenario as build servers read a class: they take what is before the last dot for its package.
+/// Converts a scenario path to a class name. CI systems treat the part before the last dot as a
+/// package.
 fn class_name(scenario: &str) -> String {
     let stem = scenario.strip_suffix(".json").unwrap_or(scenario);
-    // One outside the repository has its whole path.
+    // A scenario outside the repository has an absolute path.
     let stem = stem.trim_start_matches('/');
     plain(&stem.replace('.', "-").replace('/', ".")).to_string()
 }
@@ -61,8 +59,8 @@ fn test_case(case: &CiCase) -> TestCase {
     test
 }
 
-/// GitLab links a case to its file if the case itself names it, and Jenkins' xUnit plugin refuses a
-/// document in which one does.
+/// Returns whether this is a GitLab job. GitLab needs a `file` attribute on a case to link it, but
+/// Jenkins' xUnit plugin rejects that attribute.
 fn is_gitlab() -> bool {
     std::env::var_os("GITLAB_CI").is_some_and(|value| !value.is_empty())
 }

@@ -1,20 +1,19 @@
-//! Pieces of Markdown from text that may hold anything.
+//! Markdown fragments that are safe for arbitrary text.
 
 use rebound_sim::scenario::{cut, plain};
 
-/// Characters of a cell, at most.
 const MAX_CELL_CHARS: usize = 500;
 
-/// `text` as plain words on one line, in a table or outside.
+/// Escapes `text` to one line without markup, which is also safe in a table cell.
 pub fn escape(text: &str) -> String {
     let mut escaped = String::new();
     for char in cut(&plain(text), MAX_CELL_CHARS).chars() {
         match char {
-            // An entity is safe where a backslash would not be: before a letter, and in HTML.
+            // Entities also work where a backslash does not: before a letter, and inside HTML.
             '<' => escaped.push_str("&lt;"),
             '>' => escaped.push_str("&gt;"),
             '&' => escaped.push_str("&amp;"),
-            // What looks like a person or an issue would be linked and notified.
+            // GitHub would link and notify `@user` and `#123`.
             '@' => escaped.push_str("&#64;"),
             '#' => escaped.push_str("&#35;"),
             '|' => escaped.push_str("&#124;"),
@@ -28,7 +27,7 @@ pub fn escape(text: &str) -> String {
     escaped
 }
 
-/// A block of lines that are shown as they are.
+/// Returns a code block whose fence is longer than any run of backticks in `lines`.
 pub fn code_block(lines: &[String]) -> String {
     let lines: Vec<_> = lines.iter().map(|line| plain(line)).collect();
     let text = lines.join("\n");
@@ -39,7 +38,7 @@ pub fn code_block(lines: &[String]) -> String {
     format!("{fence}console\n{text}\n{fence}\n")
 }
 
-/// A table with a head; the cells are Markdown already.
+/// Returns a table. The cells must already be escaped.
 pub fn table(head: &[&str], rows: &[Vec<String>]) -> String {
     let mut table = format!("| {} |\n|{}\n", head.join(" | "), "---|".repeat(head.len()));
     for row in rows {

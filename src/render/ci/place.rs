@@ -1,21 +1,21 @@
-//! Where in the repository something stands.
+//! File locations relative to the repository's root.
 
 use std::path::{Component, Path};
 
 use rebound_batch::check::Location;
 use rebound_sim::scenario::{ScenarioError, plain};
 
-/// A place in a file.
+/// A file, with an optional position in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
-    /// The file as it lies in the repository: with `/`, and relative where it lies inside.
+    /// The path with `/` separators. It is relative if the file is inside the repository.
     pub file: String,
-    /// Line and column from one, where they are known.
+    /// The one-based line and column, if known.
     pub position: Option<(usize, usize)>,
 }
 
 impl Place {
-    /// A file as a whole.
+    /// Returns the location of a whole file.
     pub fn of(file: impl AsRef<Path>) -> Place {
         Place {
             file: repository_path(file.as_ref()),
@@ -23,7 +23,7 @@ impl Place {
         }
     }
 
-    /// Where a scenario is wrong.
+    /// Returns the location of a scenario error.
     pub fn of_error(error: &ScenarioError) -> Place {
         Place {
             position: error.position,
@@ -31,7 +31,7 @@ impl Place {
         }
     }
 
-    /// File and line for a person, on one line.
+    /// Formats the location as `file:line`.
     pub fn shown(&self) -> String {
         let file = plain(&self.file);
         match self.position {
@@ -50,11 +50,11 @@ impl From<&Location> for Place {
     }
 }
 
-/// What GitHub's and GitLab's runners call the repository's root.
+/// The variables in which GitHub and GitLab runners pass the repository's root.
 const ROOT_VARIABLES: [&str; 2] = ["GITHUB_WORKSPACE", "CI_PROJECT_DIR"];
 
-/// The path from the repository's root. That is what a runner names, else the folder that the
-/// program runs in. A file outside keeps its whole path.
+/// Returns `file` relative to the runner's root, or else to the working directory. A file outside
+/// the root gets its absolute path.
 fn repository_path(file: &Path) -> String {
     let mut roots = ROOT_VARIABLES.iter().filter_map(std::env::var_os);
     let root = roots.find(|root| !root.is_empty());
@@ -66,13 +66,12 @@ fn repository_path(file: &Path) -> String {
     }
 }
 
-/// `file` as seen from `root` if it lies below.
 fn relative_to(root: &Path, file: &Path) -> String {
     let (root, file) = (normalize(root), normalize(file));
     with_slashes(file.strip_prefix(&root).unwrap_or(&file))
 }
 
-/// The path with each `..` taken out, as a reader of the name would do.
+/// Removes `.` and `..` lexically, without following symbolic links.
 fn normalize(path: &Path) -> std::path::PathBuf {
     let mut normal = std::path::PathBuf::new();
     for part in path.components() {

@@ -1,4 +1,4 @@
-//! What was checked and how it ended: made by the commands, read by every format.
+//! The format-neutral result that commands build and the CI formats render.
 
 use std::path::Path;
 
@@ -12,29 +12,29 @@ use super::story::{Shown, Story};
 use crate::exit::Failure;
 use crate::render::text::format::count;
 
-/// Everything that a command checked.
+/// All cases that a command checked.
 pub struct CiReport {
     /// The command, such as `rebound check`.
     pub command: &'static str,
-    /// What tells this series of results from others of the same repository.
+    /// The category that separates these results from others in the same repository, for SARIF.
     pub series: String,
-    /// What came of it, on one line.
+    /// The overall result, on one line.
     pub heading: String,
-    /// Figures of the whole, each with its name.
+    /// Labelled overall figures.
     pub figures: Vec<(&'static str, String)>,
-    /// What was checked, in the command's order.
+    /// The cases, in the command's order.
     pub cases: Vec<CiCase>,
     /// Renders the HTML page. `None` until there is a result.
     pub page: Option<Box<dyn Fn() -> String>>,
-    /// What the command is about, for mistakes without a place of their own.
+    /// The command's input, for failures without a location of their own.
     default_location: Place,
 }
 
 impl CiReport {
-    /// The most problems that are told one by one.
+    /// The most problems that are explained individually.
     pub const MAX_EXPLAINED: usize = 50;
 
-    /// Nothing is checked yet.
+    /// Creates an empty report for `command` on the input `about`.
     pub fn new(command: &'static str, default_location: impl AsRef<Path>) -> CiReport {
         CiReport {
             command,
@@ -47,21 +47,21 @@ impl CiReport {
         }
     }
 
-    /// Problems that belong to no case.
+    /// Returns each case that violates a rule, with that rule.
     pub fn problems(&self) -> impl Iterator<Item = (CiRule, &CiCase)> {
         self.cases
             .iter()
             .filter_map(|case| Some((case.rule()?, case)))
     }
 
-    /// Cases in order now of which an earlier report had a finding.
+    /// Returns the passing cases that had a finding in an earlier report.
     pub fn resolved(&self) -> impl Iterator<Item = &CiCase> {
         let cases = self.cases.iter();
         cases.filter(|case| case.course == Some(Course::Resolved) && case.rule().is_none())
     }
 
-    /// Tells the stories of the first problems. What has no line of its own gets that of what led
-    /// to it.
+    /// Repeats the runs of the first problems to explain them. A case without a line number gets
+    /// that of the fault or step that led to it.
     ///
     /// # Errors
     /// If the model panics.
@@ -85,7 +85,7 @@ impl CiReport {
         Ok(())
     }
 
-    /// The command ended early. Unless a case says so already, one is added that does.
+    /// Adds a case for a failure that ended the command, unless a broken case already reports it.
     pub fn record_failure(&mut self, failure: &Failure) {
         let is_broken = |case: &CiCase| case.status == CaseStatus::Broken;
         if !self.cases.iter().any(is_broken) {
@@ -98,64 +98,60 @@ impl CiReport {
     }
 }
 
-/// One thing that was checked.
+/// One test case in a CI report.
 #[derive(Clone, Debug)]
 pub struct CiCase {
-    /// What it is.
     pub subject: CaseSubject,
-    /// Where it is written down.
+    /// The place that defines the case.
     pub place: Place,
     /// The scenario's file, as [`Place::file`] has it.
     pub scenario: String,
-    /// The behaviour that nodes followed, where one is concerned.
+    /// The behaviour, if the case has runs.
     pub behaviour: Option<String>,
-    /// The seed or the seeds, in words, where some are concerned.
+    /// The seeds as text, such as `seeds 0..20`, if the case has runs.
     pub seeds: Option<String>,
-    /// How it ended.
     pub status: CaseStatus,
-    /// What was expected.
+    /// The expected result. Empty for a broken case.
     pub expected: String,
-    /// What was found.
+    /// The actual result, or the error of a broken case.
     pub found: String,
-    /// What has become of it since earlier reports, where some were named.
+    /// The finding's status relative to the `--since` reports.
     pub course: Option<Course>,
-    /// More about what was found, each with its name.
+    /// Labelled details of the result.
     pub details: Vec<(&'static str, String)>,
     /// The run that shows the problem.
     pub reproducer: Option<Shown>,
-    /// What that run shows, once it is told.
+    /// The reproducer's explanation, set by [`CiReport::explain_problems`].
     pub story: Option<Story>,
 }
 
-/// What is checked.
+/// The assertion that a case makes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum CaseSubject {
-    /// A seed of the regression file.
+    /// A regression seed gives its recorded result.
     Regression(u64),
-    /// What a scenario expects of a behaviour.
+    /// A scenario meets its expectation under a behaviour.
     Expectation,
-    /// A check, in all runs of a sweep.
+    /// A check has no finding in any run.
     Check(CheckId),
-    /// What a sweep comes to.
+    /// The overall verdict of a sweep or session is clean.
     Verdict,
-    /// A scenario's file, or an entry of the regression file: that it can be read.
+    /// A scenario file or a regression entry is valid.
     File,
-    /// That the command got to its end.
+    /// The command finishes.
     Command,
 }
 
-/// How a case ended.
+/// The result of a case.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum CaseStatus {
-    /// In order.
     Passed,
-    /// As expected, by another trace than recorded.
+    /// The result is as expected, but the trace hash has changed.
     Drifted,
-    /// A problem.
     Failed,
-    /// It was stopped before the answer was known.
+    /// The run was stopped before the result was known.
     Inconclusive,
-    /// It could not be checked at all.
+    /// An error prevented the case from running.
     Broken,
     /// Too few seeds were run to judge it.
     NotJudged,
@@ -172,7 +168,6 @@ impl From<Verdict> for CaseStatus {
 }
 
 impl CaseStatus {
-    /// The word for it.
     pub const fn name(self) -> &'static str {
         match self {
             CaseStatus::Passed => "passed",
@@ -195,7 +190,7 @@ impl CiCase {
         }
     }
 
-    /// Something that could not be checked, and why.
+    /// Returns a case that could not run, for the reason `why`.
     pub fn broken(subject: CaseSubject, place: Place, why: String) -> CiCase {
         CiCase {
             subject,
@@ -229,8 +224,8 @@ impl CiCase {
         }
     }
 
-    /// The rule that is broken; none if nothing is, and none for a sweep that is flagged, since
-    /// the checks that flagged it say more.
+    /// Returns the violated rule, if any. A flagged verdict has none, because the cases of its
+    /// checks already report it.
     fn rule(&self) -> Option<CiRule> {
         match (self.status, self.subject) {
             (CaseStatus::Passed | CaseStatus::NotJudged, _)
@@ -247,7 +242,8 @@ impl CiCase {
         }
     }
 
-    /// What it is, without the scenario: the same in every run of the same files.
+    /// Returns the case's name within its scenario. SARIF fingerprints hash it, so it must not
+    /// change.
     pub fn name(&self) -> String {
         let what = match self.subject {
             CaseSubject::Regression(seed) => format!("regression seed {seed}"),
@@ -263,7 +259,7 @@ impl CiCase {
         }
     }
 
-    /// Scenario, behaviour and seeds, on one line.
+    /// Returns the scenario, behaviour and seeds on one line.
     pub fn context(&self) -> String {
         let mut text = plain(&self.scenario);
         if let Some(behaviour) = &self.behaviour {
@@ -275,7 +271,8 @@ impl CiCase {
         text
     }
 
-    /// What the matter is, on one line: what went wrong and why, if that is known.
+    /// Returns a one-line message: the explanation if there is one, or else the expected and actual
+    /// results.
     pub fn message(&self) -> String {
         match &self.story {
             Some(story) => story.lead(),
@@ -283,7 +280,6 @@ impl CiCase {
         }
     }
 
-    /// What was expected and what was found, on one line.
     pub fn expected_and_found(&self) -> String {
         let found = plain(&self.found);
         if self.expected.is_empty() {
@@ -293,7 +289,7 @@ impl CiCase {
         }
     }
 
-    /// What there is to say after the message, and the command that shows it, one per line.
+    /// Returns the lines that follow [`message`](Self::message), ending with the replay command.
     pub fn detail_lines(&self) -> Vec<String> {
         let expected_and_found = self.story.as_ref().map(|_| self.expected_and_found());
         let details = self.details.iter();
@@ -306,7 +302,7 @@ impl CiCase {
             .collect()
     }
 
-    /// Everything, a line each.
+    /// Returns the full description, including the events that led to the finding.
     pub fn description(&self) -> String {
         let mut rows = vec![("at", self.place.shown())];
         if !self.expected.is_empty() {

@@ -1,32 +1,30 @@
-//! The rules that can be broken: the checks, and what `check` holds scenarios to.
+//! The rules that CI results refer to: the checks, and the assertions of the commands.
 
 use rebound_sim::results::CheckId;
 
-/// A rule.
+/// A rule that a case can violate.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum CiRule {
     /// A check has no finding.
     Check(CheckId),
-    /// A regression seed shows what it is kept for.
+    /// A regression seed gives its recorded result.
     Regression,
-    /// A regression seed shows it by the same trace.
+    /// A regression seed gives its recorded trace hash.
     Drift,
     /// A scenario's expectation holds.
     Expectation,
-    /// The answer is known.
+    /// The result is conclusive.
     Inconclusive,
-    /// What is read is well-formed.
+    /// The input files are valid.
     File,
-    /// The command gets to its end.
+    /// The command finishes.
     Command,
 }
 
-/// How grave it is if a rule is broken.
+/// The severity of a violation.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Level {
-    /// Something is wrong.
     Error,
-    /// Something needs a second look.
     Warning,
 }
 
@@ -34,7 +32,7 @@ pub enum Level {
 const CHECK_PAGES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/check_pages.rs"));
 
 impl CiRule {
-    /// Every rule.
+    /// Returns every rule, in the order of SARIF's rule indices.
     pub fn all() -> impl Iterator<Item = CiRule> {
         let own = [
             CiRule::Regression,
@@ -47,7 +45,7 @@ impl CiRule {
         CheckId::ALL.into_iter().map(CiRule::Check).chain(own)
     }
 
-    /// Its name, which stays.
+    /// Returns the rule's stable ID.
     pub fn id(self) -> &'static str {
         match self {
             CiRule::Check(check) => check.name(),
@@ -60,7 +58,6 @@ impl CiRule {
         }
     }
 
-    /// How grave it is.
     pub const fn level(self) -> Level {
         match self {
             CiRule::Check(CheckId::BudgetExceeded) | CiRule::Drift | CiRule::Inconclusive => {
@@ -74,7 +71,7 @@ impl CiRule {
         }
     }
 
-    /// What is the matter if it is broken, in a sentence.
+    /// Describes a violation in one sentence.
     pub const fn summary(self) -> &'static str {
         match self {
             CiRule::Check(check) => match check {

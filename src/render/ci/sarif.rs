@@ -1,4 +1,4 @@
-//! SARIF 2.1.0, as far as it is needed: problems, each with its rule and its location.
+//! The subset of SARIF 2.1.0 that Rebound writes: results with their rules and locations.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use rebound_batch::across::Course;
@@ -13,11 +13,10 @@ use super::rule::{CiRule, Level};
 use super::story::Story;
 use crate::render::text::format::instant;
 
-/// The schema that the log says it follows.
 const SCHEMA: &str =
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
 
-/// What a path's address spells out.
+/// The characters that are percent-encoded in a URI.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'-')
     .remove(b'.')
@@ -25,7 +24,7 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b'~')
     .remove(b'/');
 
-/// The whole file.
+/// The root object of a SARIF file.
 #[derive(Serialize)]
 pub struct SarifLog {
     #[serde(rename = "$schema")]
@@ -60,7 +59,7 @@ struct Driver {
     rules: Vec<RuleDescriptor>,
 }
 
-/// A rule.
+/// SARIF's `reportingDescriptor`.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct RuleDescriptor {
@@ -89,7 +88,7 @@ struct SarifMessage {
     text: String,
 }
 
-/// What tells this series of results from others of the same repository.
+/// The category that separates these results from others in the same repository.
 #[derive(Serialize)]
 struct Automation {
     id: String,
@@ -101,7 +100,6 @@ struct Invocation {
     execution_successful: bool,
 }
 
-/// A result.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 struct SarifResult {
@@ -118,7 +116,7 @@ struct SarifResult {
     properties: Map<String, Value>,
 }
 
-/// The log of what was checked.
+/// Converts the report's problems to SARIF.
 pub fn log(ci_report: &CiReport) -> SarifLog {
     let rules: Vec<CiRule> = CiRule::all().collect();
     let results = ci_report
@@ -126,7 +124,8 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
         .map(|(rule, case)| result(&rules, rule, case))
         .collect();
     let broken = |case: &CiCase| case.status == CaseStatus::Broken;
-    // As results of the state `absent` they would be alerts for those who do not heed that.
+    // Resolved findings go into a property. As results with `baselineState: absent`, they would be
+    // alerts in consumers that ignore that field.
     let resolved: Vec<String> = ci_report
         .resolved()
         .flat_map(CiCase::detail_lines)
@@ -185,7 +184,7 @@ fn descriptor(rule: CiRule) -> RuleDescriptor {
 }
 
 fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
-    // GitHub shows the first sentence wherever there is room for one only.
+    // Where space is short, GitHub shows only the first sentence.
     let mut message = match &case.story {
         Some(_) => format!("{}\n{}", case.message(), case.context()),
         None => format!("{}: {}", case.context(), case.message()),
@@ -216,8 +215,8 @@ fn result(rules: &[CiRule], rule: CiRule, case: &CiCase) -> SarifResult {
         message: text(message),
         locations: [location(&case.place)],
         code_flows: case.story.as_ref().and_then(code_flow),
-        // The first is the only one that GitHub heeds, and would otherwise be made of the line's
-        // text: all that is expected on one line would be one.
+        // GitHub reads only the first key. Without it GitHub hashes the line's text, and merges all
+        // expectations on one line.
         partial_fingerprints: json!({
             "primaryLocationLineHash": fingerprint,
             "rebound/v1": fingerprint,
@@ -241,14 +240,13 @@ const fn level(level: Level) -> &'static str {
     }
 }
 
-/// What makes a result the same one as in an earlier run, whatever line it stands in now and
-/// whatever seed shows it.
+/// Identifies a result across runs, regardless of its line number and seed.
 fn fingerprint(rule: CiRule, case: &CiCase) -> String {
     let parts = [&*case.scenario, &*case.name(), rule.id()];
     format!("{:032x}", xxh3_128(parts.join("\0").as_bytes()))
 }
 
-/// The steps of a story, which GitHub shows as a path.
+/// Converts an explanation's steps to a code flow, which GitHub shows as a path.
 fn code_flow(story: &Story) -> Option<[Value; 1]> {
     let steps = story.steps.iter().map(|step| {
         let mut location = location(&step.place);
@@ -260,7 +258,7 @@ fn code_flow(story: &Story) -> Option<[Value; 1]> {
     (!steps.is_empty()).then(|| [json!({ "threadFlows": [{ "locations": steps }] })])
 }
 
-/// GitHub wants a line: what concerns all of a file stands in the first.
+/// Converts a location. GitHub requires a line, so a whole file is reported at line 1.
 fn location(place: &Place) -> Value {
     let region = match place.position {
         Some((line, column)) => json!({ "startLine": line, "startColumn": column }),
@@ -272,7 +270,7 @@ fn location(place: &Place) -> Value {
     }})
 }
 
-/// A file in the repository is named from its root.
+/// Returns a URI relative to `%SRCROOT%`, or a `file:` URI outside the repository.
 fn artifact(file: &str) -> Value {
     let path = utf8_percent_encode(file, ESCAPED).to_string();
     if std::path::Path::new(file).is_absolute() {
@@ -287,7 +285,7 @@ mod tests {
     use super::*;
     use crate::render::ci::report::CaseSubject;
 
-    /// A fingerprint that changes makes every alert a new one for those who upload them.
+    /// A changed fingerprint would reopen every alert that users have uploaded.
     #[test]
     fn fingerprints_are_stable() {
         let place = Place {

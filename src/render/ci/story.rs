@@ -1,4 +1,4 @@
-//! The story of a problem: what the worst run that has it shows, in a sentence and step by step.
+//! Explanations of failed cases: the worst finding of a run, and the events that led to it.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,59 +19,57 @@ use crate::render::text::format::{about_whom, grouped, instant};
 use crate::render::text::table::Align::{Left, Right};
 use crate::render::text::table::TextTable;
 
-/// A run that shows a problem.
+/// A run that reproduces a problem.
 #[derive(Clone, Debug)]
 pub struct Shown {
-    /// Its seed.
     pub seed: u64,
-    /// Its scenario.
     pub plan: Arc<Plan>,
-    /// The behaviour of its nodes.
     pub behaviour: &'static Behaviour,
-    /// The checks that are to find nothing, those first that say best what the problem is.
+    /// The checks that must have no finding, with the most relevant first.
     pub checks: Vec<CheckId>,
 }
 
-/// What such a run shows.
+/// A finding and the events around it.
 #[derive(Clone, Debug)]
 pub struct Story {
-    /// The check, and whom its finding is about.
+    /// The check, with the affected client and command.
     pub title: String,
-    /// What happened and why, in a sentence or two.
+    /// The finding's own explanation.
     pub why: String,
-    /// What led to it, in order of time.
+    /// The events, in chronological order.
     pub steps: Vec<Step>,
-    /// How many were left out between them.
+    /// The number of events omitted from the middle of `steps`.
     pub left_out: u64,
-    /// The last fault or operator's step before it, or else the first one, as the scenario has it.
+    /// The location in the scenario of the last fault or operator step before the finding, or else
+    /// of the first one.
     pub origin: Option<Place>,
 }
 
-/// Something that happened.
+/// One event of an explanation.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// When, in nanoseconds of virtual time.
+    /// The virtual time in nanoseconds.
     pub at_ns: u64,
-    /// Who did it, or whom it happened to.
+    /// The name of the host, which is the subject of `words`.
     pub who: String,
-    /// What it was, to be read after that.
+    /// The rest of the sentence.
     pub words: String,
-    /// What the scenario has of it, or of them.
+    /// The location in the scenario of the step, or else of the host.
     pub place: Place,
 }
 
-/// Steps that are told from the beginning, right before the finding, and after it.
+/// The number of steps kept from the start of the run, before the finding, and after it.
 const FIRST: usize = 10;
 const LAST: usize = 20;
 const AFTER: usize = 10;
 
 impl Shown {
-    /// The command that tells its story.
+    /// Returns the `rebound replay` command for the run.
     pub fn replay(&self) -> String {
         replay_command(&self.plan, self.behaviour, self.seed)
     }
 
-    /// Makes the run again and tells what it shows; nothing if that is no finding.
+    /// Repeats the run and explains its most relevant finding, if it has one.
     ///
     /// # Errors
     /// If the model panics.
@@ -266,8 +264,8 @@ impl Picked {
     }
 }
 
-/// Of the steps up to a finding keeps the first and the last, and of those after it the first.
-/// Returns how many it took out between them.
+/// Keeps the first and last of the `before` steps up to the finding, and the first few after it.
+/// Returns the number removed from the middle.
 fn cut(steps: &mut Vec<Picked>, before: usize) -> usize {
     steps.truncate(before + AFTER);
     let left_out = before.saturating_sub(FIRST + LAST);
@@ -293,7 +291,7 @@ impl Sink for Telling<'_> {
     }
 }
 
-/// Whether something changes what can happen, unlike what hosts learn of each other.
+/// Returns whether an event changes the system's state, as opposed to spreading news of it.
 fn is_a_turn(event: &Event) -> bool {
     matches!(
         event,
@@ -326,18 +324,18 @@ fn is_a_turn(event: &Event) -> bool {
     ))
 }
 
-/// The check of a finding, and whom that is about.
+/// Formats a title such as `bounce (app/3, GET #7)`.
 fn title(finding: &Finding) -> String {
     format!("{}{}", finding.check.name(), about_whom(finding))
 }
 
 impl Story {
-    /// All but the steps, on one line.
+    /// Returns the title and the explanation on one line.
     pub fn lead(&self) -> String {
         plain(&format!("{}: {}", self.title, self.why))
     }
 
-    /// The steps, a line each.
+    /// Returns one aligned line for each step.
     pub fn lines(&self) -> Vec<String> {
         let mut table = TextTable::new(0, [Right, Left, Left]).min_widths(&[12]);
         for step in &self.steps {
@@ -351,7 +349,6 @@ impl Story {
 mod tests {
     use super::*;
 
-    /// What began it all, what was right before the finding and what came of it are kept.
     #[test]
     fn long_stories_are_cut_in_the_middle() {
         let step = |at_ns| {

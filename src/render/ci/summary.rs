@@ -1,13 +1,12 @@
-//! A summary in Markdown, for the page of a build.
+//! The Markdown summary for a CI job's page.
 
 use super::markdown::{code_block, escape, table};
 use super::report::{CaseStatus, CaseSubject, CiCase, CiReport};
 use crate::render::text::format::{count, grouped};
 
-/// Bytes of a step's summary that GitHub takes are 1 MiB, with other summaries of the same step.
+/// GitHub accepts 1 MiB for a step. This leaves some room for the step's other summaries.
 const MAX_BYTES: usize = 1_000_000;
 
-/// The summary of what was checked.
 pub fn render(ci_report: &CiReport) -> String {
     let mut text = format!("## {}: {}\n", ci_report.command, escape(&ci_report.heading));
     text.push_str(&problems(ci_report));
@@ -22,7 +21,7 @@ pub fn render(ci_report: &CiReport) -> String {
     text
 }
 
-/// The problems, each with the command that shows it.
+/// Lists the problems, each with its replay command.
 fn problems(ci_report: &CiReport) -> String {
     let mut cases = ci_report.problems().map(|(_, case)| case);
     let mut text: String = cases
@@ -37,7 +36,7 @@ fn problems(ci_report: &CiReport) -> String {
     text
 }
 
-/// An item of a numbered list.
+/// Renders one item of the numbered list.
 fn problem(case: &CiCase) -> String {
     let seeds = case.seeds.as_deref().unwrap_or_default();
     let what = match (case.subject, seeds) {
@@ -76,7 +75,7 @@ fn problem(case: &CiCase) -> String {
     text
 }
 
-/// How many cases of each scenario ended how, folded away.
+/// Returns a collapsed table that counts each scenario's cases by status.
 fn totals(ci_report: &CiReport) -> String {
     let mut scenarios: Vec<(&str, [u64; 6])> = Vec::new();
     for case in &ci_report.cases {
@@ -125,7 +124,7 @@ const STATUSES: [CaseStatus; 6] = [
     CaseStatus::NotJudged,
 ];
 
-/// The place of an ending in [`STATUSES`].
+/// Returns the index of `status` in [`STATUSES`].
 const fn column(status: CaseStatus) -> usize {
     match status {
         CaseStatus::Passed => 0,
@@ -137,7 +136,7 @@ const fn column(status: CaseStatus) -> usize {
     }
 }
 
-/// `text`, cut after a line if a step's summary could not hold it.
+/// Cuts `text` at a line boundary if it exceeds [`MAX_BYTES`].
 pub fn truncate(text: String) -> String {
     if text.len() <= MAX_BYTES {
         return text;

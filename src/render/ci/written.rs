@@ -1,4 +1,4 @@
-//! Where in a scenario something stands that happens in a run.
+//! Mapping from a run's events and hosts back to JSON paths in its scenario.
 
 use rebound_engine::Time;
 use rebound_net::HostId;
@@ -6,8 +6,8 @@ use rebound_sim::scenario::{Action, HostRole, Occasion, PathFault, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{NodeId, Note};
 
-/// The place of the fault or the operator's step that a record is of, such as `timeline[2]`; none
-/// if the record is of nothing like it, or could be of several.
+/// Returns the path of the fault or operator step behind `record`, such as `timeline[2]`. Returns
+/// `None` if there is none or it is ambiguous.
 pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
     let timeline = plan.timeline.iter().enumerate().map(|(place, item)| {
         let at = match item.occasion {
@@ -35,7 +35,7 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
     }
 }
 
-/// Whether an event can be the beginning, the end or the answer of what an entry does.
+/// Returns whether `event` can be the start of `action`, its end or the reply to it.
 fn can_cause(action: &Action, event: &Event) -> bool {
     match *event {
         Event::Fault { of, from, .. } => fault(action).is_some_and(|(kind, node)| {
@@ -50,7 +50,7 @@ fn can_cause(action: &Action, event: &Event) -> bool {
     }
 }
 
-/// The fault that an entry is, with the node if it is one of a node.
+/// Returns the kind of fault that `action` injects, and the node if it targets one.
 fn fault(action: &Action) -> Option<(FaultKind, Option<NodeId>)> {
     match *action {
         Action::Paths(_, fault, _) => {
@@ -75,7 +75,7 @@ fn fault(action: &Action) -> Option<(FaultKind, Option<NodeId>)> {
     }
 }
 
-/// Where a host is described, such as `nodes[1]`.
+/// Returns the path of a host's definition, such as `nodes[1]`.
 pub fn host(plan: &Plan, name: &str) -> String {
     let names = plan.names();
     let node = names.node_named(name).ok();

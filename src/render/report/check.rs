@@ -1,4 +1,4 @@
-//! The page of a check: every item, what failed first, and the commands that show it.
+//! The HTML page of `rebound check`: all items with their replay commands, failures first.
 
 use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, CheckReport, Verdict};
 
@@ -7,7 +7,6 @@ use crate::render::html::chart::{Part, share_bar};
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
 use crate::render::text::format::{count, grouped};
 
-/// The page, as HTML.
 pub fn page(report: &CheckReport) -> String {
     let totals = &report.totals;
     let (verdict, word) = verdict(report);
@@ -45,7 +44,7 @@ pub fn page(report: &CheckReport) -> String {
     .render()
 }
 
-/// What the check comes to, in the colour of a verdict and in words.
+/// Returns the overall result as a verdict, which selects the colour, and as text.
 pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
     let totals = &report.totals;
     if report.items.is_empty() {
@@ -61,10 +60,10 @@ pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
     }
 }
 
-/// An item and its place in the report, by which the page knows it.
+/// An item with its index in the report, which its HTML anchor uses.
 type Numbered<'a> = (usize, &'a CheckItem);
 
-/// Which scenario passed under which behaviour; each cell leads to the item that did worst.
+/// Renders the table of scenarios by behaviours. Each cell links to its worst item.
 fn matrix(report: &CheckReport) -> Markup {
     let mut behaviours: Vec<&str> = Vec::new();
     let mut scenarios: Vec<(&str, Vec<Numbered<'_>>)> = Vec::new();
@@ -111,7 +110,6 @@ fn matrix(report: &CheckReport) -> Markup {
     )
 }
 
-/// An outcome as a word of its colour.
 fn outcome_badge(outcome: CheckOutcome) -> Markup {
     markup!(
         "<span class=\"outcome {0}\">{0}</span>",
@@ -128,7 +126,7 @@ const fn outcome_name(outcome: CheckOutcome) -> &'static str {
     }
 }
 
-/// What matters most comes first.
+/// Returns the sort key, which is lowest for the worst outcome.
 const fn rank(outcome: CheckOutcome) -> u8 {
     match outcome {
         CheckOutcome::Failed => 0,
@@ -138,7 +136,7 @@ const fn rank(outcome: CheckOutcome) -> u8 {
     }
 }
 
-/// Shown by the script that makes it work.
+/// Renders the filter bar. It stays hidden until `filter.js` activates it.
 fn filter(report: &CheckReport) -> Markup {
     let totals = &report.totals;
     let button = |value, label, count: u64, pressed| {
@@ -169,13 +167,12 @@ fn filter(report: &CheckReport) -> Markup {
 
 fn items(report: &CheckReport) -> Markup {
     let mut items: Vec<Numbered<'_>> = report.items.iter().enumerate().collect();
-    // Stable: items of one outcome stay in the order in which they were checked.
+    // The sort is stable, so items with the same outcome keep their order.
     items.sort_by_key(|(_, item)| rank(item.outcome));
     let items: Markup = items.into_iter().map(render_item).collect();
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
 }
 
-/// What was found comes first, where it is not what was expected.
 fn render_item((number, item): Numbered<'_>) -> Markup {
     let kind = match item.kind {
         CheckKind::Regression => "regression, seed",

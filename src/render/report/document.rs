@@ -5,22 +5,18 @@ use rebound_sim::results::{CheckReport, MODEL, RunReport, SweepReport};
 
 use super::run::{Beside, Drawn};
 
-/// A report that can be made a page of.
+/// A result that can be rendered as a page.
 pub enum Document {
-    /// A run.
     Run(Box<Drawn>),
     /// Runs of one scenario and seed under several behaviours.
     Beside(Box<Beside>),
-    /// A sweep.
     Sweep(Box<SweepReport>),
-    /// A comparison.
     Compare(Box<CompareReport>),
-    /// A check.
     Check(Box<CheckReport>),
 }
 
 impl Document {
-    /// Why a run is not drawn, if it is not.
+    /// Returns the reason why a run has no diagram, if it has none.
     pub fn no_diagram_reason(&self) -> Option<&str> {
         match self {
             Document::Run(run) => run.shown.as_ref().err().map(String::as_str),
@@ -42,7 +38,6 @@ impl Document {
         }
     }
 
-    /// What it is of.
     pub fn kind(&self) -> Kind {
         match self {
             Document::Run(_) | Document::Beside(_) => Kind::Run,
@@ -53,24 +48,19 @@ impl Document {
     }
 }
 
-/// The kinds of report that can be made a page of.
+/// The command that produced a [`Document`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Of a run.
     Run,
-    /// Of a sweep.
     Sweep,
-    /// Of a comparison.
     Compare,
-    /// Of a check.
     Check,
 }
 
 impl Kind {
-    /// Every kind.
     pub const ALL: [Kind; 4] = [Kind::Run, Kind::Sweep, Kind::Compare, Kind::Check];
 
-    /// The command that writes it.
+    /// Returns the name of the subcommand.
     pub const fn name(self) -> &'static str {
         match self {
             Kind::Run => "run",

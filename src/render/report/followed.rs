@@ -1,11 +1,11 @@
-//! What has become of findings since earlier reports, as a section of a page.
+//! The page section that compares findings with earlier reports.
 
 use rebound_batch::across::Followed;
 
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::baseline;
 
-/// The section; nothing if there is no earlier report.
+/// Renders the section, which is empty if there is no earlier report.
 pub fn section(followed: &[Followed]) -> Markup {
     if followed.is_empty() {
         return Markup::default();

@@ -1,4 +1,4 @@
-//! The page that lists the pages of a folder, with what each says about itself.
+//! The HTML index of a folder of reports.
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -7,21 +7,20 @@ use super::metadata::PageMetadata;
 use crate::render::html::{self, Cell, Page, Table, markup};
 use crate::render::text::format::count;
 
-/// Behaviours that are named in a row.
+/// A row with more behaviours than this shows only their number.
 const MAX_NAMED_BEHAVIOURS: usize = 6;
 
-/// A page of the folder.
+/// One page in the index.
 pub struct IndexEntry {
     pub file: String,
     pub title: String,
-    /// Nothing in a page of an earlier build.
+    /// `None` for a page from a Rebound version that wrote no metadata.
     pub metadata: Option<PageMetadata>,
 }
 
-/// What a list says that it is.
+/// The value of [`PageMetadata::kind`] for an index.
 pub const KIND: &str = "index";
 
-/// Renders the index.
 pub fn page(pages: &[IndexEntry]) -> String {
     let number = count(pages.len() as u64, "page");
     let mut table = Table::new("The pages of this folder")

@@ -1,12 +1,12 @@
-//! The styles and scripts of the pages of a sweep, a comparison and a check.
+//! The style sheets and scripts that all report pages share.
 
-/// Styles beyond those of every page.
+/// The style sheets, in addition to the base one.
 pub const STYLES: &[&str] = &[
     include_str!("assets/pages.css"),
     include_str!("assets/charts.css"),
 ];
 
-/// Scripts. Each looks for what it enriches, and leaves a page without it alone.
+/// The scripts. Each does nothing on a page without the elements that it enhances.
 pub const SCRIPTS: &[&str] = &[
     include_str!("assets/copy.js"),
     include_str!("assets/sort.js"),

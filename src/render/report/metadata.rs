@@ -1,5 +1,4 @@
-//! What a page is of, as the page itself says: a list of pages is made of nothing but the pages, wherever
-//! they have been moved.
+//! Metadata embedded in each page, so that an index can be built from the pages alone.
 
 use std::collections::BTreeSet;
 
@@ -13,26 +12,24 @@ use crate::output::sanitize;
 use crate::render::html::markup;
 use crate::render::text::format::{check_totals, count, found_by, grouped};
 
-/// The name of the element that says it.
+/// The name of the `<meta>` element.
 const META_NAME: &str = "rebound-page";
 
-/// What a list tells of a page, besides its title.
+/// The columns of a page's row in the index, apart from its title.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PageMetadata {
     /// `run`, `sweep`, `compare`, `check` or `index`.
     pub kind: String,
-    /// What its colour says; a comparison has none.
+    /// The verdict, which selects the colour. A comparison has none.
     pub verdict: Option<Verdict>,
-    /// What came of it, in a few words.
+    /// The result in a few words.
     pub result: String,
     /// A seed, or a range of them.
     pub seeds: String,
-    /// The behaviours that nodes followed.
     pub behaviours: Vec<String>,
 }
 
 impl PageMetadata {
-    /// What a page of `document` says.
     pub fn of(document: &Document) -> PageMetadata {
         let kind = document.kind().name().to_owned();
         match document {
@@ -72,7 +69,7 @@ impl PageMetadata {
         }
     }
 
-    /// Puts it into a page.
+    /// Returns `page` with the metadata inserted.
     pub fn insert_into(&self, page: &str) -> String {
         let json = serde_json::to_string(self).expect("names and numbers are JSON");
         let element = markup!(
@@ -80,11 +77,11 @@ impl PageMetadata {
             META_NAME,
             &*sanitize::json(&json)
         );
-        // No text comes before the title.
+        // No user text precedes the title, so the first match is the real tag.
         page.replacen("<title>", &format!("{}<title>", element.into_text()), 1)
     }
 
-    /// What the beginning of a page says.
+    /// Extracts the metadata from the start of a page.
     pub fn read(page: &str) -> Option<PageMetadata> {
         let element = unescape_between(
             page,
@@ -95,13 +92,13 @@ impl PageMetadata {
     }
 }
 
-/// The title of a page that Rebound has made, of whatever build.
+/// Returns the title of a page, if any version of Rebound generated it.
 pub fn title(page: &str) -> Option<String> {
     unescape_between(page, "<meta name=\"generator\" content=\"rebound ", "\"")?;
     unescape_between(page, "<title>", "</title>")
 }
 
-/// A text in markup, as it was before it was written there.
+/// Returns the unescaped text between `begin` and the next `end`.
 fn unescape_between(page: &str, begin: &str, end: &str) -> Option<String> {
     let (_, rest) = page.split_once(begin)?;
     let (text, _) = rest.split_once(end)?;

@@ -33,7 +33,8 @@ pub fn of_run(case: &Case) -> Result<Document, Failure> {
     Ok(Document::Run(Box::new(run::draw(case, whole)?)))
 }
 
-/// The page of a report, with what has become of its findings.
+/// Renders `document` as HTML. `followed` has the status of its findings relative to earlier
+/// reports.
 pub fn page(document: &Document, followed: &[Followed]) -> String {
     let page = match document {
         Document::Run(report) => run::page(report, followed),

@@ -1,13 +1,13 @@
-//! Commands about a seed, as a page shows them.
+//! Command lines that pages offer for a seed.
 
 use rebound_sim::scenario::{shell_path, shell_word};
 
-/// `rebound replay …`, which tells its story.
+/// Returns the `rebound replay` command.
 pub fn line(path: &str, scenario: &str, seed: &str, behaviour: &str) -> String {
     about("replay", (path, scenario), seed, behaviour)
 }
 
-/// A command about a seed. A report of an earlier build does not say where its scenario was.
+/// Returns `rebound COMMAND` for a seed. `path` is empty in reports from older versions.
 pub fn about(command: &str, (path, scenario): (&str, &str), seed: &str, behaviour: &str) -> String {
     let file = if path.is_empty() {
         format!("{scenario}.json")

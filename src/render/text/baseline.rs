@@ -5,7 +5,7 @@ use rebound_sim::scenario::plain;
 
 use super::format::{count, grouped, labelled};
 
-/// How often a finding is there or was, in words.
+/// Describes the number of runs that have the finding or, if it is resolved, had it.
 pub fn frequency(finding: &Followed) -> String {
     let seen = &finding.seen;
     let share = format!("{} of {}", grouped(seen.runs), count(seen.of, "run"));
@@ -18,12 +18,12 @@ pub fn frequency(finding: &Followed) -> String {
     }
 }
 
-/// A finding and how often it is there, on one line.
+/// Returns a finding and its frequency on one line.
 pub fn line(finding: &Followed) -> String {
     plain(&format!("{}: {}", finding.same, frequency(finding)))
 }
 
-/// All findings, for a terminal.
+/// Returns the section for a terminal, which is empty without earlier reports.
 pub fn text(followed: &[Followed]) -> String {
     if followed.is_empty() {
         return String::new();

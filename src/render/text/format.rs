@@ -1,4 +1,4 @@
-//! Figures for people: grouped digits, rates, histograms, tables.
+//! Formatting of numbers, durations, paragraphs and the rows of a summary.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use super::table::Align::Left;
 use crate::output::{Output, Style};
 use crate::render::text::width;
 
-/// `1234567` as `1,234,567`.
+/// Formats `1234567` as `1,234,567`.
 pub fn grouped(n: u64) -> String {
     let digits = n.to_string();
     let mut text = String::new();
@@ -30,13 +30,13 @@ pub fn grouped(n: u64) -> String {
     text
 }
 
-/// `text` broken into indented lines that fit the terminal.
+/// Wraps `text` into indented lines that fit the terminal.
 pub fn wrap(text: &str, indent: &str) -> String {
     wrap_to(text, indent, width::text())
 }
 
-/// `text` broken into lines that fit the terminal when each is indented by `behind` columns. Without a
-/// terminal it stays one line, because programs read it by lines.
+/// Wraps `text` for lines that the caller indents by `indent` columns. Without a terminal it stays
+/// on one line, because programs read the output line by line.
 pub fn wrap_hanging(text: &str, indent: usize) -> Cow<'_, str> {
     let room = width::table().saturating_sub(indent);
     if room < MIN_TEXT_COLUMNS || text.len() <= room || display_width(text) <= room {
@@ -46,7 +46,7 @@ pub fn wrap_hanging(text: &str, indent: usize) -> Cow<'_, str> {
     }
 }
 
-/// In fewer columns, lines would be single words.
+/// Narrower text would have one word on each line.
 const MIN_TEXT_COLUMNS: usize = 24;
 
 /// Wraps `text` into indented lines of at most `width` columns. A longer word, such as a path, is
@@ -61,7 +61,7 @@ pub fn wrap_to(text: &str, indent: &str, width: usize) -> String {
     textwrap::wrap(&words.join(" "), options).join("\n") + "\n"
 }
 
-/// A rate with three digits: `12.3k`, `4.56M`.
+/// Formats a rate with three significant digits, such as `12.3k` or `4.56M`.
 pub fn rate(per_second: f64) -> String {
     let (scaled, unit) = match per_second {
         r if r >= 1e9 => (r / 1e9, "G"),
@@ -76,19 +76,19 @@ pub fn rate(per_second: f64) -> String {
     }
 }
 
-/// A time with three digits.
+/// Formats a duration with three significant digits.
 pub fn short_span(nanos: u64) -> String {
     let digits = nanos.max(1).ilog10();
     let step = 10_u64.pow(digits.saturating_sub(2));
     Duration((nanos.saturating_add(step / 2)) / step * step).to_string()
 }
 
-/// `2 clients`, `1 client`.
+/// Formats a number with a regular noun, such as `1 client` or `2 clients`.
 pub fn count(n: u64, one: &str) -> String {
     format!("{} {one}{}", grouped(n), if n == 1 { "" } else { "s" })
 }
 
-/// A verdict in its colour.
+/// Returns the verdict's name in its colour.
 pub fn verdict(out: &Output, verdict: Verdict) -> String {
     let style = match verdict {
         Verdict::Clean => Style::Good,
@@ -98,15 +98,15 @@ pub fn verdict(out: &Output, verdict: Verdict) -> String {
     out.paint(style, verdict.name())
 }
 
-/// Columns in front of a summary's values.
+/// The column at which the values of a summary start.
 const VALUE_COLUMN: usize = 15;
 
-/// One aligned line of a summary.
+/// Returns one line of a summary.
 pub fn row(label: &str, value: &str) -> String {
     format!("  {}{value}\n", Left.pad(label, VALUE_COLUMN - 2))
 }
 
-/// An aligned entry of a summary whose value may be longer than a line.
+/// Like [`row`], but wraps a long value.
 pub fn wrapped_row(label: &str, value: &str) -> String {
     labelled(&format!("  {label}"), VALUE_COLUMN, value)
 }
@@ -211,19 +211,21 @@ impl<'a> Figures<'a> {
     }
 }
 
-/// Whose rules no real server has confirmed; nothing if all were compared.
+/// Returns the row that names rules not validated against a real server. It is empty if there are
+/// none.
 pub fn unvalidated_row(not_compared: Option<&str>) -> String {
     not_compared.map_or(String::new(), |what| {
         wrapped_row("from source", &unconfirmed(what))
     })
 }
 
-/// The same as words.
+/// Returns the text of [`unvalidated_row`].
 pub fn unconfirmed(what: &str) -> String {
     format!("{what}: read in the source, not compared with a real server")
 }
 
-/// Commands by redirects on one line: bars on a logarithmic scale, then the figures.
+/// Returns a one-line histogram of redirects per command: bars on a logarithmic scale, then the
+/// counts.
 pub fn histogram(hops: &Hops) -> String {
     const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let most = hops.histogram.iter().max().copied().unwrap_or(0);
@@ -250,10 +252,10 @@ pub fn histogram(hops: &Hops) -> String {
         .filter(|index| hops.histogram[*index] > 0)
         .map(figure)
         .collect();
-    // The bars show what has no room among the figures.
+    // Counts that do not fit are dropped from the middle; the bars still show them.
     let whole = width::text().saturating_sub(VALUE_COLUMN);
     let room = match whole.saturating_sub(used + 2) {
-        // The bars go first.
+        // On a narrow terminal, drop the bars instead.
         room if room < MIN_TEXT_COLUMNS => whole,
         room => room,
     };
@@ -271,7 +273,7 @@ pub fn histogram(hops: &Hops) -> String {
     }
 }
 
-/// `1 of 35 bounced (2.9%)`
+/// Formats a share such as `1 of 35 bounced (2.9%)`.
 pub fn bounced_clients(clients: &Clients) -> String {
     format!(
         "{} of {} bounced ({})",
@@ -281,7 +283,7 @@ pub fn bounced_clients(clients: &Clients) -> String {
     )
 }
 
-/// What became of commands.
+/// Formats the number of commands with each outcome.
 pub fn commands(commands: &Commands) -> String {
     format!(
         "{} issued, {} served, {} failed, {} unfinished",
@@ -292,7 +294,7 @@ pub fn commands(commands: &Commands) -> String {
     )
 }
 
-/// Writes that did not go as they should.
+/// Formats the numbers of lost and duplicated writes.
 pub fn writes(writes: &Writes) -> String {
     format!(
         "{} lost, {} executed twice",
@@ -301,7 +303,7 @@ pub fn writes(writes: &Writes) -> String {
     )
 }
 
-/// How replicas synchronized: `b: 2 partial, 1 full (other-history)`.
+/// Formats each replica's resyncs, such as `b: 2 partial, 1 full (other-history)`.
 pub fn resyncs(resyncs: &BTreeMap<String, Resyncs>) -> String {
     let each = resyncs.iter().map(|(node, resyncs)| {
         let mut parts = Vec::new();
@@ -321,7 +323,7 @@ pub fn resyncs(resyncs: &BTreeMap<String, Resyncs>) -> String {
     }
 }
 
-/// Redirects, in figures.
+/// Formats the totals and maxima of hops and bounces.
 pub fn redirects(hops: &Hops, bounces: &Bounces) -> String {
     format!(
         "{}, the longest chain {}; {}, at most {} for one command",
@@ -332,7 +334,7 @@ pub fn redirects(hops: &Hops, bounces: &Bounces) -> String {
     )
 }
 
-/// `12.3%`; a share above zero is never printed as zero, nor one below 100 % as 100 %.
+/// Formats a percentage. It never rounds to `0%` or `100%`.
 pub fn share(part: u64, whole: u64) -> String {
     if part == 0 || whole == 0 {
         return "0%".to_owned();
@@ -350,7 +352,7 @@ pub fn share(part: u64, whole: u64) -> String {
     }
 }
 
-/// `READONLY 3, UNBLOCKED 1`, most frequent first.
+/// Formats counts such as `READONLY 3, UNBLOCKED 1`, most frequent first.
 pub fn counts(counts: &BTreeMap<String, u64>) -> String {
     if counts.is_empty() {
         return "none".to_owned();
@@ -364,13 +366,13 @@ pub fn counts(counts: &BTreeMap<String, u64>) -> String {
     each.join(", ")
 }
 
-/// The client and the command that a finding is about, as far as it is about one.
+/// Returns the finding's client and command, where it has them.
 pub fn about(finding: &Finding) -> impl Iterator<Item = &str> {
     let parts = [finding.client.as_deref(), finding.command.as_deref()];
     parts.into_iter().flatten()
 }
 
-/// The same in brackets, to be read after the check: ` (app/3, GET #7)`.
+/// Returns a suffix for the check's name, such as ` (app/3, GET #7)`.
 pub fn about_whom(finding: &Finding) -> String {
     let parts: Vec<&str> = about(finding).collect();
     if parts.is_empty() {
@@ -380,7 +382,7 @@ pub fn about_whom(finding: &Finding) -> String {
     }
 }
 
-/// The checks that found something, to be read after the verdict: ` by bounce, connection-storm`.
+/// Returns a suffix for the verdict, such as ` by bounce, connection-storm`.
 pub fn found_by(report: &RunReport) -> String {
     let found: Vec<&str> = report.found().collect();
     if found.is_empty() {
@@ -390,15 +392,15 @@ pub fn found_by(report: &RunReport) -> String {
     }
 }
 
-/// `1.204113s`
+/// Formats a virtual time, such as `1.204113s`.
 pub fn instant(at_ns: u64) -> String {
     rebound_engine::Time(at_ns).to_string()
 }
 
-/// Hops of a long chain that are shown at its beginning, and at its end.
+/// The number of hops shown at the start and at the end of a long chain.
 const SHOWN_HOPS: (usize, usize) = (6, 3);
 
-/// A chain of redirects as a small table; the middle of a long one is left out.
+/// Returns a table of a redirect chain, omitting the middle of a long one.
 pub fn chain(out: &Output, hops: &[ChainHop]) -> String {
     let widest = |of: fn(&ChainHop) -> &str| {
         hops.iter()
@@ -478,7 +480,7 @@ pub fn model_notice(model: &str) -> Option<String> {
     })
 }
 
-/// How many items ended how.
+/// Formats the number of checked items with each outcome.
 pub fn check_totals(totals: &CheckTotals) -> String {
     let not_judged = match totals.not_judged {
         0 => String::new(),

@@ -1,5 +1,4 @@
-//! How each group of clients was served: latencies and outages, one line for reads and one for
-//! writes.
+//! Latencies and outages of each client group.
 
 use rebound_sim::results::{GroupReport, ServiceReport};
 
@@ -8,7 +7,7 @@ use crate::render::text::table::Align::{Left, Right};
 use crate::render::text::table::TextTable;
 use crate::render::text::width;
 
-/// The table, for the summary of a run or a sweep. Groups without a command are left out.
+/// Returns a table with rows for each group's reads and writes, omitting those without commands.
 pub fn table(groups: &[GroupReport]) -> String {
     let mut table = TextTable::new(2, [Left, Right, Right, Right, Right, Right, Right, Left]);
     table.push(["", "commands", "p50", "p99", "p99.9", "max", "outage"]);
@@ -92,7 +91,7 @@ fn row(group: &GroupReport, kind: &str, service: &ServiceReport) -> [String; 8] 
     ]
 }
 
-/// Whose errors they were, where that is not clear from their sum.
+/// Breaks the errors down by group, if there are several groups.
 fn errors(groups: &[GroupReport]) -> String {
     if groups.len() < 2 {
         return String::new();

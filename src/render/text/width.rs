@@ -1,13 +1,13 @@
-//! How wide what is printed is: one source for every command.
+//! The available width of standard output, in columns.
 
 use std::sync::OnceLock;
 
-/// Columns of text where no terminal says how many there are.
+/// The width of prose without a terminal.
 const PIPED_COLUMNS: usize = 100;
-/// Longer lines of prose are hard to read, and in shorter ones tables have no room.
+/// Longer lines are hard to read, and shorter ones leave no room for tables.
 const PROSE_COLUMNS: std::ops::RangeInclusive<usize> = 40..=120;
 
-/// How many columns the terminal has that standard output is, if it is one.
+/// Returns the terminal's width, if standard output is a terminal.
 pub fn terminal() -> Option<usize> {
     static COLUMNS: OnceLock<Option<usize>> = OnceLock::new();
     *COLUMNS.get_or_init(|| {
@@ -16,14 +16,15 @@ pub fn terminal() -> Option<usize> {
     })
 }
 
-/// How many columns text has.
+/// Returns the width for prose.
 pub fn text() -> usize {
     terminal().map_or(PIPED_COLUMNS, |columns| {
         columns.clamp(*PROSE_COLUMNS.start(), *PROSE_COLUMNS.end())
     })
 }
 
-/// How many columns a table has: what nobody looks at, but a program or a pager, is not broken.
+/// Returns the width for tables. It is unlimited without a terminal, so that programs and pagers
+/// get whole rows.
 pub fn table() -> usize {
     terminal().map_or(usize::MAX, |columns| columns.max(*PROSE_COLUMNS.start()))
 }

@@ -1,5 +1,5 @@
-//! What a comparison comes to: which check flags runs under which behaviour, and in a sentence or two for
-//! each behaviour what still goes wrong under it, and what it costs.
+//! The conclusions of a comparison: the checks that flag each behaviour, its remaining problems and
+//! its costs.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,10 +11,10 @@ use super::rows::{Row, change, spread, sum};
 use crate::render::text::format::{count, counts, grouped};
 use crate::render::text::summary::step_count;
 
-/// Of a figure's mean, so much makes no difference to anybody.
+/// A difference below this fraction of the baseline's mean is negligible.
 pub const NEGLIGIBLE: f64 = 0.01;
 
-/// What somebody pays for a remedy. All else is either what remedies are for, or follows from it.
+/// The metrics that count as a remedy's cost. The others measure the problems that remedies fix.
 const COSTS: [Metric; 7] = [
     Metric::ReadOutage,
     Metric::WriteOutage,
@@ -25,19 +25,19 @@ const COSTS: [Metric; 7] = [
     Metric::Rush,
 ];
 
-/// The checks that found something under any behaviour, those with the most runs first.
+/// Returns the checks with a finding under any behaviour, most frequent first.
 pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
     let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
     for (check, found) in scenario.behaviours.iter().flat_map(|one| &one.findings) {
         *runs.entry(check).or_default() += found.runs;
     }
     let mut checks: Vec<(&str, u64)> = runs.into_iter().collect();
-    // Stable: of equally many, the first by name comes first.
+    // The sort is stable, so ties stay in alphabetical order.
     checks.sort_by_key(|(_, runs)| Reverse(*runs));
     checks.into_iter().map(|(check, _)| check).collect()
 }
 
-/// In how many runs each check found something under each behaviour.
+/// Returns a row for each check, with the number of runs that it flagged under each behaviour.
 pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<Row> {
     let row = |check: &str| {
         let found = scenario.behaviours.iter();
@@ -84,7 +84,7 @@ pub fn conclusion(scenario: &ScenarioComparison) -> String {
     sentences.join(" ")
 }
 
-/// The sentences on each behaviour, in the order of the comparison.
+/// Returns each behaviour's name with a summary of its problems and costs.
 pub fn sentences(scenario: &ScenarioComparison) -> Vec<(&str, String)> {
     let Some((first, others)) = scenario.behaviours.split_first() else {
         return Vec::new();
@@ -104,7 +104,6 @@ pub fn sentences(scenario: &ScenarioComparison) -> Vec<(&str, String)> {
     [of_first].into_iter().chain(others).collect()
 }
 
-/// What goes wrong.
 fn describe_problems(column: &BehaviourColumn) -> String {
     let runs = column.verdicts.total();
     let most = |metric| spread(column, metric).max;
@@ -160,7 +159,7 @@ fn describe_problems(column: &BehaviourColumn) -> String {
     }
 }
 
-/// What is surely more than under the first behaviour, by more than nobody notices.
+/// Lists the costs that exceed the baseline's significantly and by more than [`NEGLIGIBLE`].
 fn describe_cost(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
     let against = &first.behaviour;
     let Some(differences) = &column.against_first else {

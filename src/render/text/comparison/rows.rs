@@ -1,4 +1,4 @@
-//! The figures of a comparison as words in rows and columns, whatever they are printed as.
+//! The rows of a comparison's tables, independent of the output format.
 
 use rebound_batch::compare::{
     BehaviourColumn, Difference, Metric, ScenarioComparison, Spread, Unit,
@@ -8,23 +8,21 @@ use rebound_sim::results::{GroupReport, ServiceReport};
 
 use crate::render::text::format::{grouped, share, short_span};
 
-/// A row: what it is, and a cell for each behaviour.
+/// A labelled row with a cell for each behaviour.
 pub struct Row {
     pub label: String,
     pub cells: Vec<String>,
-    /// The cells' values, for comparison; none where a cell is more
-    /// than a value.
+    /// The numeric value of each cell. Empty if the cells are not single values.
     pub values: Vec<f64>,
 }
 
-/// How a figure's spread is shown.
+/// The statistics shown for a metric.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Statistics {
-    /// As a share of the runs.
+    /// The share of the runs.
     Share,
     /// Mean, median, 99th percentile and maximum.
     Spread,
-    /// Mean and maximum.
     MeanAndMax,
     /// The sum over all runs.
     Sum,
@@ -58,7 +56,7 @@ fn statistics_of(metric: Metric) -> Statistics {
     }
 }
 
-/// The figures of a scenario.
+/// Returns the rows of a scenario's main table.
 pub fn figures(scenario: &ScenarioComparison) -> Vec<Row> {
     let columns = &scenario.behaviours;
     let mut rows = Vec::new();
@@ -105,18 +103,18 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<Row> {
     rows
 }
 
-/// How a figure is spread over the runs under a behaviour.
+/// Returns the distribution of `metric` over the runs of one behaviour.
 pub fn spread(column: &BehaviourColumn, metric: Metric) -> Spread {
     let spread = column.figures.get(metric.name());
     spread.copied().unwrap_or_default()
 }
 
-/// A figure's sum over all runs.
+/// Returns the sum of `metric` over all runs.
 pub fn sum(column: &BehaviourColumn, metric: Metric) -> u64 {
     (spread(column, metric).mean * column.verdicts.total() as f64).round() as u64
 }
 
-/// What each client of each run met.
+/// Returns percentiles of the outages over all clients of all runs.
 fn client_outages(columns: &[BehaviourColumn]) -> Vec<Row> {
     let mut rows = Vec::new();
     type Of = fn(&BehaviourColumn) -> Spread;
@@ -140,7 +138,8 @@ fn client_outages(columns: &[BehaviourColumn]) -> Vec<Row> {
     rows
 }
 
-/// Latencies of each group, over all commands of all runs; of several groups their outages, too.
+/// Returns each client group's latencies over all runs and, if there are several groups, its
+/// longest outage.
 fn service(columns: &[BehaviourColumn]) -> Vec<Row> {
     type Pick = fn(&ServiceReport) -> u64;
     let latencies: [(&str, Pick); 4] = [
@@ -187,7 +186,7 @@ fn service(columns: &[BehaviourColumn]) -> Vec<Row> {
     rows
 }
 
-/// Errors by code.
+/// Returns a row for each error code.
 fn errors(columns: &[BehaviourColumn]) -> Vec<Row> {
     let mut codes: Vec<&String> = columns.iter().flat_map(|c| c.errors.keys()).collect();
     codes.sort_unstable();
@@ -209,7 +208,7 @@ fn errors(columns: &[BehaviourColumn]) -> Vec<Row> {
         .collect()
 }
 
-/// How far each behaviour but the first is from the first, in what differs for any of them.
+/// Returns each behaviour's difference from the baseline, for the metrics in which any differs.
 pub fn differences(scenario: &ScenarioComparison) -> Vec<Row> {
     let others = scenario.behaviours.get(1..).unwrap_or_default();
     let of = |column: &BehaviourColumn, metric: Metric| {
@@ -235,7 +234,7 @@ pub fn differences(scenario: &ScenarioComparison) -> Vec<Row> {
         .collect()
 }
 
-/// A difference in a figure with its sign.
+/// Formats a signed difference in the unit of `metric`.
 pub fn change(metric: Metric, value: f64) -> String {
     match metric.unit() {
         Unit::Runs => format!("{:+.1}%", value * 100.0),
@@ -247,7 +246,7 @@ pub fn change(metric: Metric, value: f64) -> String {
     }
 }
 
-/// A mean difference and its interval.
+/// Formats a mean difference with its confidence interval.
 pub fn difference(metric: Metric, Difference { mean, low, high }: Difference) -> String {
     let text = |value| change(metric, value);
     let exact = low == high;
@@ -270,7 +269,7 @@ fn mean(unit: Unit, mean: f64) -> String {
     }
 }
 
-/// A figure with as many digits as tell something.
+/// Formats a value with two decimals below 10, one below 100, and none above.
 fn significant(value: f64) -> String {
     if value >= 100.0 || value == 0.0 {
         grouped(value.round() as u64)

@@ -13,7 +13,7 @@ use crate::render::text::format::{count, counts, grouped, share, short_span};
 /// The most steps that an answer explains. It counts the others.
 const EXPLAINED_STEPS: usize = 2;
 
-/// The answer of a run or a sweep.
+/// The opening paragraphs of a report.
 pub struct Answer {
     /// Paragraphs on requested events that did not happen, the most serious first.
     pub caveats: Vec<String>,

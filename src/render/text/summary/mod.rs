@@ -1,4 +1,4 @@
-//! The opening of every report: what happened to the application, and what limits that answer.
+//! The opening of every report: the impact on the application, with caveats and warnings.
 
 mod answer;
 mod layout;
