@@ -49,7 +49,7 @@ impl BaselineArguments {
     pub fn load(&self, scenario: &str) -> Result<Vec<Sightings>, Failure> {
         if self.exit_zero_on_findings == Some(ExitZeroOn::Known) && self.since.is_empty() {
             return Err(Failure::usage(
-                "--exit-zero-on-findings=known: expected --since FILE, which says what is known",
+                "--exit-zero-on-findings=known: expected --since FILE with the known findings",
             ));
         }
         let earlier = self.since.iter().map(|path| read_findings(path));
@@ -82,7 +82,7 @@ fn read_findings(path: &Path) -> Result<Sightings, Failure> {
     match read_input(path)? {
         ReportInput::Document(document) => findings_of(&document, path),
         ReportInput::Scenario | ReportInput::Folder => Err(Failure::usage(format!(
-            "{} is no report: expected what `rebound sweep --format json` printed",
+            "{} is not a report: expected the output of `rebound sweep --format json`",
             path.display()
         ))),
     }
@@ -95,7 +95,7 @@ pub fn findings_of(document: &Document, path: &Path) -> Result<Sightings, Failur
         Document::Sweep(report) => Ok((&**report).into()),
         Document::Beside(_) | Document::Compare(_) | Document::Check(_) => {
             Err(Failure::usage(format!(
-                "{} is a report of `rebound {}`: findings are followed through runs and sweeps",
+                "{} is a report of `rebound {}`: only runs and sweeps have findings to compare",
                 path.display(),
                 document.kind().name()
             )))

@@ -18,14 +18,17 @@ use crate::render::report::{Document, Kind};
 const OTHER_SCHEMAS: [(&str, &str); 10] = [
     (
         "rebound.serve",
-        "the output of serve, whose page --html writes",
+        "the output of serve (`serve --html` writes its page)",
     ),
     ("rebound.choices", "a schedule (run --record)"),
     ("rebound.regressions", "a file of regression seeds"),
-    ("rebound.sweep-state", "the state of a sweep (--resume)"),
+    (
+        "rebound.sweep-state",
+        "the checkpoint of a sweep (--resume)",
+    ),
     (
         "rebound.compare-state",
-        "the state of a comparison (--resume)",
+        "the checkpoint of a comparison (--resume)",
     ),
     ("rebound.conform", "the output of conform"),
     ("rebound.conform-list", "the output of conform --list"),
@@ -87,14 +90,14 @@ fn read_and_recognise(path: &Path, piped: bool, name: &str) -> Result<ReportInpu
         .map_err(|error| Failure::usage(format!("cannot read {name}: {error}")))?;
     if bytes.len() as u64 > MAX_BYTES {
         return Err(Failure::usage(format!(
-            "{name} has more than {} MiB: {EXPECTED}",
+            "{name} is larger than {} MiB: {EXPECTED}",
             MAX_BYTES >> 20
         )));
     }
     match recognise(&bytes) {
         Ok(ReportInput::Scenario) if piped => Err(Failure::usage(
-            "standard input has a scenario: name its file instead, since a page says which command \
-             runs it again",
+            "standard input is a scenario: pass its file instead, because the page needs a path \
+             for its replay commands",
         )),
         Ok(found) => Ok(found),
         Err(message) => Err(Failure::usage(format!("{name} {message}"))),
@@ -251,27 +254,25 @@ fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error) -> String {
         return format!("has trailing data at line {line}, column {column}: {EXPECTED}");
     }
     if bytes.first().is_some_and(|byte| *byte == b'<') {
-        return format!("is not JSON but markup, perhaps a page already: {EXPECTED}");
+        return format!("is markup instead of JSON, perhaps an HTML report: {EXPECTED}");
     }
     if error.is_eof() {
-        return format!(
-            "ends in the middle, at line {line}, column {column}: it was cut off; write it again"
-        );
+        return format!("is truncated at line {line}, column {column}: write it again");
     }
     format!("is not JSON: {error}: {EXPECTED}")
 }
 
 fn describe_replay_output() -> String {
     format!(
-        "is the output of replay: {EXPECTED}; `rebound report SCENARIO --seed N` makes a page of \
-         such a run"
+        "is the output of replay: {EXPECTED}; `rebound report SCENARIO --seed N` writes the page for \
+         that run"
     )
 }
 
 fn describe_type(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
-        Value::Bool(_) => "a truth value",
+        Value::Bool(_) => "a boolean",
         Value::Number(_) => "a number",
         Value::String(_) => "a string",
         Value::Array(_) => "a list",
@@ -296,10 +297,7 @@ mod tests {
             (" \n", "is empty"),
             ("[1]", "has a list"),
             ("{\"schema\": 7}", "has a number as \"schema\""),
-            (
-                "{\"schema\": \"rebound.sweep/2\"",
-                "ends in the middle, at line 1",
-            ),
+            ("{\"schema\": \"rebound.sweep/2\"", "is truncated at line 1"),
             ("{\"schema\": \"rebound.sweep/2\"}", "from a newer Rebound"),
             ("{\"schema\": \"rebound.run/0\"}", "older than this Rebound"),
             (
@@ -325,7 +323,7 @@ mod tests {
             ),
             ("{\"at_ns\":1,\"words\":\"x\"}\n", "is the output of replay"),
             ("{} {}", "has trailing data at line 1, column 4"),
-            ("<!doctype html>", "perhaps a page already"),
+            ("<!doctype html>", "perhaps an HTML report"),
             ("{\"schema\": \"rebound.choices/1\"}", "is a schedule"),
             ("{\"a\": 1}", "has no field \"schema\""),
             ("nonsense", "is not JSON: expected"),

@@ -33,7 +33,7 @@ pub fn parse_seed_range(text: &str) -> Result<SeedRange, String> {
     match count.parse::<u64>() {
         Ok(count @ 1..RANDOM_START_LIMIT) => {
             let mut random = StdRng::try_from_rng(&mut SysRng)
-                .map_err(|error| format!("the system has no random numbers: {error}"))?;
+                .map_err(|error| format!("cannot get random numbers from the system: {error}"))?;
             let start = random.random_range(0..RANDOM_START_LIMIT);
             Ok(SeedRange {
                 seeds: Seeds(start..start + count),
@@ -72,8 +72,8 @@ impl SeedArguments {
         if self.seeds.is_random {
             let checkpoint = self.resume.as_ref().filter(|path| path.exists());
             let why = match (&self.shard, checkpoint) {
-                (Some(_), _) => "every shard would draw other seeds".to_owned(),
-                (None, Some(path)) => format!("{} has seeds already", path.display()),
+                (Some(_), _) => "each shard would pick different seeds".to_owned(),
+                (None, Some(path)) => format!("{} already has a seed range", path.display()),
                 (None, None) => String::new(),
             };
             if !why.is_empty() {
@@ -109,7 +109,7 @@ fn parse_shard(text: &str) -> Result<Shard, String> {
         [] => {
             let [slurm, kubernetes, aws] = JOB_INDEX_VARIABLES;
             return Err(format!(
-                "this is no job of an array: none of {slurm}, {kubernetes} and {aws} is set"
+                "this is not part of a job array: none of {slurm}, {kubernetes} and {aws} is set"
             ));
         }
         [(one, _), (other, _), ..] => return Err(format!("both {one} and {other} are set")),

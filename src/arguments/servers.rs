@@ -132,7 +132,7 @@ impl ServerArguments {
         {
             if !build.hash.starts_with(&expected.to_ascii_lowercase()) {
                 print_message(&format!(
-                    "warning: the server is {}, but this run was made with the build {expected}; \
+                    "warning: the server is {}, but this run was recorded with build {expected}; \
                      a seed gives the same run only with the same binary",
                     build.label()
                 ));

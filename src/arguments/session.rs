@@ -55,8 +55,8 @@ pub fn read(path: &Path) -> Result<Case, Failure> {
     }
     let (case, _) = to_case(session, &shown).ok_or_else(|| {
         invalid(
-            "the servers do not answer as they did when it was recorded: it has been edited; \
-             record it again",
+            "the servers' replies differ from the recorded ones, so the file was edited: record it \
+             again",
         )
     })?;
     Ok(case)
@@ -65,8 +65,8 @@ pub fn read(path: &Path) -> Result<Case, Failure> {
 /// Returns the error for using `feature` on the session at `path`.
 pub fn needs_scenario(path: &str, feature: &str) -> Failure {
     Failure::usage(format!(
-        "{path} is a session of real clients, which can only be shown as it happened, by run, replay, \
-         report or tui: {feature} needs a scenario"
+        "{path} is a recorded session, which only run, replay, report and tui can show, \
+         unchanged: {feature} needs a scenario"
     ))
 }
 

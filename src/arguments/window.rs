@@ -25,7 +25,7 @@ impl WindowArguments {
         let until = time(self.until, Time::NEVER);
         if until <= from {
             return Err(Failure::usage(format!(
-                "there is nothing from {} until {}: --until must be later than --from",
+                "the range from {} until {} is empty: --until must be later than --from",
                 Duration(from.nanos()),
                 Duration(until.nanos())
             )));

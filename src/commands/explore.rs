@@ -201,7 +201,7 @@ fn bounds(bounds: &Bounds) -> String {
     ];
     for (most, what) in [
         (bounds.losses, "broken connection"),
-        (bounds.crashes, "death"),
+        (bounds.crashes, "crashed server"),
         (bounds.waits, "late timer"),
     ] {
         if most > 0 {

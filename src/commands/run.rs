@@ -323,8 +323,7 @@ fn unused_choices_row(choices: &[String]) -> String {
         more => format!(" and {} more", grouped(more as u64)),
     };
     let named = choices[..choices.len().min(MAX_NAMED)].join(", ");
-    let what =
-        format!("nothing asked for {named}{more}: they come from another scenario or version");
+    let what = format!("never used: {named}{more}; they come from another scenario or version");
     wrapped_row("choices", &what)
 }
 

@@ -271,7 +271,7 @@ test("a check", async (t) => {
   await t.test("says of what failed first what was found", async () => {
     const { page, close } = await open(browser, path);
     const facts = page.locator("ol.items li").first().locator("dl");
-    assert.deepEqual(await facts.locator("dt").allTextContents(), ["found", "expected", "kept for", "its story"]);
+    assert.deepEqual(await facts.locator("dt").allTextContents(), ["found", "expected", "note", "replay"]);
     assert.equal(await facts.locator("dd").nth(2).textContent(), "issue 821: thousands of redirects in a row");
     await close();
   });

@@ -124,7 +124,7 @@ fn a_schedule_of_another_version_says_what_does_not_fit() {
     let ended = lab.run(&["run", SLOW, "--schedule", "slow.json"]);
     assert_eq!(ended.code, 1);
     assert!(
-        ended.stdout.contains("nothing asked for gone/0 think 1"),
+        ended.stdout.contains("never used: gone/0 think 1"),
         "{}",
         ended.stdout
     );

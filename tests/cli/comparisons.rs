@@ -118,7 +118,7 @@ fn tables_are_laid_out_for_people_documents_and_spreadsheets() {
         "-100.0%",
         "paired\npercentile bootstrap",
         "runs flagged by",
-        "  merged: no finding in 2 runs. Its price against 8.0.0-rc1: ",
+        "  merged: no finding in 2 runs. Its cost relative to 8.0.0-rc1: ",
     ] {
         assert!(terminal.contains(part), "{part}: {terminal}");
     }

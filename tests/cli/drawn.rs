@@ -144,7 +144,7 @@ fn what_does_not_go_together_is_refused() {
         (&["run.json", "--scenario", "nothing.json"], "nothing.json"),
         (
             &["run.json", "--from", "2s", "--until", "1s"],
-            "there is nothing from 2s until 1s",
+            "the range from 2s until 1s is empty",
         ),
         (&["run.json", "--from", "soon"], "invalid value 'soon'"),
         (

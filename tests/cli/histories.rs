@@ -80,12 +80,12 @@ fn what_has_no_place_is_explained() {
         ended.stdout,
         "stale-read.log: not linearizable
   model        cas-register (guessed)
-  operations   4: 4 took effect, 0 had none, 0 of unknown outcome
+  operations   4: 4 took effect, 0 had no effect, 0 of unknown outcome
   read by process 0 (lines 7 to 8) returned 1, and no order explains that. The history before it (2
   operations) is linearizable. Possible values: 2 or 3.
 cas-register.edn: linearizable
   model        cas-register (guessed)
-  operations   6: 4 took effect, 1 had none, 1 of unknown outcome
+  operations   6: 4 took effect, 1 had no effect, 1 of unknown outcome
 1 linearizable, 1 not linearizable, 0 undecided
 "
     );

@@ -72,7 +72,7 @@ fn what_is_no_folder_of_pages_is_said() {
     };
     refused(
         &["own"],
-        "own/index.html is there already, and is not a report index",
+        "own/index.html already exists and is not a report index",
     );
     assert_eq!(lab.read("own/index.html"), "<title>Mine</title>");
     let ended = lab.run(&["report", "own", "--out", "own/list.html"]);
@@ -86,10 +86,10 @@ fn what_is_no_folder_of_pages_is_said() {
     lab.write("json/sweep.json", "{\"schema\": \"rebound.sweep/1\"}");
     refused(
         &["json"],
-        "json has reports and no pages: `rebound report json/sweep.json`",
+        "json has JSON results but no HTML pages to index: `rebound report json/sweep.json`",
     );
     lab.write("scenarios/page.html", &lab.read("own/page.html"));
-    refused(&["scenarios"], "scenarios has pages and scenarios (");
+    refused(&["scenarios"], "scenarios has both pages and scenarios (");
 }
 
 /// A program in place of a browser writes down what it is given.

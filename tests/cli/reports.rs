@@ -175,7 +175,7 @@ fn standard_input_is_read() {
     assert!(
         ended
             .stderr
-            .contains("standard input has a scenario: name its file")
+            .contains("standard input is a scenario: pass its file")
     );
 }
 
@@ -273,10 +273,7 @@ fn bad_input_is_named() {
         (&["none.json"][..], "none.json: there is no such file"),
         (&["empty.json"], "empty.json is empty"),
         (&["text.json"], "text.json is not JSON"),
-        (
-            &["cut.json"],
-            "cut.json ends in the middle, at line 1, column",
-        ),
+        (&["cut.json"], "cut.json is truncated at line 1, column"),
         (
             &["newer.json"],
             "\"rebound.sweep/2\", which is from a newer Rebound",
@@ -311,7 +308,7 @@ fn bad_input_is_named() {
         ),
         (
             &[SLOW, CLEAN],
-            "several scenarios make a comparison: expected --seeds",
+            "several scenarios need a seed range to be compared: expected --seeds",
         ),
         (
             &[SLOW, "--seed", "1", "--seeds", "0..2"],

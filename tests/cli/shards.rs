@@ -157,7 +157,7 @@ fn job_arrays_say_which_shard_it_is() {
         let part = format!("{name} is \"3\": expected 0 to 2 for 3 shards");
         assert!(beyond.contains(&part), "{beyond}");
     }
-    assert!(sweep(&[], "auto/3").contains("this is no job of an array"));
+    assert!(sweep(&[], "auto/3").contains("this is not part of a job array"));
     let both = [("SLURM_ARRAY_TASK_ID", "1"), ("JOB_COMPLETION_INDEX", "1")];
     assert!(sweep(&both, "auto/3").contains("both SLURM_ARRAY_TASK_ID and JOB_COMPLETION_INDEX"));
     assert!(sweep(&[], "10/10").contains("10 shards of 9 seeds"));
@@ -186,7 +186,10 @@ fn fresh_seeds_are_named_and_can_be_run_again() {
     refused(&["random:0"], "expected random:N");
     refused(&["random:x"], "expected random:N");
     let shard = ["random:9", "--shard", "1/3", "--resume", "part"];
-    refused(&shard, "every shard would draw other seeds");
+    refused(&shard, "each shard would pick different seeds");
     lab.write("part", "{}");
-    refused(&["random:9", "--resume", "part"], "part has seeds already");
+    refused(
+        &["random:9", "--resume", "part"],
+        "part already has a seed range",
+    );
 }

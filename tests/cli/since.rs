@@ -50,7 +50,7 @@ fn a_sweep_says_what_is_new_and_fails_only_then_if_that_is_wanted() {
     assert_eq!(sweep("8.0.0-rc1", &["--exit-zero-on-findings"]).code, 0);
     for (more, part) in [
         (&[known][..], "expected --since FILE"),
-        (&["--since", SLOW], "is no report"),
+        (&["--since", SLOW], "is not a report"),
         (&["--since", "nowhere"], "cannot read nowhere"),
     ] {
         let ended = sweep("8.0.1", more);

@@ -95,7 +95,7 @@ fn check_and_print(
         let nothing = Failure {
             exit: Exit::NothingRan,
             message: format!(
-                "nothing to check: no scenario in {} expects anything",
+                "nothing to check: no scenario in {} has an expectation",
                 arguments.scenarios.display()
             ),
         };

@@ -43,7 +43,7 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
     if report.totals.not_judged > 0 && !out.quiet() {
         let seeds = CheckOptions::SEEDS_PER_SCENARIO;
         text.push_str(&format!(
-            "Shares and min_max_chain are judged from --seeds-per-scenario {seeds} on.\n"
+            "Shares and min_max_chain are judged only with --seeds-per-scenario {seeds} or more.\n"
         ));
     }
     text.push_str(&check_totals(&report.totals));

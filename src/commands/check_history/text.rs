@@ -41,15 +41,13 @@ fn heading(out: &Output, history: &HistoryReport) -> String {
 fn details(history: &HistoryReport) -> String {
     let guessed = if history.guessed { " (guessed)" } else { "" };
     let initial = history.initial.as_ref();
-    let initial = initial.map_or(String::new(), |value| {
-        format!(", which held {value} at first")
-    });
+    let initial = initial.map_or(String::new(), |value| format!(", initially {value}"));
     let operations = &history.operations;
     let mut text = row("model", &format!("{}{guessed}{initial}", history.model));
     text.push_str(&row(
         "operations",
         &format!(
-            "{}: {} took effect, {} had none, {} of unknown outcome",
+            "{}: {} took effect, {} had no effect, {} of unknown outcome",
             grouped(operations.total),
             grouped(operations.ok),
             grouped(operations.failed),

@@ -193,7 +193,7 @@ fn read_text(file: &Path) -> std::io::Result<String> {
 fn recorded_behaviour(lines: &[Line]) -> Result<&'static Behaviour, String> {
     let meta = lines.first().map(|line| &line.event);
     let Some(Event::Meta { label, version, .. }) = meta else {
-        return Err("has no \"meta\" line at its beginning; expected a recording".to_owned());
+        return Err("does not start with a \"meta\" line; expected a recording".to_owned());
     };
     let known = Behaviour::of_server(label).or_else(|| Behaviour::of_server(version));
     known.ok_or_else(|| {

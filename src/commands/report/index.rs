@@ -41,8 +41,8 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
     if pages.is_empty() {
         return match (scenario, report) {
             (None, Some(report)) => Err(Failure::usage(format!(
-                "{shown} has reports and no pages: `rebound report {}` makes a page of one, and pages \
-                 can be listed",
+                "{shown} has JSON results but no HTML pages to index: `rebound report {}` writes \
+                 a page",
                 shell_path(&report.display().to_string())
             ))),
             (_, _) => Ok(None),
@@ -50,15 +50,15 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
     }
     if let Some(scenario) = scenario {
         return Err(Failure::usage(format!(
-            "{shown} has pages and scenarios ({}): expected a folder of pages, which are listed, or of \
-             scenarios, which are checked",
+            "{shown} has both pages and scenarios ({}): expected either pages to index or \
+             scenarios to check",
             scenario.display()
         )));
     }
     let option = arguments.run_option().or(arguments.diagram_option());
     if let Some(option) = option {
         return Err(Failure::usage(format!(
-            "{option} applies to a scenario, but {shown} is a folder of pages, which are listed: leave it \
+            "{option} applies to a scenario, but {shown} is a folder of pages to index: leave it \
              out, or name the scenario"
         )));
     }
@@ -74,8 +74,8 @@ fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
         let path = folder.join(INDEX_FILE);
         return if path.exists() && !is_index(&path) {
             Err(Failure::usage(format!(
-                "{} is there already, and is not a report index: --out names another file in that \
-                 folder",
+                "{} already exists and is not a report index: use --out to name another file in \
+                 that folder",
                 path.display()
             )))
         } else {
@@ -87,7 +87,7 @@ fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
         Ok(out.to_owned())
     } else {
         Err(Failure::usage(format!(
-            "the list of the pages in {} links to them: expected --out in that folder, found {}",
+            "the index of {} has relative links: expected --out in that folder, found {}",
             folder.display(),
             out.display()
         )))

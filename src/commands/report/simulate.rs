@@ -32,7 +32,7 @@ pub fn run(
     let Some(SeedRange { seeds, .. }) = arguments.seeds.clone() else {
         let [scenario] = &scenarios[..] else {
             return Err(Failure::usage(
-                "several scenarios make a comparison: expected --seeds A..B",
+                "several scenarios need a seed range to be compared: expected --seeds A..B",
             ));
         };
         return match &arguments.behaviours {
@@ -109,7 +109,7 @@ pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Docum
     ];
     if let Some((option, _)) = others.into_iter().find(|(_, given)| *given) {
         return Err(Failure::usage(format!(
-            "{option} applies to a scenario, but {shown} is a folder, whose scenarios are checked: \
+            "{option} applies to a scenario, but {shown} is a folder of scenarios to check: \
              leave it out, or name the scenario"
         )));
     }
@@ -136,8 +136,8 @@ pub fn check(arguments: &Arguments, folder: &Path, out: &Output) -> Result<Docum
         return Err(Failure {
             exit: Exit::NothingRan,
             message: format!(
-                "nothing to check or to list: {shown} has no pages, and no scenario that expects \
-                 anything"
+                "nothing to check or to index: {shown} has no pages, and no scenario with an \
+                 expectation"
             ),
         });
     }

@@ -206,7 +206,7 @@ fn report_session(
     let file = record.map_or(NO_FILE.into(), |path| path.to_string_lossy());
     let (case, wire) = session::to_case(served.session, &file).ok_or_else(|| {
         Failure::nondeterminism(
-            "the servers gave other replies when the session was run again. This is a bug in Rebound.",
+            "the servers gave different replies when the session was run again. This is a bug in Rebound.",
         )
     })?;
     let run = case.run(&mut NoTrace)?;
@@ -237,7 +237,7 @@ fn report_session(
     } else {
         let replay = match record {
             Some(_) => case.replay(),
-            None => "With --record FILE, `rebound replay FILE` tells the whole story.".to_owned(),
+            None => "With --record FILE, `rebound replay FILE` prints the events.".to_owned(),
         };
         let gap = if out.quiet() { "" } else { "\n" };
         let context = crate::commands::run::RunText {

@@ -41,7 +41,7 @@ pub fn wire(report: &ServeReport) -> String {
     }
     if report.turned_away > 0 {
         let many = count(report.turned_away, "connection");
-        text += &wrapped_row("turned away", &format!("{many}, above --max-connections"));
+        text += &wrapped_row("refused", &format!("{many}, above --max-connections"));
     }
     if report.late_ns >= LATE_NS {
         let late = short_span(report.late_ns);

@@ -146,7 +146,10 @@ pub fn truncate(text: String) -> String {
         end -= 1;
     }
     let end = text[..end].rfind('\n').map_or(end, |place| place + 1);
-    format!("{}\n… cut: a summary has room for 1 MB.\n", &text[..end])
+    format!(
+        "{}\n… truncated: a summary is limited to 1 MB.\n",
+        &text[..end]
+    )
 }
 
 #[cfg(test)]
@@ -158,7 +161,7 @@ mod tests {
         let line = "ä|\n";
         let text = truncate(line.repeat(MAX_BYTES / 2));
         assert!(text.len() <= MAX_BYTES + 50);
-        assert!(text.ends_with("ä|\n\n… cut: a summary has room for 1 MB.\n"));
+        assert!(text.ends_with("ä|\n\n… truncated: a summary is limited to 1 MB.\n"));
         assert_eq!(truncate(line.to_owned()), line);
     }
 }

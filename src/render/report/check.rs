@@ -149,9 +149,9 @@ fn filter(report: &CheckReport) -> Markup {
         )
     };
     markup!(
-        "<div class=\"filter no-print\" role=\"group\" aria-label=\"Which items are shown\" hidden>\n\
+        "<div class=\"filter no-print\" role=\"group\" aria-label=\"Filter the items\" hidden>\n\
          {}{}{}{}{}<button type=\"button\" class=\"only\" hidden></button>\n\
-         <label>with the words <input type=\"search\"></label>\n<output></output>\n</div>\n",
+         <label>containing <input type=\"search\"></label>\n<output></output>\n</div>\n",
         button(
             "problems",
             "Problems",
@@ -187,11 +187,8 @@ fn render_item((number, item): Numbered<'_>) -> Markup {
     let facts = [
         ("found", found),
         ("expected", Some(markup!("{}", item.expected))),
-        (
-            "kept for",
-            item.note.as_ref().map(|note| markup!("{}", note)),
-        ),
-        ("its story", item.replay.as_deref().map(command)),
+        ("note", item.note.as_ref().map(|note| markup!("{}", note))),
+        ("replay", item.replay.as_deref().map(command)),
     ];
     let facts = facts
         .into_iter()

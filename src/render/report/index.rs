@@ -25,7 +25,7 @@ pub fn page(pages: &[IndexEntry]) -> String {
     let number = count(pages.len() as u64, "page");
     let mut table = Table::new("The pages of this folder")
         .text("Page")
-        .text("Of")
+        .text("Kind")
         .text("Result")
         .text("Seeds")
         .text("Behaviours")

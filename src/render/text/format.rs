@@ -474,7 +474,7 @@ pub fn model_notice(model: &str) -> Option<String> {
     (model != MODEL).then(|| {
         format!(
             "is from model version {}, and this Rebound has version {MODEL}: its seeds may give \
-             other runs now",
+             different runs now",
             plain(&cut(model, 20))
         )
     })

@@ -228,7 +228,7 @@ fn builds_can_be_mixed_and_compared() {
         "{compared}"
     );
     let other = workspace.run("run s.json --build 00000000", &new);
-    assert!(String::from_utf8_lossy(&other.stderr).contains("made with the build 00000000"));
+    assert!(String::from_utf8_lossy(&other.stderr).contains("recorded with build 00000000"));
 }
 
 #[test]

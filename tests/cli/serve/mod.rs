@@ -80,7 +80,7 @@ fn a_recorded_session_is_shown_again_as_it_was_and_in_no_other_way() {
         ("serve r.json", "needs a scenario"),
         ("shrink r.json", "needs a scenario"),
         ("cause r.json", "needs a scenario"),
-        ("run edited.json", "do not answer as they did"),
+        ("run edited.json", "replies differ from the recorded ones"),
         (
             "run wrong.json",
             "steps[1]: connection 9 has not been opened",

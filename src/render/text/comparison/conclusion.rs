@@ -123,8 +123,8 @@ fn describe_problems(column: &BehaviourColumn) -> String {
             "run",
             "",
         ),
-        (Metric::DuplicateWrites, "", "command", " carried out twice"),
-        (Metric::Unfinished, "", "command", " without an end"),
+        (Metric::DuplicateWrites, "", "command", " executed twice"),
+        (Metric::Unfinished, "", "command", " unfinished"),
     ] {
         let some = sum(column, metric);
         if some > 0 {
@@ -163,7 +163,7 @@ fn describe_problems(column: &BehaviourColumn) -> String {
 fn describe_cost(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
     let against = &first.behaviour;
     let Some(differences) = &column.against_first else {
-        return format!("Its price against {against} is not known");
+        return format!("Its cost relative to {against} is unknown");
     };
     let increase = |metric: &Metric| {
         let difference = differences.get(metric.name())?;
@@ -173,14 +173,14 @@ fn describe_cost(column: &BehaviourColumn, first: &BehaviourColumn) -> String {
             let more = change(*metric, difference.mean);
             match metric.unit() {
                 Unit::Runs | Unit::Nanos => format!("{} {more}", metric.words()),
-                Unit::Count => format!("{} {more} a run", metric.words()),
+                Unit::Count => format!("{} {more} per run", metric.words()),
             }
         })
     };
     let costs: Vec<String> = COSTS.iter().filter_map(increase).collect();
     if costs.is_empty() {
-        format!("Its price against {against}: none measured")
+        format!("Its cost relative to {against}: none measured")
     } else {
-        format!("Its price against {against}: {}", costs.join(", "))
+        format!("Its cost relative to {against}: {}", costs.join(", "))
     }
 }
