@@ -248,7 +248,7 @@ impl LiveJob<'_> {
                 .into_iter()
                 .filter_map(|check| {
                     Some(UnsupportedPart {
-                        index: check.name().to_owned(),
+                        place: check.name().to_owned(),
                         why: judged_live(check).err()?.to_owned(),
                     })
                 })

@@ -6,7 +6,7 @@ use rebound_view::StoryLine;
 
 use crate::output::sanitize;
 use crate::output::{Output, Style};
-use crate::render::text::format::hanging;
+use crate::render::text::format::wrap_hanging;
 
 /// Padding as wide as the time column.
 const BLANK_TIME: &str = "            ";
