@@ -49,8 +49,7 @@ pub const LONG_FILES: &[LongFile] = &[];
 /// of a line or two for each.
 pub const LONG_FUNCTIONS: &[LongFunction] = &[
     function("src/cluster/model.rs", "told", 131),
-    function("scenario/request.rs", "request", 120),
-    function("src/words/command.rs", "command", 140),
+    function("protocol/codec/mod.rs", "print", 149),
     function("scenario/resolve/timeline.rs", "action", 123),
     function("server/execute.rs", "execute", 127),
     function("server/execute.rs", "call", 189),

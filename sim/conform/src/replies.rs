@@ -3,7 +3,6 @@
 
 use serde_json::Value;
 
-use super::answer::reply_text;
 use super::members::Members;
 use super::words::Words;
 use rebound_sim::valkey::{CommandKind, FailoverState, LinkState, NodeId, Reply, Role};
@@ -58,6 +57,10 @@ pub fn answer(reply: &Reply, command: CommandKind, words: &Words, members: &Memb
 }
 
 /// A reply of the model.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "other replies compare by their summary"
+)]
 pub(crate) fn modelled(reply: &Reply, words: &Words, members: &Members) -> String {
     let redirect = |to| members.with_names(&words.addresses.text(to));
     match *reply {
@@ -81,23 +84,7 @@ pub(crate) fn modelled(reply: &Reply, words: &Words, members: &Members) -> Strin
             }
         },
         Reply::NewLine => String::new(),
-        Reply::Ok
-        | Reply::Pong
-        | Reply::Queued
-        | Reply::Nil
-        | Reply::Int(_)
-        | Reply::Subscribed
-        | Reply::Sentinel(_)
-        | Reply::Error(_)
-        | Reply::Redirect(_)
-        | Reply::Continue { .. }
-        | Reply::FullResync { .. }
-        | Reply::Module(_)
-        | Reply::DualChannelSync
-        | Reply::Topology(_)
-        | Reply::Reset
-        | Reply::ConfigEpoch { .. }
-        | Reply::Encoding(_) => reply_text(*reply, redirect),
+        _ => reply.summary(redirect),
     }
 }
 

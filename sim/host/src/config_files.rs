@@ -3,15 +3,7 @@
 use rebound_engine::Duration;
 use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::scenario::{ClusterPlan, Plan};
-use rebound_sim::valkey::{Config, NodeId};
-
-fn yes_or_no(on: bool) -> &'static str {
-    if on { "yes" } else { "no" }
-}
-
-fn seconds(span: Duration) -> u64 {
-    span.as_nanos() / 1_000_000_000
-}
+use rebound_sim::valkey::{Config, NodeId, Parameter};
 
 pub(crate) fn millis(span: Duration) -> u64 {
     span.as_nanos() / 1_000_000
@@ -19,108 +11,17 @@ pub(crate) fn millis(span: Duration) -> u64 {
 
 /// Returns the settings of `config` that every node has. Redis 6.2 rejects those added in 7.0.
 pub fn node_settings(config: &Config, since_7_0: bool) -> Vec<String> {
-    // Naming every field makes the compiler point here when one is added.
-    let &Config {
-        hz,
-        repl_ping_replica_period,
-        repl_timeout,
-        repl_diskless_sync_delay,
-        repl_backlog_size,
-        replica_serve_stale_data,
-        replica_read_only,
-        replica_priority,
-        min_replicas_to_write,
-        min_replicas_max_lag,
-        timeout,
-        maxclients,
-        shutdown_timeout,
-        // `cluster_settings` writes these.
-        cluster_node_timeout: _,
-        cluster_manual_failover_timeout: _,
-        cluster_replica_validity_factor: _,
-        cluster_replica_no_failover: _,
-        cluster_allow_replica_migration: _,
-        cluster_migration_barrier: _,
-        cluster_require_full_coverage: _,
-        cluster_allow_reads_when_down: _,
-        // The caller configures or simulates these.
-        requirepass: _,
-        primaryauth: _,
-        dual_channel_replication_enabled: _,
-        service_time: _,
-        turn_time: _,
-        snapshot_save: _,
-        snapshot_load: _,
-        boot: _,
-        dataset_load: _,
-        persistence: _,
-    } = config;
-    let mut lines = vec![
-        format!("hz {hz}"),
-        format!("repl-ping-replica-period {repl_ping_replica_period}"),
-        format!("repl-timeout {}", seconds(repl_timeout)),
-        format!(
-            "repl-diskless-sync-delay {}",
-            seconds(repl_diskless_sync_delay)
-        ),
-        format!("repl-backlog-size {repl_backlog_size}"),
-        format!(
-            "replica-serve-stale-data {}",
-            yes_or_no(replica_serve_stale_data)
-        ),
-        format!("replica-read-only {}", yes_or_no(replica_read_only)),
-        format!("replica-priority {replica_priority}"),
-        format!("min-replicas-to-write {min_replicas_to_write}"),
-        format!("min-replicas-max-lag {}", seconds(min_replicas_max_lag)),
-        format!("timeout {}", seconds(timeout)),
-        format!("maxclients {maxclients}"),
-    ];
-    if since_7_0 {
-        lines.push(format!("shutdown-timeout {}", seconds(shutdown_timeout)));
-    }
-    lines
+    let all = Parameter::ALL.iter().filter(|key| !key.is_cluster_only());
+    let known = all.filter(|key| since_7_0 || **key != Parameter::ShutdownTimeout);
+    known.map(|key| key.directive(config)).collect()
 }
 
 /// Returns the settings of `config` that a cluster node has in addition.
 pub fn cluster_settings(config: &Config, since_valkey_8_1: bool) -> Vec<String> {
-    let switches = [
-        (
-            "cluster-replica-no-failover",
-            config.cluster_replica_no_failover,
-        ),
-        (
-            "cluster-require-full-coverage",
-            config.cluster_require_full_coverage,
-        ),
-        (
-            "cluster-allow-reads-when-down",
-            config.cluster_allow_reads_when_down,
-        ),
-        (
-            "cluster-allow-replica-migration",
-            config.cluster_allow_replica_migration,
-        ),
-    ];
-    let mut lines = vec![
-        format!(
-            "cluster-node-timeout {}",
-            millis(config.cluster_node_timeout)
-        ),
-        format!(
-            "cluster-replica-validity-factor {}",
-            config.cluster_replica_validity_factor
-        ),
-        format!(
-            "cluster-migration-barrier {}",
-            config.cluster_migration_barrier
-        ),
-    ];
-    lines.extend(switches.map(|(name, on)| format!("{name} {}", yes_or_no(on))));
-    if since_valkey_8_1 {
-        let timeout = millis(config.cluster_manual_failover_timeout);
-        lines.push(format!("cluster-manual-failover-timeout {timeout}"));
-    }
-    lines
+    let all = Parameter::ALL.iter().filter(|key| key.is_cluster_only());
+    let known =
+        all.filter(|key| since_valkey_8_1 || **key != Parameter::ClusterManualFailoverTimeout);
+    known.map(|key| key.directive(config)).collect()
 }
 
 /// Returns a shard's ID. Replicas of several failed primaries hold their elections in the order of

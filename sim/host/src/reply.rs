@@ -65,15 +65,7 @@ pub fn answer(
 ) -> Result<Reply, UnknownReply> {
     let unknown = || UnknownReply(reply.json().to_string());
     match reply {
-        Resp::Simple(text) => match text.as_str() {
-            "PONG" => Ok(Reply::Pong),
-            "QUEUED" => Ok(Reply::Queued),
-            "OK" => Ok(Reply::Ok),
-            "RESET" => Ok(Reply::Reset),
-            // `REPLICAOF` of the primary that it has: the model says no more than this.
-            "OK Already connected to specified master" => Ok(Reply::Ok),
-            _ => config_epoch(text).ok_or_else(unknown),
-        },
+        Resp::Simple(text) => Reply::from_status(text).ok_or_else(unknown),
         Resp::Error(text) => match redirect_of(text) {
             Some((kind, to)) => {
                 let (host, port) = to.rsplit_once(':').ok_or_else(unknown)?;
@@ -81,7 +73,9 @@ pub fn answer(
                 let to = address(host, port).ok_or_else(unknown)?;
                 Ok(Reply::Redirect(Redirect::new(kind, to, belief)))
             }
-            None => error_of(text).map(Reply::Error).ok_or_else(unknown),
+            None => ErrorKind::from_text(text)
+                .map(Reply::Error)
+                .ok_or_else(unknown),
         },
         // Who needs the table reads it itself: [`topology`].
         Resp::Array(_) | Resp::Bulk(_) if is_about_nodes(command) => {
@@ -100,18 +94,6 @@ pub fn answer(
         Resp::Bulk(bytes) => Ok(Reply::Value(write_of(bytes))),
         Resp::Array(items) => array(command, items, belief, address).ok_or_else(unknown),
     }
-}
-
-/// Parses the reply to `CLUSTER BUMPEPOCH`.
-fn config_epoch(text: &str) -> Option<Reply> {
-    let (said, epoch) = text.split_once(' ')?;
-    let bumped = match said {
-        "BUMPED" => true,
-        "STILL" => false,
-        _ => return None,
-    };
-    let epoch = epoch.parse().ok()?;
-    Some(Reply::ConfigEpoch { bumped, epoch })
 }
 
 /// Whether a command is answered by who serves which slots. The model has one answer for all.
@@ -316,20 +298,6 @@ fn of_info(text: &str, belief: Belief, address: impl Fn(&str, u16) -> Option<Add
         link_down_seconds: 0,
         particulars: ParticularsId::default(),
     }
-}
-
-/// The model's error with this text; a text that ends with a number, a name or a place that the
-/// model leaves out is found by its beginning.
-fn error_of(text: &str) -> Option<ErrorKind> {
-    let said = format!("-{text}");
-    let mut best: Option<ErrorKind> = None;
-    for &kind in ErrorKind::ALL {
-        let longer = best.is_none_or(|best| best.text().len() < kind.text().len());
-        if said.starts_with(kind.text()) && longer {
-            best = Some(kind);
-        }
-    }
-    best
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use super::request::request;
 use super::resolve::is_usual;
 use rebound_engine::{Distribution, Duration, Odds, Unnamed};
 use rebound_net::{HostId, TcpTimers};
-use rebound_server::valkey::{Config, HASH_SLOTS, Persistence};
+use rebound_server::valkey::{Config, HASH_SLOTS, Parameter, Persistence};
 
 /// A part of a scenario that cannot be driven on real servers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -162,90 +162,41 @@ fn node_cannot(node: &NodePlan) -> Vec<String> {
             behaviour.name
         ));
     }
-    // Each is named, so that a new one does not compile until it is driven or refused.
-    let Config {
-        // What a server's configuration file gets.
-        hz: _,
-        repl_ping_replica_period: _,
-        repl_backlog_size: _,
-        replica_serve_stale_data: _,
-        replica_read_only: _,
-        replica_priority: _,
-        min_replicas_to_write: _,
-        maxclients: _,
-        repl_timeout,
-        repl_diskless_sync_delay,
-        min_replicas_max_lag,
-        timeout,
-        cluster_node_timeout,
-        cluster_manual_failover_timeout,
-        cluster_replica_validity_factor: _,
-        cluster_replica_no_failover: _,
-        cluster_allow_replica_migration: _,
-        cluster_migration_barrier: _,
-        cluster_require_full_coverage: _,
-        cluster_allow_reads_when_down: _,
-        requirepass,
-        primaryauth,
-        dual_channel_replication_enabled,
-        shutdown_timeout,
-        service_time,
-        turn_time,
-        snapshot_save,
-        snapshot_load,
-        boot,
-        dataset_load,
-        persistence,
-    } = &node.config;
+    let config = &node.config;
     for (name, on, why) in [
-        ("requirepass", requirepass, "passwords are not supported"),
-        ("primaryauth", primaryauth, "passwords are not supported"),
+        (
+            "requirepass",
+            config.requirepass,
+            "passwords are not supported",
+        ),
+        (
+            "primaryauth",
+            config.primaryauth,
+            "passwords are not supported",
+        ),
         (
             "dual-channel-replication-enabled",
-            dual_channel_replication_enabled,
+            config.dual_channel_replication_enabled,
             "the proxies do not support dual-channel replication",
         ),
     ] {
-        if *on {
+        if on {
             found.push(format!("{name}: {why}"));
         }
     }
-    let usual = Config::default();
-    for (name, own, usual) in [
-        ("service-time", service_time, usual.service_time),
-        ("turn-time", turn_time, usual.turn_time),
-        ("snapshot-save", snapshot_save, usual.snapshot_save),
-        ("snapshot-load", snapshot_load, usual.snapshot_load),
-        ("boot", boot, usual.boot),
-        ("dataset-load", dataset_load, usual.dataset_load),
-    ] {
-        if *own != usual {
+    let defaults = Config::default().machine_times();
+    for ((name, own), (_, default)) in config.machine_times().into_iter().zip(defaults) {
+        if own != default {
             found.push(format!("{name} depends on the machine"));
         }
     }
-    if *persistence == Persistence::Everything {
+    if config.persistence == Persistence::Everything {
         found.push("a killed server keeps only what it has saved".to_owned());
     }
-    for (name, span) in [
-        ("repl-timeout", repl_timeout),
-        ("repl-diskless-sync-delay", repl_diskless_sync_delay),
-        ("min-replicas-max-lag", min_replicas_max_lag),
-        ("timeout", timeout),
-        ("shutdown-timeout", shutdown_timeout),
-    ] {
-        if !is_whole(*span, Duration::secs(1)) {
-            found.push(format!("real servers take {name} in whole seconds"));
-        }
-    }
-    for (name, span) in [
-        ("cluster-node-timeout", cluster_node_timeout),
-        (
-            "cluster-manual-failover-timeout",
-            cluster_manual_failover_timeout,
-        ),
-    ] {
-        if !is_whole(*span, Duration::millis(1)) {
-            found.push(format!("real servers take {name} in whole milliseconds"));
+    for parameter in Parameter::ALL {
+        if let Some(unit) = parameter.rounded_to(config) {
+            let name = parameter.name();
+            found.push(format!("real servers take {name} in whole {unit}"));
         }
     }
     found
@@ -287,5 +238,29 @@ fn paths_cannot(plan: &Plan, paths: &Paths) -> Option<String> {
         None
     } else {
         Some("there are no such paths between real servers".to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A new key fails this test until real servers receive it or `node_cannot` refuses it.
+    #[test]
+    fn every_configuration_key_is_passed_to_real_servers_or_refused() {
+        let config = Config::default();
+        let mut handled = vec![
+            "requirepass",
+            "primaryauth",
+            "dual-channel-replication-enabled",
+            "persistence",
+        ];
+        handled.extend(Parameter::ALL.iter().map(|parameter| parameter.name()));
+        handled.extend(config.machine_times().map(|(name, _)| name));
+        handled.sort_unstable();
+        let json = serde_json::to_value(config).expect("JSON");
+        let mut keys: Vec<&String> = json.as_object().expect("an object").keys().collect();
+        keys.sort_unstable();
+        assert_eq!(keys, handled);
     }
 }

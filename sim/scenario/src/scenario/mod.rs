@@ -4,7 +4,6 @@
 //! `resolve` looks up every name and checks every number, and the result is a [`Plan`].
 
 mod cluster_plan;
-pub(crate) mod command_line;
 mod compared;
 mod drivable;
 mod either;
@@ -23,7 +22,6 @@ pub mod request;
 mod resolve;
 
 pub use cluster_plan::ClusterPlan;
-pub use command_line::parse as parse_command;
 pub use drivable::{AS_DRIVEN, Drivability, undrivable};
 pub use error::{ScenarioError, phrase};
 pub use fault_names::fault_names;
@@ -32,10 +30,11 @@ pub use locate::position_of;
 pub use names::{HostRole, Names};
 pub use plan::SENTINEL;
 pub use plan::{
-    Action, ClientGroup, Expectation, ExpectedVerdict, FaultSpec, Faults, MONITORED, NetworkPlan,
-    NodePlan, Occasion, PathFault, PathPlan, Paths, Plan, Selector, SentinelAction, SentinelPlan,
+    Action, ClientGroup, Expectation, ExpectedVerdict, FaultSpec, Faults, NetworkPlan, NodePlan,
+    Occasion, PathFault, PathPlan, Paths, Plan, Selector, SentinelAction, SentinelPlan,
     TimelineItem, Trigger, TriggerMessage, WhichSentinel,
 };
+pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};
 
 pub use real::{Condition, RealPlan, ServerSetting};

@@ -86,9 +86,6 @@ pub struct NodePlan {
 /// What all Sentinels' hosts are called. Each is called after its place, such as `sentinel/0`.
 pub const SENTINEL: &str = "sentinel";
 
-/// What Sentinels call the primary that they watch.
-pub const MONITORED: &str = "mymaster";
-
 /// The Sentinels.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SentinelPlan {

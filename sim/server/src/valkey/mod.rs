@@ -7,24 +7,19 @@ mod behaviour;
 mod binaries;
 mod cluster_rules;
 mod combination;
-mod command;
-mod command_parts;
-mod command_table;
-mod config;
 mod data;
 mod defect;
 mod dropped;
 mod epoch;
-mod error;
 mod expires;
 mod gate;
 mod hash_slot;
 mod load_time;
 mod lookup;
-mod message;
 mod note;
 mod particulars;
 mod pause;
+mod protocol;
 mod redirect;
 mod redis_rules;
 mod remedy;
@@ -32,11 +27,12 @@ mod replication;
 mod rule;
 mod script;
 mod server;
-mod setting;
 mod slot_set;
 mod sync_slots;
 mod topology;
 mod version;
+
+use protocol::{command, command as command_table, config, error, message};
 
 pub use address::{Addr, AddressBook, AddressEntry, NodeId};
 pub use base::Base;
@@ -56,7 +52,7 @@ pub use command::{
     UnblockReason,
 };
 pub use command_table::{CommandKind, Flags, Writes};
-pub use config::{Config, Persistence};
+pub use config::{Config, Parameter, Persistence, Setting};
 pub use data::{Data, ElementLog, Execution, Value};
 pub use defect::Defect;
 pub use dropped::{Dropped, Replaced};
@@ -74,6 +70,7 @@ pub use note::{
     LoadedFrom, ManualEnd, Note, ProcessEvent, Resync, VoteRefusal,
 };
 pub use particulars::{NodeSet, Particulars, ParticularsId, ParticularsLog};
+pub use protocol::codec;
 pub use redirect::{Redirect, RedirectKind};
 pub use redis_rules::RedisRules;
 pub use remedy::{Axis, Remedies, Remedy};
@@ -86,6 +83,5 @@ pub use server::{
     LinkNo, Module, ModuleContext, Outcome, Packets, Payloads, ReplicaSurvey, ReplicationSurvey,
     Server, Snapshots, Start, Turn, Way,
 };
-pub use setting::{Parameter, Setting};
 pub use sync_slots::{MigrationFailure, MigrationStep, SyncSlots};
 pub use topology::{Topologies, TopologyRange};

@@ -3,7 +3,6 @@
 use super::names::Names;
 use super::{Problem, Result, check};
 use crate::scenario::ClusterPlan;
-use crate::scenario::command_line::KEYS;
 use crate::scenario::either::{PolicyChoice, Start};
 use crate::scenario::format::Group;
 use crate::scenario::plan::{ClientGroup, NodePlan};
@@ -11,6 +10,7 @@ use crate::scenario::policy;
 use rebound_client::{ClientSpec, Mix, PRESETS, Pace, Policy, Workload, check_in_cluster};
 use rebound_engine::{Duration, Limits, Time};
 use rebound_server::text::no_such;
+use rebound_server::valkey::codec::KEYS;
 use rebound_server::valkey::{Addr, AddressBook, NodeId};
 
 /// Clients of a scenario at most.

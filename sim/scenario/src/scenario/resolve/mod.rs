@@ -5,6 +5,7 @@
 mod check;
 mod clients;
 mod cluster;
+mod commands;
 mod expect;
 mod names;
 mod network;

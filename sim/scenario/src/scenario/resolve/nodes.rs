@@ -5,7 +5,7 @@ use crate::scenario::either::{BehaviourName, ConfigOverrides};
 use crate::scenario::format::{Node, Scenario};
 use crate::scenario::plan::NodePlan;
 use rebound_server::text::no_such;
-use rebound_server::valkey::{AddressBook, Behaviour, ClientGuard, Config, NodeId};
+use rebound_server::valkey::{AddressBook, Behaviour, ClientGuard, Config, NodeId, Parameter};
 
 /// The port at which names are asked for.
 pub(crate) const NAMED_PORT: u16 = 6379;
@@ -111,30 +111,36 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
         return Ok(base.clone());
     };
     let config: Config = check::with_changes(path, base, changes)?;
-    let at = |field: &str| format!("{path}.{field}");
-    check::between(at("hz"), config.hz.into(), 1, 500)?;
-    let period = u64::from(config.repl_ping_replica_period);
-    check::between(at("repl-ping-replica-period"), period, 1, 1 << 31)?;
-    check::between(
-        at("repl-backlog-size"),
-        config.repl_backlog_size,
-        1,
-        1 << 40,
-    )?;
-    check::between(at("maxclients"), config.maxclients.into(), 1, 10_000_000)?;
-    check::positive(at("repl-timeout"), config.repl_timeout)?;
-    for (field, span) in [
-        ("repl-diskless-sync-delay", config.repl_diskless_sync_delay),
-        ("min-replicas-max-lag", config.min_replicas_max_lag),
-        ("shutdown-timeout", config.shutdown_timeout),
-        ("service-time", config.service_time),
-        ("turn-time", config.turn_time),
-        ("snapshot-save", config.snapshot_save),
-        ("snapshot-load", config.snapshot_load),
-        ("boot", config.boot),
-        ("dataset-load", config.dataset_load),
+    let at = |key: &str| format!("{path}.{key}");
+    // These are the simulator's limits, which differ from those of `CONFIG SET`.
+    for (parameter, value, max) in [
+        (Parameter::Hz, config.hz.into(), 500),
+        (
+            Parameter::ReplPingReplicaPeriod,
+            config.repl_ping_replica_period.into(),
+            1 << 31,
+        ),
+        (
+            Parameter::ReplBacklogSize,
+            config.repl_backlog_size,
+            1 << 40,
+        ),
+        (Parameter::Maxclients, config.maxclients.into(), 10_000_000),
     ] {
-        check::not_longer_than_a_run(at(field), span)?;
+        check::between(at(parameter.name()), value, 1, max)?;
+    }
+    check::positive(at(Parameter::ReplTimeout.name()), config.repl_timeout)?;
+    let delays = [
+        (
+            Parameter::ReplDisklessSyncDelay,
+            config.repl_diskless_sync_delay,
+        ),
+        (Parameter::MinReplicasMaxLag, config.min_replicas_max_lag),
+        (Parameter::ShutdownTimeout, config.shutdown_timeout),
+    ];
+    let delays = delays.map(|(parameter, span)| (parameter.name(), span));
+    for (key, span) in delays.into_iter().chain(config.machine_times()) {
+        check::not_longer_than_a_run(at(key), span)?;
     }
     Ok(config)
 }

@@ -4,11 +4,12 @@ use super::names::Names;
 use super::{Problem, Result, check, network};
 use crate::scenario::either::{Latency, Shape};
 use crate::scenario::format::{Sentinel, When};
-use crate::scenario::plan::{MONITORED, NodePlan, SENTINEL, SentinelPlan, Trigger};
+use crate::scenario::plan::{NodePlan, SENTINEL, SentinelPlan, Trigger};
 use rebound_engine::Duration;
 use rebound_server::sentinel::{Note, SentinelCommand, SentinelConfig, Way};
 use rebound_server::text::no_such;
 use rebound_server::valkey::NodeId;
+use rebound_server::valkey::codec::MONITORED;
 
 /// How many there are unless the scenario says it.
 pub(super) const USUAL: u32 = 3;

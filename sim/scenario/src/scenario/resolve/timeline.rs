@@ -1,10 +1,10 @@
 //! The timeline and the faults: what happens, surely or perhaps, and when.
 
+use super::commands::{check_mode, open_transaction};
 use super::names::Names;
 use super::process::Process;
 use super::{Problem, Result, check, real, sentinel};
 use crate::scenario::RealPlan;
-use crate::scenario::command_line;
 use crate::scenario::either::Ends;
 use crate::scenario::format::{
     Act, Between, FailoverPhase, HandoverMessage, Heading, Item, May, MayHappen, RoleName, When,
@@ -16,6 +16,7 @@ use crate::scenario::plan::{
 use rebound_engine::{Duration, Limits, Odds, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{SentinelCommand, SentinelId, Way};
+use rebound_server::valkey::codec;
 use rebound_server::valkey::{AddressBook, Command, FailoverState};
 
 /// Items of the timeline, and faults, at most.
@@ -387,15 +388,15 @@ fn no_sentinel(path: String) -> Problem {
 fn commands(path: &str, run: &[String], known: &mut Known<'_>) -> Result<Vec<Command>> {
     let commands = (run.iter().enumerate())
         .map(|(index, text)| {
-            command_line::parse(text, known.addresses)
+            codec::parse(text, known.addresses)
                 .and_then(|command| {
-                    command_line::fits_the_servers(command, known.names.has_bus())?;
+                    check_mode(command, known.names.has_bus())?;
                     Ok(command)
                 })
                 .map_err(|message| Problem::new(format!("{path}[{index}]"), message))
         })
         .collect::<Result<Vec<_>>>()?;
-    if let Some(index) = command_line::open_transaction(&commands) {
+    if let Some(index) = open_transaction(&commands) {
         return Err(Problem::new(
             format!("{path}[{index}]"),
             "MULTI without EXEC: expected \"EXEC\" or \"DISCARD\" after it in the same \"run\"",

@@ -3,14 +3,12 @@
 
 use std::fmt;
 
-use super::address::Addr;
 use super::command::{CallId, Command};
-use super::epoch::Epoch;
 use super::error::ErrorKind;
-use super::particulars::ParticularsId;
-use super::redirect::Redirect;
-use super::replication::{MessageId, Offset, ReplId, SnapshotId, StreamEntry};
 use crate::sentinel::Answer;
+use crate::valkey::{
+    Addr, Epoch, MessageId, Offset, ParticularsId, Redirect, ReplId, SnapshotId, StreamEntry,
+};
 use rebound_engine::hashed;
 
 /// A write that an application asked for, numbered over the whole run, so that it can be found
@@ -23,6 +21,16 @@ hashed!(struct WriteId(number));
 impl WriteId {
     /// No application's write.
     pub const NONE: WriteId = WriteId(u32::MAX);
+
+    /// Returns the value that this write stores on a real server: its number, so that a read
+    /// identifies the write, or `x` for [`WriteId::NONE`].
+    pub fn payload(self) -> String {
+        if self == WriteId::NONE {
+            "x".to_owned()
+        } else {
+            self.0.to_string()
+        }
+    }
 }
 
 /// The sender's own mark on a request, which comes back with the reply: the number of the command
@@ -300,7 +308,7 @@ pub enum Reply {
     DualChannelSync,
     /// What a Sentinel answers, or publishes.
     Sentinel(Answer),
-    /// What a [`Module`](super::Module) has answered to a request, and keeps.
+    /// What a [`Module`](crate::valkey::Module) has answered to a request, and keeps.
     Module(CallId),
 }
 
@@ -334,6 +342,62 @@ impl Reply {
     /// Whether it sends a client on to another node: `REDIRECT`, `MOVED` or `ASK`.
     pub const fn is_redirect(&self) -> bool {
         matches!(self, Reply::Redirect(_))
+    }
+
+    /// Returns `true` if a primary accepts a `PSYNC` with this reply.
+    pub const fn accepts_psync(&self) -> bool {
+        matches!(
+            self,
+            Reply::Continue { .. } | Reply::FullResync { .. } | Reply::DualChannelSync
+        )
+    }
+
+    /// Returns the first line of the reply in RESP2, or a label where a comparison with a real
+    /// server ignores the contents. `address` formats the target of a redirect.
+    pub fn summary(self, address: impl Fn(Addr) -> String) -> String {
+        match self {
+            Reply::Ok => "+OK".to_owned(),
+            Reply::Pong => "+PONG".to_owned(),
+            Reply::Queued => "+QUEUED".to_owned(),
+            Reply::Nil => "$-1".to_owned(),
+            Reply::Int(number) => format!(":{number}"),
+            Reply::Value(write) => format!("${}", write.payload()),
+            Reply::Array(count) => format!("*{count}"),
+            Reply::Elements(elements) => format!("*{}", elements.count),
+            Reply::Subscribed => "subscribed".to_owned(),
+            Reply::Published(_) => "message".to_owned(),
+            Reply::Error(error) => error.text().to_owned(),
+            Reply::Redirect(Redirect { kind, to, .. }) => format!("-{kind} {}", address(to)),
+            Reply::Info { .. } => "what the node is".to_owned(),
+            Reply::Sentinel(_) => "what a Sentinel says".to_owned(),
+            Reply::Continue { .. } => "+CONTINUE".to_owned(),
+            Reply::FullResync { .. } => "+FULLRESYNC".to_owned(),
+            Reply::NewLine => "newline".to_owned(),
+            Reply::Module(_) => "module".to_owned(),
+            Reply::DualChannelSync => "+DUALCHANNELSYNC".to_owned(),
+            Reply::Reset => "+RESET".to_owned(),
+            Reply::ConfigEpoch { bumped, epoch } => {
+                format!("+{} {epoch}", if bumped { "BUMPED" } else { "STILL" })
+            }
+            Reply::Encoding(encoding) => format!("${}", encoding.name()),
+            Reply::Topology(_) => "slots".to_owned(),
+        }
+    }
+
+    /// Parses the simple string that a client receives, without its `+`.
+    pub fn from_status(text: &str) -> Option<Reply> {
+        match text.split_once(' ').unwrap_or((text, "")) {
+            // The second form answers a `REPLICAOF` that changes nothing.
+            ("OK", "" | "Already connected to specified master") => Some(Reply::Ok),
+            ("PONG", "") => Some(Reply::Pong),
+            ("QUEUED", "") => Some(Reply::Queued),
+            ("RESET", "") => Some(Reply::Reset),
+            (word @ ("BUMPED" | "STILL"), epoch) => Some(Reply::ConfigEpoch {
+                bumped: word == "BUMPED",
+                epoch: epoch.parse().ok()?,
+            }),
+            _ => None,
+        }
     }
 }
 
@@ -447,7 +511,7 @@ impl BusKind {
     }
 }
 
-/// Values that a reply carries, in the driver's [`ElementLog`](super::ElementLog).
+/// Values that a reply carries, in the driver's [`ElementLog`](crate::valkey::ElementLog).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Elements {
     /// The place of the first.

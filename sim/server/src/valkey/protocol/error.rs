@@ -245,6 +245,14 @@ errors! {
 hashed!(list ErrorKind);
 
 impl ErrorKind {
+    /// Parses a real error, without its `-`. The longest matching prefix wins, because the model
+    /// omits the numbers and names with which some errors end.
+    pub fn from_text(text: &str) -> Option<ErrorKind> {
+        let all = ErrorKind::ALL.iter().copied();
+        all.filter(|kind| text.starts_with(&kind.text()[1..]))
+            .max_by_key(|kind| kind.text().len())
+    }
+
     /// The error as `execCommandAbort` wraps it, for those that a rejected EXEC can meet.
     pub(crate) fn wrapped_in_execabort(self) -> ErrorKind {
         if self == ErrorKind::ReadOnly {

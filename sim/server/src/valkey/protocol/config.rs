@@ -1,0 +1,439 @@
+//! A server's configuration, with the names and defaults of `valkey.conf`.
+
+use rebound_engine::{Duration, hashed};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::valkey::load_time::{self, LoadTime};
+
+/// A server's configuration. Names and defaults are Valkey's (8.0.1, config.c), as far as the
+/// model knows them; the last group is what a real machine decides.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
+pub struct Config {
+    /// `hz`: ticks of `serverCron` a second.
+    pub hz: u32,
+    /// `repl-ping-replica-period`, in runs of `replicationCron`.
+    pub repl_ping_replica_period: u32,
+    /// `repl-timeout`.
+    pub repl_timeout: Duration,
+    /// `repl-diskless-sync-delay`: how long a full resynchronization waits for more replicas.
+    pub repl_diskless_sync_delay: Duration,
+    /// `repl-backlog-size`, in bytes.
+    pub repl_backlog_size: u64,
+    /// `replica-serve-stale-data`.
+    pub replica_serve_stale_data: bool,
+    /// `replica-read-only`.
+    pub replica_read_only: bool,
+    /// `replica-priority`: of replicas, Sentinel promotes the one with the lowest, and never one that
+    /// has zero.
+    pub replica_priority: u32,
+    /// `min-replicas-to-write`.
+    pub min_replicas_to_write: u32,
+    /// `min-replicas-max-lag`.
+    pub min_replicas_max_lag: Duration,
+    /// `cluster-node-timeout`.
+    pub cluster_node_timeout: Duration,
+    /// `cluster-manual-failover-timeout`: when a manual failover is given up. Before 8.1, which
+    /// brought the option, it is always five seconds.
+    pub cluster_manual_failover_timeout: Duration,
+    /// `cluster-replica-validity-factor`: how many node time-outs a replica may have been without
+    /// its primary to stand for election; zero for any.
+    pub cluster_replica_validity_factor: u32,
+    /// `cluster-replica-no-failover`: whether the node never stands for election on its own.
+    pub cluster_replica_no_failover: bool,
+    /// `cluster-allow-replica-migration`: whether a replica may move to a primary without any, and
+    /// a node without slots follow who has them.
+    pub cluster_allow_replica_migration: bool,
+    /// `cluster-migration-barrier`: how many replicas a primary keeps when one moves to another.
+    pub cluster_migration_barrier: u32,
+    /// `cluster-require-full-coverage`: whether the cluster is down when a slot is not served.
+    pub cluster_require_full_coverage: bool,
+    /// `cluster-allow-reads-when-down`.
+    pub cluster_allow_reads_when_down: bool,
+    /// Whether `requirepass` is set. Clients and operators know the password; a node that
+    /// connects to another says it if its own `primaryauth` is set.
+    pub requirepass: bool,
+    /// Whether `primaryauth` is set, to the password that every node asks for.
+    pub primaryauth: bool,
+    /// `dual-channel-replication-enabled`.
+    pub dual_channel_replication_enabled: bool,
+    /// `timeout`: how long a connection may be idle; zero means no limit.
+    pub timeout: Duration,
+    /// `maxclients`.
+    pub maxclients: u32,
+    /// How long `SHUTDOWN` waits for replicas that lack something.
+    pub shutdown_timeout: Duration,
+    /// How long a command occupies the server.
+    pub service_time: Duration,
+    /// How long a turn of the event loop takes in addition to its commands.
+    pub turn_time: Duration,
+    /// How long it takes to write and send a snapshot of the data.
+    #[serde(deserialize_with = "load_time::read")]
+    #[schemars(with = "LoadTime")]
+    pub snapshot_save: Duration,
+    /// How long it takes a replica to load one. From 50 ms on it answers `-LOADING` meanwhile.
+    #[serde(deserialize_with = "load_time::read")]
+    #[schemars(with = "LoadTime")]
+    pub snapshot_load: Duration,
+    /// How long a restarted server takes before it accepts connections.
+    pub boot: Duration,
+    /// How long a restarted server then takes to load its data, if it still has any. From 50 ms on
+    /// it answers `-LOADING` meanwhile.
+    #[serde(deserialize_with = "load_time::read")]
+    #[schemars(with = "LoadTime")]
+    pub dataset_load: Duration,
+    /// Whether a restarted server still has its data and replication id (an RDB file). Whatever
+    /// this says, it comes back as what its configuration file says: what it was at the run's
+    /// start, or at its last `CONFIG REWRITE`.
+    pub persistence: Persistence,
+}
+
+/// What a server finds when it starts again.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Persistence {
+    /// Nothing.
+    None,
+    /// The data and replication id as of the last full resynchronization (or of the run's
+    /// start).
+    LastSync,
+    /// Everything up to the crash.
+    Everything,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        Config {
+            hz: 10,
+            repl_ping_replica_period: 10,
+            repl_timeout: Duration::secs(60),
+            repl_diskless_sync_delay: Duration::secs(5),
+            repl_backlog_size: 10 * 1024 * 1024,
+            replica_serve_stale_data: true,
+            replica_read_only: true,
+            replica_priority: 100,
+            min_replicas_to_write: 0,
+            min_replicas_max_lag: Duration::secs(10),
+            cluster_node_timeout: Duration::secs(15),
+            cluster_manual_failover_timeout: Duration::secs(5),
+            cluster_replica_validity_factor: 10,
+            cluster_replica_no_failover: false,
+            cluster_allow_replica_migration: true,
+            cluster_migration_barrier: 1,
+            cluster_require_full_coverage: true,
+            cluster_allow_reads_when_down: false,
+            requirepass: false,
+            primaryauth: false,
+            dual_channel_replication_enabled: false,
+            timeout: Duration::ZERO,
+            maxclients: 10_000,
+            shutdown_timeout: Duration::secs(10),
+            service_time: Duration::micros(5),
+            turn_time: Duration::micros(10),
+            snapshot_save: Duration::millis(20),
+            snapshot_load: Duration::millis(20),
+            boot: Duration::millis(200),
+            dataset_load: Duration::ZERO,
+            persistence: Persistence::LastSync,
+        }
+    }
+}
+
+impl Config {
+    /// Returns the names and values of the durations that depend on the machine and that
+    /// `valkey.conf` therefore lacks.
+    pub fn machine_times(&self) -> [(&'static str, Duration); 6] {
+        [
+            ("service-time", self.service_time),
+            ("turn-time", self.turn_time),
+            ("snapshot-save", self.snapshot_save),
+            ("snapshot-load", self.snapshot_load),
+            ("boot", self.boot),
+            ("dataset-load", self.dataset_load),
+        ]
+    }
+}
+
+/// The syntax and bounds of a parameter's value in `valkey.conf`.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+enum Syntax {
+    /// A number within these inclusive bounds.
+    Number(u32, u32),
+    /// At least this many seconds.
+    Seconds(u32),
+    /// At least this many milliseconds.
+    Millis(u32),
+    /// At least this many bytes, with an optional suffix `kb`, `mb` or `gb`.
+    Bytes(u32),
+    YesNo,
+}
+
+/// Converts a field of [`Config`] from and to its number in `valkey.conf`.
+macro_rules! field {
+    (set Seconds $value:expr) => {
+        Duration::secs($value.into())
+    };
+    (set Millis $value:expr) => {
+        Duration::millis($value.into())
+    };
+    (set YesNo $value:expr) => {
+        $value == 1
+    };
+    (set Number $value:expr) => {
+        $value
+    };
+    (set Bytes $value:expr) => {
+        $value.into()
+    };
+    (get Seconds $field:expr) => {
+        $field.as_nanos()
+    };
+    (get Millis $field:expr) => {
+        $field.as_nanos()
+    };
+    (get Bytes $field:expr) => {
+        $field
+    };
+    (get $syntax:ident $field:expr) => {
+        u64::from($field)
+    };
+}
+
+/// Defines [`Parameter`] from a table of names, [`Config`] fields and syntaxes.
+macro_rules! parameters {
+    ($($parameter:ident $name:literal $field:ident $syntax:ident $(($($bound:expr),*))?;)*) => {
+        /// A key of `valkey.conf` that `CONFIG SET` can change.
+        #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+        #[repr(u8)]
+        pub enum Parameter {
+            $(#[doc = concat!("`", $name, "`")] $parameter,)*
+        }
+
+        hashed!(enum Parameter { $($parameter,)* });
+
+        impl Parameter {
+            /// Every parameter.
+            pub const ALL: &[Parameter] = &[$(Parameter::$parameter,)*];
+
+            /// Returns the name in `valkey.conf`.
+            pub const fn name(self) -> &'static str {
+                match self {
+                    $(Parameter::$parameter => $name,)*
+                }
+            }
+
+            const fn syntax(self) -> Syntax {
+                match self {
+                    $(Parameter::$parameter => Syntax::$syntax $(($($bound),*))?,)*
+                }
+            }
+
+            /// Returns the value in `config`; a duration is in nanoseconds.
+            fn get(self, config: &Config) -> u64 {
+                match self {
+                    $(Parameter::$parameter => field!(get $syntax config.$field),)*
+                }
+            }
+        }
+
+        impl Setting {
+            /// Stores the value in `config`.
+            pub fn apply(self, config: &mut Config) {
+                match self.parameter {
+                    $(Parameter::$parameter => config.$field = field!(set $syntax self.value),)*
+                }
+            }
+        }
+    };
+}
+
+// The bounds are those of config.c (8.0.1), except for times that would make a run endless. The
+// trace hash contains a row's position, so append new rows.
+parameters! {
+    Hz "hz" hz Number(1, 500);
+    ReplPingReplicaPeriod "repl-ping-replica-period" repl_ping_replica_period Number(1, 1 << 31);
+    ReplTimeout "repl-timeout" repl_timeout Seconds(1);
+    ReplDisklessSyncDelay "repl-diskless-sync-delay" repl_diskless_sync_delay Seconds(0);
+    ReplBacklogSize "repl-backlog-size" repl_backlog_size Bytes(1);
+    ReplicaServeStaleData "replica-serve-stale-data" replica_serve_stale_data YesNo;
+    ReplicaReadOnly "replica-read-only" replica_read_only YesNo;
+    MinReplicasToWrite "min-replicas-to-write" min_replicas_to_write Number(0, u32::MAX);
+    MinReplicasMaxLag "min-replicas-max-lag" min_replicas_max_lag Seconds(0);
+    Timeout "timeout" timeout Seconds(0);
+    Maxclients "maxclients" maxclients Number(1, u32::MAX);
+    ShutdownTimeout "shutdown-timeout" shutdown_timeout Seconds(0);
+    ClusterNodeTimeout "cluster-node-timeout" cluster_node_timeout Millis(0);
+    ClusterManualFailoverTimeout "cluster-manual-failover-timeout"
+        cluster_manual_failover_timeout Millis(1);
+    ClusterReplicaValidityFactor "cluster-replica-validity-factor"
+        cluster_replica_validity_factor Number(0, u32::MAX);
+    ClusterReplicaNoFailover "cluster-replica-no-failover" cluster_replica_no_failover YesNo;
+    ClusterAllowReplicaMigration "cluster-allow-replica-migration"
+        cluster_allow_replica_migration YesNo;
+    ClusterMigrationBarrier "cluster-migration-barrier"
+        cluster_migration_barrier Number(0, i32::MAX as u32);
+    ClusterRequireFullCoverage "cluster-require-full-coverage" cluster_require_full_coverage YesNo;
+    ClusterAllowReadsWhenDown "cluster-allow-reads-when-down" cluster_allow_reads_when_down YesNo;
+    ReplicaPriority "replica-priority" replica_priority Number(0, i32::MAX as u32);
+}
+
+impl Parameter {
+    /// Returns `true` if the parameter applies only in cluster mode.
+    pub fn is_cluster_only(self) -> bool {
+        self.name().starts_with("cluster-")
+    }
+
+    /// Returns the line of `valkey.conf` for the value in `config`. A duration is rounded down.
+    pub fn directive(self, config: &Config) -> String {
+        let nanos = self.unit().map_or(1, |(_, nanos)| nanos);
+        format!("{} {}", self.name(), self.format(self.get(config) / nanos))
+    }
+
+    /// Returns the name of the unit if the value in `config` is not a whole number of it, so that
+    /// [`directive`](Self::directive) would round it.
+    pub fn rounded_to(self, config: &Config) -> Option<&'static str> {
+        let (unit, nanos) = self.unit()?;
+        (!self.get(config).is_multiple_of(nanos)).then_some(unit)
+    }
+
+    /// Returns the name and the nanoseconds of a duration's unit.
+    const fn unit(self) -> Option<(&'static str, u64)> {
+        match self.syntax() {
+            Syntax::Seconds(_) => Some(("seconds", 1_000_000_000)),
+            Syntax::Millis(_) => Some(("milliseconds", 1_000_000)),
+            Syntax::Number(..) | Syntax::Bytes(_) | Syntax::YesNo => None,
+        }
+    }
+
+    fn format(self, value: u64) -> String {
+        match (self.syntax(), value) {
+            (Syntax::YesNo, 0) => "no".to_owned(),
+            (Syntax::YesNo, _) => "yes".to_owned(),
+            (_, _) => value.to_string(),
+        }
+    }
+}
+
+/// A parameter and its new value.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Setting {
+    /// What is changed.
+    pub parameter: Parameter,
+    /// To what, in the unit in which it is written; 1 for `yes`.
+    value: u32,
+}
+
+hashed!(struct Setting { parameter, value });
+
+impl Setting {
+    /// Reads a value as `CONFIG SET` does.
+    ///
+    /// # Errors
+    /// What is expected instead.
+    pub fn read(parameter: Parameter, text: &str) -> Result<Setting, String> {
+        let syntax = parameter.syntax();
+        let number = |text: &str, unit: u32| {
+            let number: u32 = text.parse().ok()?;
+            number.checked_mul(unit)
+        };
+        let value = match syntax {
+            Syntax::YesNo if text.eq_ignore_ascii_case("yes") => Some(1),
+            Syntax::YesNo if text.eq_ignore_ascii_case("no") => Some(0),
+            Syntax::YesNo => None,
+            Syntax::Number(min, max) => number(text, 1).filter(|value| (min..=max).contains(value)),
+            Syntax::Seconds(min) | Syntax::Millis(min) => {
+                number(text, 1).filter(|value| *value >= min)
+            }
+            Syntax::Bytes(min) => {
+                let text = text.to_ascii_lowercase();
+                let units = [("kb", 1 << 10), ("mb", 1 << 20), ("gb", 1 << 30)];
+                let with_unit = units
+                    .iter()
+                    .find_map(|(name, unit)| Some((text.strip_suffix(name)?, *unit)));
+                let (digits, unit) = with_unit.unwrap_or((&text, 1));
+                number(digits, unit).filter(|value| *value >= min)
+            }
+        };
+        let expected = || match syntax {
+            Syntax::YesNo => "yes or no".to_owned(),
+            Syntax::Number(min, u32::MAX) => format!("a number, at least {min}"),
+            Syntax::Number(min, max) => format!("a number from {min} to {max}"),
+            Syntax::Seconds(min) => format!("seconds, at least {min}"),
+            Syntax::Millis(min) => format!("milliseconds, at least {min}"),
+            Syntax::Bytes(_) => "bytes, such as 16384 or 1mb, below 4gb".to_owned(),
+        };
+        value
+            .map(|value| Setting { parameter, value })
+            .ok_or_else(expected)
+    }
+
+    /// Returns the value in the syntax of `valkey.conf`.
+    pub fn text(self) -> String {
+        self.parameter.format(self.value.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_value_is_read_and_written_as_in_the_configuration_file() {
+        let mut config = Config::default();
+        let mut set = |parameter, text: &str| {
+            let setting = Setting::read(parameter, text).expect("a value");
+            setting.apply(&mut config);
+            setting.text()
+        };
+        assert_eq!(set(Parameter::ReplBacklogSize, "1mb"), "1048576");
+        assert_eq!(set(Parameter::ReplicaReadOnly, "no"), "no");
+        assert_eq!(set(Parameter::ReplTimeout, "5"), "5");
+        assert_eq!(set(Parameter::ClusterNodeTimeout, "1500"), "1500");
+        let expected = Config {
+            repl_backlog_size: 1 << 20,
+            replica_read_only: false,
+            repl_timeout: Duration::secs(5),
+            cluster_node_timeout: Duration::millis(1_500),
+            ..Config::default()
+        };
+        assert_eq!(config, expected);
+        let line = |parameter: Parameter| parameter.directive(&config);
+        assert_eq!(line(Parameter::ReplicaReadOnly), "replica-read-only no");
+        assert_eq!(line(Parameter::ReplTimeout), "repl-timeout 5");
+        assert_eq!(
+            line(Parameter::ClusterNodeTimeout),
+            "cluster-node-timeout 1500"
+        );
+    }
+
+    #[test]
+    fn each_parameter_changes_something() {
+        for parameter in Parameter::ALL {
+            let changed = ["0", "1", "77", "yes", "no"].iter().any(|text| {
+                let mut config = Config::default();
+                if let Ok(setting) = Setting::read(*parameter, text) {
+                    setting.apply(&mut config);
+                }
+                config != Config::default()
+            });
+            assert!(changed, "{}", parameter.name());
+        }
+    }
+
+    #[test]
+    fn what_a_server_would_refuse_is_refused() {
+        for (parameter, text, expected) in [
+            (Parameter::Hz, "0", "a number from 1 to 500"),
+            (Parameter::ReplicaReadOnly, "1", "yes or no"),
+            (Parameter::ReplTimeout, "60s", "seconds, at least 1"),
+            (
+                Parameter::ReplBacklogSize,
+                "5gb",
+                "bytes, such as 16384 or 1mb, below 4gb",
+            ),
+        ] {
+            assert_eq!(Setting::read(parameter, text), Err(expected.to_owned()));
+        }
+    }
+}

@@ -1,0 +1,7 @@
+//! The protocol: commands, replies, errors and configuration keys, and their text forms.
+
+pub mod codec;
+pub(super) mod command;
+pub(super) mod config;
+pub(super) mod error;
+pub(super) mod message;
