@@ -1,5 +1,5 @@
-//! What replies say, in one way of writing for recorded and modelled ones: servers by their
-//! names, values by their kind, errors word by word.
+//! A canonical text for recorded and modelled replies, by which they are compared: servers appear
+//! by name, values by type, and errors verbatim.
 
 use serde_json::Value;
 
@@ -7,17 +7,17 @@ use super::members::Members;
 use super::words::Words;
 use rebound_sim::valkey::{CommandKind, FailoverState, LinkState, NodeId, Reply, Role};
 
-/// A message to a subscriber.
+/// The canonical text of a message to a subscriber.
 pub(crate) const MESSAGE: &str = "a message";
 
-/// A recorded reply. `cmd` is what it answers.
+/// Returns the canonical text of a recorded reply to `cmd`.
 pub fn recorded(reply: &Value, cmd: &str, members: &Members) -> String {
     match reply {
         Value::Null => "no reply".to_owned(),
         Value::String(text) => match text.as_bytes().first() {
             Some(b'-') => members.with_names(text),
             Some(b'$') if text != "$-1" && !cmd.starts_with("OBJECT") => "a value".to_owned(),
-            // How many keys there are depends on which of the clients' commands were kept.
+            // The number of keys depends on which client commands the recording sampled.
             Some(b':') if cmd == "DBSIZE" => "a number".to_owned(),
             _ if text == "*-1" => "$-1".to_owned(),
             _ => text.clone(),
@@ -48,7 +48,7 @@ fn array(parts: &[Value], cmd: &str, members: &Members) -> String {
     }
 }
 
-/// A reply of the model to a command.
+/// Returns the canonical text of the model's reply to `command`.
 pub fn answer(reply: &Reply, command: CommandKind, words: &Words, members: &Members) -> String {
     match (reply, command) {
         (Reply::Int(_), CommandKind::DbSize) => "a number".to_owned(),
@@ -56,7 +56,7 @@ pub fn answer(reply: &Reply, command: CommandKind, words: &Words, members: &Memb
     }
 }
 
-/// A reply of the model.
+/// Returns the canonical text of a reply of the model, whatever the command.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "other replies compare by their summary"
@@ -88,19 +88,19 @@ pub(crate) fn modelled(reply: &Reply, words: &Words, members: &Members) -> Strin
     }
 }
 
-/// Where a redirect leads, by the text of either side.
+/// Returns the target of a redirect, given its canonical text.
 pub fn target(text: &str, members: &Members) -> Option<NodeId> {
     members.node(text.strip_prefix("-REDIRECT ")?)
 }
 
-/// What `INFO replication` says of a server's role, its failover and its link.
+/// A server's role, failover state and link, as `INFO replication` reports them.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct NodeState {
     /// Its role.
     pub role: Role,
     /// Its part in a failover.
     pub failover: FailoverState,
-    /// Whether its link to its primary is up; not, if it is a primary.
+    /// `true` if it is a replica whose link to its primary is up.
     pub linked: bool,
 }
 

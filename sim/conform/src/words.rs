@@ -1,23 +1,23 @@
-//! Commands as recordings have them, words joined by spaces, for the model.
+//! The parser of recorded commands.
 
 use rebound_sim::valkey::codec::{self, SymbolTable};
 use rebound_sim::valkey::{AddressBook, Command};
 
-/// A command on one line.
+/// Collapses each run of white space to one space.
 pub(crate) fn on_one_line(text: &str) -> String {
     let words: Vec<&str> = text.split_ascii_whitespace().collect();
     words.join(" ")
 }
 
-/// Reads commands, and numbers the keys, channels and writes in them.
+/// Parses the commands of one recording, and numbers their keys, channels and writes.
 pub struct Words {
-    /// The servers' addresses, and what else commands name.
+    /// The addresses of the servers, and of any other host that a command names.
     pub addresses: AddressBook,
     symbols: SymbolTable,
 }
 
 impl Words {
-    /// Of a recording with these servers.
+    /// Creates a parser for a recording of these servers.
     pub fn new(addresses: AddressBook) -> Words {
         Words {
             addresses,

@@ -89,8 +89,7 @@ fn the_rest(draw: &mut Draw) -> Map<String, Value> {
     }
     let mut checks = Map::new();
     for check in CheckId::ALL {
-        let is_fixed = matches!(check, CheckId::BudgetExceeded | CheckId::ServerCrash);
-        if !is_fixed && draw.once_in(4) {
+        if !check.is_always_on() && draw.once_in(4) {
             let enabled = draw.once_in(2) || draw.once_in(2);
             checks.insert(check.name().to_owned(), json!({"enabled": enabled}));
         }

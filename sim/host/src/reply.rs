@@ -8,7 +8,7 @@ use rebound_sim::valkey::{
     NodeId, ParticularsId, Redirect, RedirectKind, Reply, Role, TopologyId, TopologyRange, WriteId,
 };
 
-/// A reply of RESP2.
+/// A RESP2 value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Resp {
     /// `+…`
@@ -26,7 +26,7 @@ pub enum Resp {
 }
 
 impl Resp {
-    /// The reply as recordings have it.
+    /// Returns the reply in the format of recordings.
     pub fn json(&self) -> Json {
         match self {
             Resp::Simple(text) => Json::String(format!("+{text}")),
@@ -38,7 +38,7 @@ impl Resp {
         }
     }
 
-    /// A string's text, whichever way it is sent.
+    /// Returns the text of a simple string or a bulk string.
     pub fn text(&self) -> Option<String> {
         match self {
             Resp::Simple(text) => Some(text.clone()),
@@ -48,12 +48,13 @@ impl Resp {
     }
 }
 
-/// A reply that the model has none for.
+/// A real reply that has no counterpart in the model.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownReply(pub String);
 
-/// The model's reply for a real one to a command. `address` finds the plan's address for a host
-/// and a port; `belief` is what the node was last seen to be, which no reply but a redirect shows.
+/// Translates a real reply to `command` into the model's. `address` maps a host and port to the
+/// plan's address. `belief` is the node's last observed status, which the model attaches to
+/// redirects and `INFO`.
 ///
 /// # Errors
 /// If the model has no such reply.
@@ -66,7 +67,7 @@ pub fn answer(
     let unknown = || UnknownReply(reply.json().to_string());
     match reply {
         Resp::Simple(text) => Reply::from_status(text).ok_or_else(unknown),
-        Resp::Error(text) => match redirect_of(text) {
+        Resp::Error(text) => match parse_redirect(text) {
             Some((kind, to)) => {
                 let (host, port) = to.rsplit_once(':').ok_or_else(unknown)?;
                 let port = port.parse().map_err(|_| unknown())?;
@@ -77,8 +78,8 @@ pub fn answer(
                 .map(Reply::Error)
                 .ok_or_else(unknown),
         },
-        // Who needs the table reads it itself: [`topology`].
-        Resp::Array(_) | Resp::Bulk(_) if is_about_nodes(command) => {
+        // A caller that needs the slot map parses it with `topology`.
+        Resp::Array(_) | Resp::Bulk(_) if returns_slot_map(command) => {
             Ok(Reply::Topology(TopologyId(0)))
         }
         Resp::Int(number) => u32::try_from(*number)
@@ -86,18 +87,18 @@ pub fn answer(
             .map_err(|_| unknown()),
         Resp::Nil => Ok(Reply::Nil),
         Resp::Bulk(bytes) if command == CommandKind::Info => {
-            Ok(of_info(&String::from_utf8_lossy(bytes), belief, address))
+            Ok(parse_info(&String::from_utf8_lossy(bytes), belief, address))
         }
-        Resp::Bulk(bytes) if command == CommandKind::ObjectEncoding => {
-            encoding_of(bytes).map(Reply::Encoding).ok_or_else(unknown)
-        }
+        Resp::Bulk(bytes) if command == CommandKind::ObjectEncoding => parse_encoding(bytes)
+            .map(Reply::Encoding)
+            .ok_or_else(unknown),
         Resp::Bulk(bytes) => Ok(Reply::Value(write_of(bytes))),
         Resp::Array(items) => array(command, items, belief, address).ok_or_else(unknown),
     }
 }
 
-/// Whether a command is answered by who serves which slots. The model has one answer for all.
-fn is_about_nodes(command: CommandKind) -> bool {
+/// Returns `true` for the commands that return the slot map, which share one reply in the model.
+fn returns_slot_map(command: CommandKind) -> bool {
     let all = [
         CommandKind::ClusterSlots,
         CommandKind::ClusterNodes,
@@ -107,7 +108,7 @@ fn is_about_nodes(command: CommandKind) -> bool {
 }
 
 /// Returns the kind and the target of a redirect error.
-fn redirect_of(text: &str) -> Option<(RedirectKind, &str)> {
+fn parse_redirect(text: &str) -> Option<(RedirectKind, &str)> {
     let (word, rest) = text.split_once(' ')?;
     let with_slot = |kind: fn(HashSlot) -> RedirectKind| {
         let (slot, to) = rest.split_once(' ')?;
@@ -121,8 +122,7 @@ fn redirect_of(text: &str) -> Option<(RedirectKind, &str)> {
     }
 }
 
-/// The table of a real answer to `CLUSTER SLOTS`, ranges in the order of their slots; none if it is
-/// something else.
+/// Parses a reply to `CLUSTER SLOTS` into ranges in slot order. Returns `None` for any other reply.
 pub fn topology(
     reply: &Resp,
     address: impl Fn(&str, u16) -> Option<Addr>,
@@ -158,7 +158,7 @@ pub fn topology(
     Some(ranges)
 }
 
-/// The write whose value this is: [`rebound_sim::scenario::request::value`] the other way round.
+/// Returns the write that stored this value: the inverse of [`WriteId::payload`].
 pub fn write_of(bytes: &[u8]) -> WriteId {
     let number = std::str::from_utf8(bytes)
         .ok()
@@ -167,7 +167,7 @@ pub fn write_of(bytes: &[u8]) -> WriteId {
 }
 
 /// The model knows strings, lists and streams, each in one encoding.
-fn encoding_of(bytes: &[u8]) -> Option<Encoding> {
+fn parse_encoding(bytes: &[u8]) -> Option<Encoding> {
     match bytes {
         b"int" | b"embstr" | b"raw" => Some(Encoding::Int),
         b"listpack" | b"quicklist" => Some(Encoding::ListPack),
@@ -176,7 +176,7 @@ fn encoding_of(bytes: &[u8]) -> Option<Encoding> {
     }
 }
 
-/// A field of a reply that has names and values in turn.
+/// Returns a field of a reply that alternates names and values.
 pub fn field(fields: &[Resp], name: &str) -> Option<String> {
     let mut pairs = fields.chunks_exact(2);
     let pair = pairs.find(|pair| pair[0].text().as_deref() == Some(name))?;
@@ -184,7 +184,7 @@ pub fn field(fields: &[Resp], name: &str) -> Option<String> {
 }
 
 /// Parses a Sentinel's reply: the primary's address, its state, or an event.
-fn of_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> Option<Answer> {
+fn parse_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> Option<Answer> {
     let node = |host: &str, port: &str| {
         let addr = address(host, port.parse().ok()?)?;
         Some(NodeId(addr.0))
@@ -197,14 +197,14 @@ fn of_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> O
             down: false,
             failing_over: false,
         }),
-        ["pmessage", _, name, said] => {
+        ["pmessage", _, name, text] => {
             let what = Note::events().find(|note| note.name() == name)?;
-            let words: Vec<&str> = said.split(' ').collect();
+            let words: Vec<&str> = text.split(' ').collect();
             // `+switch-master` names the old address, then the new one; others end with that of the
             // primary, or have it behind its name.
-            let place = words.iter().rposition(|word| word.parse::<u16>().is_ok());
-            let known = place.filter(|place| *place > 0);
-            let known = known.and_then(|place| node(words[place - 1], words[place]));
+            let index = words.iter().rposition(|word| word.parse::<u16>().is_ok());
+            let known = index.filter(|index| *index > 0);
+            let known = known.and_then(|index| node(words[index - 1], words[index]));
             let primary = known.unwrap_or(NodeId(0));
             Some(Answer::Event {
                 what,
@@ -214,7 +214,7 @@ fn of_sentinel(items: &[Resp], address: impl Fn(&str, u16) -> Option<Addr>) -> O
                 number: 0,
             })
         }
-        // `MASTERS`: a list of fields for each primary, and there is one.
+        // `MASTERS` returns a list of fields for each primary, and there is only one primary.
         [] => {
             let [Resp::Array(fields)] = items else {
                 return None;
@@ -242,7 +242,7 @@ fn array(
     }
     let word = items.first().and_then(Resp::text);
     if command == CommandKind::Sentinel || word.as_deref() == Some("pmessage") {
-        return of_sentinel(items, address).map(Reply::Sentinel);
+        return parse_sentinel(items, address).map(Reply::Sentinel);
     }
     match (command, word.as_deref()) {
         (CommandKind::Subscribe, Some("psubscribe")) => Some(Reply::Subscribed),
@@ -284,7 +284,7 @@ fn array(
     }
 }
 
-fn of_info(text: &str, belief: Belief, address: impl Fn(&str, u16) -> Option<Addr>) -> Reply {
+fn parse_info(text: &str, belief: Belief, address: impl Fn(&str, u16) -> Option<Addr>) -> Reply {
     let field = |name: &str| {
         text.lines()
             .find_map(|line| line.trim_end().strip_prefix(name)?.strip_prefix(':'))
@@ -373,13 +373,13 @@ mod tests {
     #[test]
     fn encodings_are_known_by_their_type() {
         let text = |text: &str| Resp::Bulk(text.as_bytes().to_vec());
-        for (said, known) in [
+        for (text, known) in [
             ("embstr", Encoding::Int),
             ("int", Encoding::Int),
             ("quicklist", Encoding::ListPack),
             ("stream", Encoding::Stream),
         ] {
-            let reply = read(CommandKind::ObjectEncoding, text(said));
+            let reply = read(CommandKind::ObjectEncoding, text(text));
             assert_eq!(reply, Ok(Reply::Encoding(known)));
         }
         assert!(read(CommandKind::ObjectEncoding, text("hashtable")).is_err());

@@ -1,5 +1,10 @@
 //! The inputs and outputs of a run: scenario files, external clients and reports.
+//!
+//! [`scenario`] holds the inputs, and [`results`] builds on it.
 
-pub mod guests;
+mod compat;
 pub mod results;
 pub mod scenario;
+
+#[doc(hidden)]
+pub use compat::guests;

@@ -1,4 +1,4 @@
-//! Why a check found something, in one word: what its findings are grouped by.
+//! The causes of findings, and their counts in runs and sweeps.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
-use super::{CheckId, RunReport, Same};
+use super::{CheckId, FindingSignature, RunReport};
 
-/// A cause, as far as the records of a run decide it. Each belongs to one check, whose page in
-/// `docs/checks` lists it.
+/// The cause of a finding, as far as the run's records determine it. Each cause belongs to one
+/// check, whose page in `docs/checks` lists it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Cause {
@@ -17,62 +17,62 @@ pub enum Cause {
     HandOver,
     /// Two nodes were replicas of each other outside any failover.
     MutualReplicas,
-    /// Roles changed while the command was on its way.
+    /// Roles changed while the command was in flight.
     RoleChanges,
     /// Each node was a replica and sent the client to its primary.
     ReplicaChain,
-    /// The name to which a node redirected led back to it.
+    /// A node redirected to a name that resolved to itself.
     OwnName,
     /// A slot was being moved, and its old owner answered ASK.
     SlotMigration,
-    /// Two nodes held each other for the owner of a slot.
+    /// Each of two nodes considered the other the owner of a slot.
     OwnersDisagree,
     /// An operator moved slots by CLUSTER SETSLOT.
     SetSlot,
-    /// A node had not heard who had owned a slot for some time.
+    /// A node had not yet learned of a slot's new owner.
     LateNews,
-    /// Each redirect was right when it was given.
+    /// Each redirect was correct when it was sent.
     SlotMoved,
 
-    /// The write went to a primary beside which there was another one.
+    /// The write went to one of two concurrent primaries.
     TwoHistories,
     /// A node was promoted that had not received the write.
     Promotion,
-    /// The same, and the old primary had handed over by FORCE.
+    /// A node that had not received the write was promoted by `FAILOVER … FORCE`.
     Force,
-    /// Who acknowledged the write died before another node had it.
+    /// The node that acknowledged the write died before it was replicated.
     Crash,
-    /// A node's data were replaced by the snapshot of one that did not have the write.
+    /// A full resync replaced a node's dataset with one that lacked the write.
     Snapshot,
-    /// A process started again without the write.
+    /// A process restarted without the write.
     Restart,
-    /// A node deleted the write, since its slot was another shard's.
+    /// A node deleted the write because its slot belonged to another shard.
     OtherShard,
-    /// What became of the write is not seen.
+    /// The trace does not show how the write was lost.
     Unseen,
 
     /// A command took effect more than once.
     EffectAgain,
-    /// A command was carried out again, and that changed nothing.
+    /// A command was executed again, without effect.
     NoEffect,
 
-    /// Several primaries had writes acknowledged.
+    /// Several primaries acknowledged writes.
     SeveralWritten,
-    /// Only one of the primaries had writes acknowledged.
+    /// Only one of the primaries acknowledged writes.
     OneWritten,
-    /// None of the primaries had a write acknowledged.
+    /// None of the primaries acknowledged a write.
     NoneWritten,
 
     /// The primary died.
     PrimaryDied,
     /// The primary became a replica.
     PrimaryDemoted,
-    /// There had been no primary since the beginning.
+    /// There had been no primary since the start of the run.
     NeverOne,
-    /// A primary was up and took its cluster for failed.
+    /// A primary was running and considered its cluster down.
     ClusterDown,
 
-    /// Votes of an earlier epoch made the majority.
+    /// The majority included votes of an earlier epoch.
     OldVotes,
     /// There was no majority of votes.
     TooFewVotes,
@@ -84,27 +84,27 @@ pub enum Cause {
     /// Both nodes gave themselves the epoch.
     BothTaken,
 
-    /// The command ended, too late.
+    /// The command completed after the deadline.
     EndedLate,
-    /// It waits for a reply.
+    /// The command waits for a reply.
     NoReply,
-    /// It waits for an element of a list.
+    /// The command blocks on an empty list.
     NoElement,
-    /// It waits for a connection.
+    /// The command waits for a connection.
     NoConnection,
-    /// It waits for its turn, or until it is sent again.
+    /// The command is queued in its client, or waits for a retry.
     NotSent,
-    /// Its client knows no node that would serve it.
+    /// The client knows no node that serves the command.
     NoServerKnown,
 
-    /// The subscription's connection was lost, and its library said nothing.
+    /// The subscription's connection was lost, and the library did not report it.
     ConnectionLost,
     /// The subscription was at a node that the message did not reach.
     OtherNode,
 
-    /// The slots are the source's shard's again.
+    /// The slots returned to the source shard.
     BackToSource,
-    /// The slots are a third shard's.
+    /// The slots moved to a third shard.
     ToAnotherShard,
 
     /// The error that the application got, by its code.
@@ -122,23 +122,23 @@ pub enum Cause {
     /// A redirect led to an address where no server of the scenario listens.
     ToNobody,
 
-    /// More requests than allowed.
+    /// The requests exceeded the limit.
     Requests,
 
-    /// There was nowhere to block again.
+    /// There was no primary yet on which to block again.
     NoPrimaryYet,
 
     /// A replica answered.
     FromReplica,
-    /// A node answered that took itself for a primary.
+    /// A node that considered itself a primary answered.
     FromPrimary,
-    /// What the answering node took itself for is not seen.
+    /// The trace does not show the role of the node that answered.
     FromNode,
 
-    /// No order explains the replies.
+    /// No linearization explains the replies.
     NoOrder,
 
-    /// The run was stopped.
+    /// A budget stopped the run.
     Stopped,
     /// A check could not decide.
     Undecided,
@@ -152,12 +152,12 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Every cause but the errors that applications get.
+    /// Returns every cause except [`Cause::Error`].
     pub fn all() -> impl Iterator<Item = Cause> {
         Cause::iter().filter(|cause| !matches!(cause, Cause::Error(_)))
     }
 
-    /// Whose findings have it.
+    /// Returns the check that reports this cause.
     pub const fn check(self) -> CheckId {
         match self {
             Cause::HandOver
@@ -206,7 +206,7 @@ impl Cause {
         }
     }
 
-    /// The word by which reports call it; of an error that reached an application, its code.
+    /// Returns the name in reports. That of an error is its code.
     pub fn name(self) -> &'static str {
         if let Cause::Error(code) = self {
             return code;
@@ -215,42 +215,42 @@ impl Cause {
     }
 }
 
-/// What the findings of one cause come to, in a run or in many.
+/// The number of findings with one cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CauseCount {
     /// Findings.
     pub findings: u64,
-    /// Clients that they are about; none if they are about nodes or keys.
+    /// Affected clients. Zero if the findings are about nodes or keys.
     pub clients: u64,
 }
 
-/// By check and cause.
+/// A map from check name and cause name to `T`.
 pub type Causes<T> = BTreeMap<String, BTreeMap<String, T>>;
 
 /// The findings of one cause in a sweep.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SweptCause {
-    /// Runs that have one.
+#[serde(rename = "SweptCause", deny_unknown_fields)]
+pub struct CauseSummary {
+    /// Runs with such a finding.
     pub runs: u64,
     /// Findings.
     pub findings: u64,
-    /// Clients of all runs that they are about; none if they are about nodes or keys.
+    /// Affected clients in all runs. Zero if the findings are about nodes or keys.
     pub clients: u64,
     /// The lowest seed of those runs, as a decimal string.
     pub first_seed: String,
-    /// How their commands were sent about, as [`Same::hops`] has it, among the findings that runs keep;
-    /// missing if no command was redirected.
+    /// The reported findings by redirect pattern, such as `A B A`. Missing if no command was
+    /// redirected.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub hops: BTreeMap<String, SweptHops>,
+    pub hops: BTreeMap<String, HopsSummary>,
 }
 
-/// The findings of one cause whose commands were sent about alike.
+/// The findings with one cause and one redirect pattern.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SweptHops {
-    /// Runs that have one.
+#[serde(rename = "SweptHops", deny_unknown_fields)]
+pub struct HopsSummary {
+    /// Runs with such a finding.
     pub runs: u64,
     /// The lowest seed of those runs, as a decimal string.
     pub first_seed: String,
@@ -269,13 +269,13 @@ struct CauseTally {
     findings: u64,
     clients: u64,
     first: u64,
-    /// Runs by how commands were sent about, and the lowest seed of each.
+    /// The number of runs and the lowest seed of each redirect pattern.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     hops: BTreeMap<String, (u64, u64)>,
 }
 
 impl CausesTally {
-    /// Takes in what the run of a seed has.
+    /// Adds the findings of the run with `seed`.
     pub(super) fn add(&mut self, seed: u64, run: &RunReport) {
         for (check, causes) in &run.causes {
             for (cause, count) in causes {
@@ -284,14 +284,13 @@ impl CausesTally {
                     findings: count.findings,
                     clients: count.clients,
                     first: seed,
-                    hops: hops_of(run, check, cause, seed),
+                    hops: hop_patterns(run, check, cause, seed),
                 };
                 self.add_one(check, cause, more);
             }
         }
     }
 
-    /// Takes in what other runs have.
     pub(super) fn merge(&mut self, other: CausesTally) {
         for (check, causes) in other.0 {
             for (cause, more) in causes {
@@ -301,7 +300,7 @@ impl CausesTally {
     }
 
     fn add_one(&mut self, check: &str, cause: &str, more: CauseTally) {
-        // Names are copied only for what is new: most runs have what others had.
+        // Allocate the names only for a new cause: most runs repeat known ones.
         let known = (self.0.get_mut(check)).and_then(|causes| causes.get_mut(cause));
         if let Some(tally) = known {
             tally.runs += more.runs;
@@ -318,35 +317,40 @@ impl CausesTally {
         }
     }
 
-    pub(super) fn report(&self) -> Causes<SweptCause> {
+    pub(super) fn report(&self) -> Causes<CauseSummary> {
         let hops = |(hops, (runs, first)): (&String, &(u64, u64))| {
-            let swept = SweptHops {
+            let summary = HopsSummary {
                 runs: *runs,
                 first_seed: first.to_string(),
             };
-            (hops.clone(), swept)
+            (hops.clone(), summary)
         };
-        let swept = |(cause, tally): (&String, &CauseTally)| {
-            let swept = SweptCause {
+        let summary = |(cause, tally): (&String, &CauseTally)| {
+            let summary = CauseSummary {
                 runs: tally.runs,
                 findings: tally.findings,
                 clients: tally.clients,
                 first_seed: tally.first.to_string(),
                 hops: tally.hops.iter().map(hops).collect(),
             };
-            (cause.clone(), swept)
+            (cause.clone(), summary)
         };
         let checks = self.0.iter();
         checks
-            .map(|(check, causes)| (check.clone(), causes.iter().map(swept).collect()))
+            .map(|(check, causes)| (check.clone(), causes.iter().map(summary).collect()))
             .collect()
     }
 }
 
-/// How the commands of a run's findings were sent about, each way once.
-fn hops_of(run: &RunReport, check: &str, cause: &str, seed: u64) -> BTreeMap<String, (u64, u64)> {
+/// Returns the distinct redirect patterns of a run's findings with this cause.
+fn hop_patterns(
+    run: &RunReport,
+    check: &str,
+    cause: &str,
+    seed: u64,
+) -> BTreeMap<String, (u64, u64)> {
     let findings = run.findings.iter();
     let findings = findings.filter(|of| of.check.name() == check && of.cause == cause);
-    let hops = findings.filter_map(|finding| Same::of(finding).hops);
+    let hops = findings.filter_map(|finding| FindingSignature::of(finding).hops);
     hops.map(|hops| (hops, (1, seed))).collect()
 }

@@ -16,7 +16,7 @@ pub struct CheckReport {
     pub model: String,
     /// Regression seeds first, then the scenarios' expectations, each in the files' order.
     pub items: Vec<CheckItem>,
-    /// How many items ended how.
+    /// The number of items with each outcome.
     pub totals: CheckTotals,
 }
 
@@ -25,7 +25,7 @@ impl CheckReport {
     pub const SCHEMA: &str = "rebound.check/1";
 }
 
-/// One thing that was checked.
+/// The result for one regression seed or expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckItem {
@@ -37,36 +37,36 @@ pub struct CheckItem {
     pub behaviour: String,
     /// The seed, or the range of seeds as `A..B`.
     pub seeds: String,
-    /// How it ended.
+    /// The outcome.
     pub outcome: CheckOutcome,
-    /// What was expected.
+    /// The expected result, as text.
     pub expected: String,
-    /// What was found.
+    /// The actual result, as text.
     pub found: String,
-    /// Why a regression seed is kept; missing if it does not say so.
+    /// The note of a regression seed. Missing if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
-    /// The command that shows it, where something differed.
+    /// The command that reproduces a difference.
     pub replay: Option<String>,
 }
 
-/// What was checked.
+/// The kind of a checked item.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckKind {
     /// A seed of the regression file.
     Regression,
-    /// What a scenario expects of a behaviour.
+    /// An entry of a scenario's `expect`.
     Expectation,
 }
 
-/// How a checked thing ended.
+/// The outcome of a checked item.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckOutcome {
     /// As expected.
     Passed,
-    /// The verdict and the findings are as expected; the trace is another one.
+    /// The verdict and the findings are as expected, but the trace hash differs.
     Drifted,
     /// Not as expected.
     Failed,
@@ -74,13 +74,13 @@ pub enum CheckOutcome {
     NotJudged,
 }
 
-/// How many items ended how.
+/// The number of items with each outcome.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckTotals {
     /// As expected.
     pub passed: u64,
-    /// With another trace.
+    /// As expected, but with another trace hash.
     pub drifted: u64,
     /// Not as expected.
     pub failed: u64,
@@ -94,7 +94,7 @@ fn is_zero(count: &u64) -> bool {
 }
 
 impl CheckTotals {
-    /// The totals of `items`.
+    /// Counts the outcomes of `items`.
     pub fn of(items: &[CheckItem]) -> CheckTotals {
         let mut totals = CheckTotals::default();
         for item in items {
@@ -124,8 +124,8 @@ impl Regressions {
     pub const SCHEMA: &str = "rebound.regressions/1";
 }
 
-/// A seed that is kept because of what it once showed. An entry of the file may also have a model
-/// version and a schedule, which this type ignores.
+/// A seed that once exposed a problem, with its expected result. An entry of the file may also have
+/// a model version and a schedule, which this type ignores.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Regression {
     /// The scenario's path, relative to the regression file.
@@ -141,12 +141,12 @@ pub struct Regression {
     /// Hash of the trace, 32 hexadecimal digits; empty until it is known (`check --bless`
     /// fills it in).
     pub trace_hash: String,
-    /// Why it is kept.
+    /// The reason for keeping the seed.
     pub note: String,
 }
 
 impl Regression {
-    /// How a run of it compares with what it says.
+    /// Compares `run` with the expected result.
     pub fn judge(&self, run: &RunReport) -> CheckOutcome {
         if self.verdict != run.verdict || self.sorted_findings() != checks_found(run) {
             CheckOutcome::Failed
@@ -157,7 +157,7 @@ impl Regression {
         }
     }
 
-    /// The same with what a run of it gave.
+    /// Returns this entry with the result of `run` as the expected one.
     pub fn blessed(&self, run: &RunReport) -> Regression {
         Regression {
             verdict: run.verdict,
@@ -167,9 +167,9 @@ impl Regression {
         }
     }
 
-    /// What is expected, in words.
+    /// Describes the expected result.
     pub fn expected(&self) -> String {
-        outcome_words(self.verdict, &self.sorted_findings(), &self.trace_hash)
+        format_outcome(self.verdict, &self.sorted_findings(), &self.trace_hash)
     }
 
     fn sorted_findings(&self) -> Vec<CheckId> {
@@ -180,12 +180,12 @@ impl Regression {
     }
 }
 
-/// What a run gave, in the words of [`Regression::expected`].
-pub fn found_words(run: &RunReport) -> String {
-    outcome_words(run.verdict, &checks_found(run), &run.trace_hash)
+/// Describes the result of `run` in the format of [`Regression::expected`].
+pub fn describe_outcome(run: &RunReport) -> String {
+    format_outcome(run.verdict, &checks_found(run), &run.trace_hash)
 }
 
-/// The checks that have a finding, by name.
+/// Returns the checks that have a finding, sorted by name.
 fn checks_found(run: &RunReport) -> Vec<CheckId> {
     let mut found: Vec<CheckId> = CheckId::ALL
         .into_iter()
@@ -195,7 +195,7 @@ fn checks_found(run: &RunReport) -> Vec<CheckId> {
     found
 }
 
-fn outcome_words(verdict: Verdict, findings: &[CheckId], trace_hash: &str) -> String {
+fn format_outcome(verdict: Verdict, findings: &[CheckId], trace_hash: &str) -> String {
     let names: Vec<_> = findings.iter().map(|check| check.name()).collect();
     let findings = if names.is_empty() {
         String::new()

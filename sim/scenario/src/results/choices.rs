@@ -1,4 +1,4 @@
-//! What chance decided in a run, as a file: `rebound run --record`.
+//! The file of random choices that `rebound run --record` writes.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::RunReport;
 use rebound_engine::Schedule;
 
-/// What chance decided in a run, and which run that was.
+/// The random choices of a run, and the identity of that run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
@@ -21,7 +21,7 @@ pub struct RecordedChoices {
     pub behaviour: String,
     /// The seed, as a decimal string.
     pub seed: String,
-    /// What chance decided, where it is not the calmest answer.
+    /// The random choices that differ from their defaults.
     pub choices: Schedule,
 }
 
@@ -29,7 +29,7 @@ impl RecordedChoices {
     /// The value of [`RecordedChoices::schema`].
     pub const SCHEMA: &str = "rebound.choices/1";
 
-    /// The choices of the run that gave `report`.
+    /// Combines `choices` with the identity of the run in `report`.
     pub fn of(report: &RunReport, choices: Schedule) -> RecordedChoices {
         RecordedChoices {
             schema: RecordedChoices::SCHEMA.to_owned(),
@@ -40,8 +40,8 @@ impl RecordedChoices {
         }
     }
 
-    /// Whether a run that followed them asked for none of them.
-    pub fn fits_nothing(&self, report: &RunReport) -> bool {
+    /// Returns `true` if there are choices and the run in `report` used none of them.
+    pub fn all_unused(&self, report: &RunReport) -> bool {
         let given = self.choices.choices.len();
         given > 0 && report.unmet_choices.len() == given
     }

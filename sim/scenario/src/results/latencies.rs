@@ -1,43 +1,43 @@
-//! How long commands took: a histogram of bounded size, exact to one per cent.
+//! A histogram of command latencies, with bounded size and a precision of 1%.
 
 use hdrhistogram::Histogram;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Below this many nanoseconds nothing is told apart.
+/// The resolution, in nanoseconds.
 const LOWEST: u64 = 1_000;
 
-/// No run is longer than this: a day.
+/// One day in nanoseconds, which is longer than any run.
 const HIGHEST: u64 = 86_400_000_000_000;
 
-/// Decimal digits that are kept.
+/// Significant decimal digits.
 const DIGITS: u8 = 2;
 
-/// How often each latency occurred. Takes no memory before the first, and the same for any number.
+/// A histogram of latencies. It allocates on the first value and never grows.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<(u64, u64)>", into = "Vec<(u64, u64)>")]
 pub struct Latencies {
     counts: Option<Box<Histogram<u64>>>,
-    /// The longest, to the nanosecond.
+    /// The exact maximum, in nanoseconds.
     longest: u64,
 }
 
 // Counts and times are integers; the histogram's type leaves `Eq` out.
 impl Eq for Latencies {}
 
-/// How long commands took, in nanoseconds; percentiles are exact to one per cent.
+/// Command latencies in nanoseconds. Percentiles are accurate to within 1%.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LatencyReport {
-    /// How many commands there were.
+    /// The number of commands.
     pub count: u64,
-    /// Half of them took no longer.
+    /// The median.
     pub p50_ns: u64,
-    /// 99 % of them took no longer.
+    /// The 99th percentile.
     pub p99_ns: u64,
-    /// 99.9 % of them took no longer.
+    /// The 99.9th percentile.
     pub p999_ns: u64,
-    /// The longest.
+    /// The maximum.
     pub max_ns: u64,
 }
 
@@ -57,7 +57,7 @@ impl Latencies {
         })
     }
 
-    /// Forgets all of them but the memory.
+    /// Removes all values and keeps the allocation.
     pub fn clear(&mut self) {
         self.longest = 0;
         if let Some(counts) = &mut self.counts
@@ -67,7 +67,7 @@ impl Latencies {
         }
     }
 
-    /// Adds what another has.
+    /// Adds the values of `other`.
     pub fn merge(&mut self, other: &Latencies) {
         self.longest = self.longest.max(other.longest);
         if let Some(counts) = &other.counts
@@ -78,17 +78,17 @@ impl Latencies {
         }
     }
 
-    /// As reports have it.
+    /// Returns the count, the percentiles and the maximum.
     pub fn report(&self) -> LatencyReport {
         let Some(counts) = &self.counts else {
             return LatencyReport::default();
         };
         let count = counts.len();
-        // Of a thousand equally many parts, how many lie below.
+        // The quantiles are in thousandths.
         let [p50_ns, p99_ns, p999_ns] = [500, 990, 999].map(|part| {
             let rank = (u128::from(count) * part).div_ceil(1_000);
-            // The library rounds up to a rank. From half a rank below, rounding errors cannot lead to
-            // another, up to 2⁵⁰ commands.
+            // The library rounds up to a rank. Asking for half a rank less keeps floating-point
+            // error from selecting the next one, for up to 2⁵⁰ commands.
             let quantile = (rank as f64 - 0.5) / count.max(1) as f64;
             counts.value_at_quantile(quantile).min(self.longest)
         });
@@ -102,7 +102,7 @@ impl Latencies {
     }
 }
 
-/// Values and how often each occurs; the last is the longest, which occurs no further time.
+/// Serializes as pairs of value and count. The last pair holds the exact maximum, with count zero.
 impl From<Latencies> for Vec<(u64, u64)> {
     fn from(latencies: Latencies) -> Vec<(u64, u64)> {
         let Some(counts) = latencies.counts.filter(|counts| !counts.is_empty()) else {
@@ -154,7 +154,7 @@ mod tests {
     }
 
     proptest! {
-        /// Where one rank more or less would give another answer, of any number of commands.
+        /// The data are chosen so that a rank that is off by one changes the result.
         #[test]
         fn a_percentile_is_at_exactly_its_rank(count in prop_oneof![1_u64..3_000, 1_u64..1 << 50]) {
             let rank = (count * 990).div_ceil(1_000);
@@ -165,7 +165,6 @@ mod tests {
             prop_assert!(is_fast(rank) && !is_fast(rank - 1));
         }
 
-        /// However they are dealt out, the whole is the same, and so is what is saved and read.
         #[test]
         fn the_whole_is_the_sum_of_its_parts(
             one in prop::collection::vec(0u64..HIGHEST, 0..40),

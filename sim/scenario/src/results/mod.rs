@@ -1,9 +1,7 @@
-//! What runs, sweeps and checks return, how results are merged, and what a check is called.
+//! The reports of runs, sweeps and checks, and the tallies from which they are merged.
 
 mod cause;
 mod check;
-mod check_config;
-mod check_id;
 mod choices;
 mod detail;
 mod finding_data;
@@ -11,38 +9,41 @@ mod latencies;
 mod real_servers;
 mod resyncs;
 mod run;
-mod same;
 mod service;
+mod signature;
 mod steps;
 mod sweep;
 mod tally;
 
-pub use cause::{Cause, CauseCount, Causes, SweptCause, SweptHops};
+#[doc(hidden)]
+pub use crate::compat::results::*;
+pub use crate::scenario::check_config::{
+    BounceConfig, CheckConfig, ConnectionStormConfig, EarlyUnblockConfig, ErrorSurfacedConfig,
+    LinearizabilityConfig, LostMessageConfig, NoPrimaryConfig, OrphanedReplicaConfig,
+    StaleReadConfig, StaleRedirectConfig, StuckClientConfig, ThunderingHerdConfig, Toggle,
+    TwoPrimariesConfig,
+};
+pub use crate::scenario::check_id::CheckId;
+pub use cause::{Cause, CauseCount, CauseSummary, Causes, HopsSummary};
 pub use check::{
     CheckItem, CheckKind, CheckOutcome, CheckReport, CheckTotals, Regression, Regressions,
-    found_words,
+    describe_outcome,
 };
-pub use check_config::{
-    Bounce, CheckConfig, ConnectionStorm, EarlyUnblock, ErrorSurfaced, Linearizability,
-    LostMessage, NoPrimary, OrphanedReplica, StaleRead, StaleRedirect, StuckClient, ThunderingHerd,
-    Toggle, TwoPrimaries,
-};
-pub use check_id::CheckId;
 pub use choices::RecordedChoices;
 pub use detail::{
-    Apart, Bins, Bucket, Buckets, Detail, DetailReport, FigureApart, Heat, HeatMap, HeatRow,
-    RunBins,
+    Bins, Bucket, Buckets, DetailReport, DetailTally, FigureContrast, FlaggedVsClean, HeatMap,
+    HeatRow, HeatTally, RunBins,
 };
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingData};
 pub use latencies::{Latencies, LatencyReport};
 pub use real_servers::{RealServersReport, can_judge};
 pub use resyncs::Resyncs;
 pub use run::{
-    Alike, Bounces, ChainHop, Clients, Commands, Finding, Hops, MODEL, Redirection, RunReport,
-    Verdict, Writes,
+    Bounces, CauseGroup, ChainHop, ClientCounts, CommandCounts, Finding, Hops, MODEL, Redirection,
+    RunReport, Verdict, WriteCounts,
 };
-pub use same::Same;
 pub use service::{GroupReport, GroupTally, ServiceKind, ServiceReport, ServiceTally};
+pub use signature::FindingSignature;
 pub use steps::{BudgetStop, StepExample, StepOutcome, StepReport, StepSummary};
 pub use sweep::{ChainLengths, SeedList, SeedSpan, SweepReport, Verdicts, WorstSeed};
-pub use tally::{Ranked, SeedMark, SweepOf, SweepTally};
+pub use tally::{RankedSeed, SeedTrace, SweepIdentity, SweepTally};

@@ -1,4 +1,4 @@
-//! How replicas synchronized with their primaries.
+//! Counts of partial and full resyncs.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +7,19 @@ use serde::{Deserialize, Serialize};
 
 use rebound_server::valkey::Resync;
 
-/// How often a replica synchronized, and how.
+/// The resyncs of a replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Resyncs {
-    /// It could go on from where it was.
+    /// Partial resyncs.
     pub partial: u64,
-    /// It needed everything, by the reason: `no-history`, `other-history`, `ahead-of-history`,
-    /// `no-backlog` or `not-in-backlog`.
+    /// Full resyncs by reason: `no-history`, `other-history`, `ahead-of-history`, `no-backlog` or
+    /// `not-in-backlog`.
     pub full: BTreeMap<String, u64>,
 }
 
 impl Resyncs {
-    /// Counts one.
+    /// Counts one resync.
     pub fn count(&mut self, how: Resync) {
         match how {
             Resync::Partial => self.partial += 1,
@@ -31,7 +31,6 @@ impl Resyncs {
         }
     }
 
-    /// Adds others.
     pub(crate) fn merge(&mut self, others: &Resyncs) {
         self.partial += others.partial;
         for (why, count) in &others.full {
@@ -39,7 +38,7 @@ impl Resyncs {
         }
     }
 
-    /// How often it needed everything.
+    /// Returns the number of full resyncs.
     pub fn full(&self) -> u64 {
         self.full.values().sum()
     }

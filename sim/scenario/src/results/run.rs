@@ -44,7 +44,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// The word by which reports call it.
+    /// Returns the name in reports.
     pub fn name(self) -> &'static str {
         self.into()
     }
@@ -62,8 +62,8 @@ pub struct RunReport {
     pub scenario_hash: String,
     /// The behaviour that nodes followed.
     pub behaviour: String,
-    /// What of its rules was read in the source and never compared with a real server, such as
-    /// `clusters of 9.2`; missing if all were.
+    /// The rules that were taken from Valkey's source and never compared with a real server, such
+    /// as `clusters of 9.2`. Missing if all were compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
     /// The binaries, if the servers were real.
@@ -73,8 +73,8 @@ pub struct RunReport {
     pub model: String,
     /// The seed, as a decimal string.
     pub seed: String,
-    /// The names of the choices that the run was given in place of a seed's and that no question
-    /// asked for: they come from another scenario or version. Missing if there are none.
+    /// The names of the given choices that the run never drew, because they come from another
+    /// scenario or version. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmet_choices: Vec<String>,
     /// The verdict.
@@ -90,37 +90,37 @@ pub struct RunReport {
     pub checks_off: Vec<CheckId>,
     /// Hash of the trace, 32 hexadecimal digits.
     pub trace_hash: String,
-    /// Events that happened.
+    /// The number of events.
     pub events: u64,
     /// Virtual time that passed, in nanoseconds.
     pub virtual_ns: u64,
     /// Clients.
-    pub clients: Clients,
+    pub clients: ClientCounts,
     /// Logical commands.
-    pub commands: Commands,
-    /// Writes that did not go as they should.
-    pub writes: Writes,
+    pub commands: CommandCounts,
+    /// Lost and duplicated writes.
+    pub writes: WriteCounts,
     /// Redirects that were followed.
     pub hops: Hops,
     /// Redirects that led back to a node which had already redirected the command.
     pub bounces: Bounces,
     /// Errors that reached applications, by code.
     pub errors: BTreeMap<String, u64>,
-    /// What the applications of each group of clients felt, in the scenario's order.
+    /// The latencies, outages and errors of each client group, in the scenario's order.
     #[serde(default)]
     pub groups: Vec<GroupReport>,
-    /// How replicas synchronized with their primaries, by node.
+    /// The resyncs of each node.
     #[serde(default)]
     pub resyncs: BTreeMap<String, Resyncs>,
     /// Connections that were opened.
     pub connections_opened: u64,
-    /// What the checks found, the most important check's and cause's first, each one's in order of
-    /// time; of each cause the first few.
+    /// The first few findings of each cause, sorted by the importance of check and cause, and then
+    /// by time.
     pub findings: Vec<Finding>,
-    /// How many findings each check has, the ones that were not kept included.
+    /// The number of findings of each check, including those that `findings` omits.
     pub findings_total: BTreeMap<String, u64>,
-    /// How many clients each check's findings are about; without checks whose findings are about
-    /// nodes or keys.
+    /// The number of clients affected by each check's findings. Checks about nodes or keys are
+    /// omitted.
     #[serde(default)]
     pub findings_clients: BTreeMap<String, u64>,
     /// The causes of the findings, by check.
@@ -128,33 +128,32 @@ pub struct RunReport {
     pub causes: Causes<CauseCount>,
 }
 
-/// Clients of a run.
+/// Client counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Clients {
-    /// How many there were.
+#[serde(rename = "Clients", deny_unknown_fields)]
+pub struct ClientCounts {
+    /// All clients.
     pub total: u64,
-    /// How many met more redirects in a row than the `bounce` check allows.
+    /// Clients with more consecutive redirects than the `bounce` check allows.
     pub flagged: u64,
 }
 
-/// Logical commands of a run.
+/// Counts of logical commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Commands {
+#[serde(rename = "Commands", deny_unknown_fields)]
+pub struct CommandCounts {
     /// Issued by applications.
     pub issued: u64,
     /// Served.
     pub served: u64,
     /// Ended with an error.
     pub failed: u64,
-    /// Without an end when the run ended.
+    /// Still pending when the run ended.
     pub unfinished: u64,
 }
 
-impl Commands {
-    /// Adds others.
-    pub(crate) fn add(&mut self, others: &Commands) {
+impl CommandCounts {
+    pub(crate) fn add(&mut self, others: &CommandCounts) {
         self.issued += others.issued;
         self.served += others.served;
         self.failed += others.failed;
@@ -162,13 +161,13 @@ impl Commands {
     }
 }
 
-/// Writes of a run that did not go as they should.
+/// Counts of lost and duplicated writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Writes {
+#[serde(rename = "Writes", deny_unknown_fields)]
+pub struct WriteCounts {
     /// Commands whose acknowledged writes were gone at the end (counted by `lost-write`).
     pub lost: u64,
-    /// Writes that were carried out twice, because a client sent them again.
+    /// Writes that were executed twice because a client retried them.
     pub duplicated: u64,
 }
 
@@ -176,12 +175,12 @@ pub struct Writes {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Hops {
-    /// All of them.
+    /// All redirects.
     pub total: u64,
-    /// The most that one command met.
+    /// The highest number of redirects of one command.
     pub max_chain: u64,
-    /// Commands by the number of redirects that they met, from none upwards; the last place
-    /// counts that many and more.
+    /// Commands by their number of redirects, starting at zero. The last entry includes all longer
+    /// chains.
     pub histogram: Vec<u64>,
 }
 
@@ -189,13 +188,13 @@ pub struct Hops {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bounces {
-    /// All of them.
+    /// All bounces.
     pub total: u64,
-    /// The most that one command met.
+    /// The highest number of bounces of one command.
     pub max: u64,
 }
 
-/// Something that a check found.
+/// A violation that a check found.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Finding {
@@ -204,20 +203,20 @@ pub struct Finding {
     /// The cause, by which `causes` counts it.
     #[serde(default)]
     pub cause: String,
-    /// When, in nanoseconds of virtual time.
+    /// The virtual time, in nanoseconds.
     pub at_ns: u64,
     /// The node, where one is concerned.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
     /// The client, as `group/number`, where one is concerned.
     pub client: Option<String>,
-    /// The command, as `NAME #number of the client's`, where one is concerned.
+    /// The command, as `NAME #number` in its client's numbering, where one is concerned.
     pub command: Option<String>,
-    /// The redirects of the command, where that is the matter.
+    /// The redirects of the command, if the finding is about them.
     pub chain: Vec<ChainHop>,
-    /// What happened and why, in a sentence or two.
+    /// An explanation in a sentence or two.
     pub why: String,
-    /// The command that tells the story of this run.
+    /// The command that replays the run.
     pub replay: String,
     /// The typed data from which the fields above were rendered. A report that was read from JSON
     /// has none.
@@ -229,7 +228,7 @@ impl RunReport {
     /// The value of [`RunReport::schema`].
     pub const SCHEMA: &str = "rebound.run/1";
 
-    /// The checks that have a finding, by name.
+    /// Returns the names of the checks that have a finding.
     pub fn found(&self) -> impl Iterator<Item = &str> {
         self.findings_total
             .iter()
@@ -237,47 +236,47 @@ impl RunReport {
             .map(|(check, _)| check.as_str())
     }
 
-    /// The findings that are kept, by check and cause, the most important cause first.
-    pub fn by_cause(&self) -> Vec<Alike<'_>> {
-        let mut causes: Vec<Alike<'_>> = Vec::new();
+    /// Groups the reported findings by check and cause, the most important cause first.
+    pub fn by_cause(&self) -> Vec<CauseGroup<'_>> {
+        let mut causes: Vec<CauseGroup<'_>> = Vec::new();
         for finding in &self.findings {
-            let of = |alike: &&mut Alike<'_>| {
-                let first = alike.findings[0];
+            let of = |group: &&mut CauseGroup<'_>| {
+                let first = group.findings[0];
                 (first.check, &first.cause) == (finding.check, &finding.cause)
             };
-            if let Some(alike) = causes.iter_mut().find(of) {
-                alike.findings.push(finding);
+            if let Some(group) = causes.iter_mut().find(of) {
+                group.findings.push(finding);
                 continue;
             }
             let counts = self.causes.get(finding.check.name());
-            causes.push(Alike {
+            causes.push(CauseGroup {
                 findings: vec![finding],
                 count: counts.and_then(|counts| counts.get(&finding.cause)),
             });
         }
-        // A crash usually explains the other findings, although its check comes last.
-        causes.sort_by_key(|alike| alike.findings[0].check != CheckId::ServerCrash);
+        causes.sort_by_key(|group| !group.findings[0].check.is_root_cause());
         causes
     }
 
-    /// The findings that are kept, the most important cause first, and of each cause the worst.
+    /// Returns the reported findings, the most important cause first and the longest redirect chain
+    /// first within a cause.
     pub fn worst_first(&self) -> Vec<&Finding> {
         let causes = self.by_cause();
-        causes.iter().flat_map(Alike::worst_first).collect()
+        causes.iter().flat_map(CauseGroup::worst_first).collect()
     }
 }
 
 /// The findings of one cause.
 #[derive(Clone, Debug)]
-pub struct Alike<'r> {
-    /// Those that are kept, in their order; there is at least one.
+pub struct CauseGroup<'r> {
+    /// The reported findings, in order. There is at least one.
     pub findings: Vec<&'r Finding>,
-    /// How many there were; absent in a report of an earlier build.
+    /// The totals, which include omitted findings. Older reports lack them.
     pub count: Option<&'r CauseCount>,
 }
 
-impl<'r> Alike<'r> {
-    /// The findings, those with the most redirects first.
+impl<'r> CauseGroup<'r> {
+    /// Returns the findings, those with the most redirects first.
     pub fn worst_first(&self) -> Vec<&'r Finding> {
         let mut findings = self.findings.clone();
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.chain.len()));
@@ -291,13 +290,13 @@ impl Finding {
         self.data.as_ref()?.client
     }
 
-    /// The instant at which to look at it: of a chain its second redirect, which is the first that
-    /// can lead back, or else when it was found.
+    /// Returns the virtual time that best shows the finding, in nanoseconds: that of a chain's
+    /// second redirect, the first that can bounce, or else that of the finding.
     pub fn shows_at(&self) -> u64 {
         self.chain.get(1).map_or(self.at_ns, |hop| hop.at_ns)
     }
 
-    /// How many findings of one cause a report keeps, if nobody asks for more.
+    /// The default number of findings that a report keeps for each cause.
     pub const KEPT_PER_CAUSE: u64 = 10;
 }
 
@@ -305,14 +304,14 @@ impl Finding {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChainHop {
-    /// When the client met it, in nanoseconds of virtual time.
+    /// The virtual time at which the client received it, in nanoseconds.
     pub at_ns: u64,
-    /// What it was. A chain can have thousands of redirects, and those that are alike share this.
+    /// The details. A chain can have thousands of redirects, so equal ones share them.
     #[serde(flatten)]
     pub what: Arc<Redirection>,
 }
 
-// Read through `flatten`, a mistake would lose its place and the names that were expected.
+// With `flatten`, a parse error would lose its position and the list of expected fields.
 impl<'de> Deserialize<'de> for ChainHop {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
@@ -339,18 +338,18 @@ impl<'de> Deserialize<'de> for ChainHop {
     }
 }
 
-/// Who sent a client where.
+/// The source and target of a redirect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct Redirection {
     /// The node that redirected.
     pub node: String,
     /// The address to which it redirected.
     pub to: String,
-    /// In a cluster, the reply by which it did: `MOVED 7000` or `ASK 7000`, with the slot.
+    /// In a cluster, the error and its slot: `MOVED 7000` or `ASK 7000`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub via: Option<String>,
-    /// Whether that led back to a node which had already redirected the command.
+    /// True if the target had already redirected the command.
     pub bounce: bool,
-    /// What the node believed of itself, such as `replica, failover-in-progress, link down`.
+    /// The node's replication status, such as `replica, failover-in-progress, link down`.
     pub belief: String,
 }

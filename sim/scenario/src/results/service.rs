@@ -1,4 +1,4 @@
-//! What the applications of a group of clients felt: latencies, outages and errors.
+//! The service that a client group received: latencies, outages and errors.
 
 use std::collections::BTreeMap;
 
@@ -8,23 +8,23 @@ use strum::EnumCount;
 
 use super::detail::Buckets;
 use super::latencies::{Latencies, LatencyReport};
-use super::run::Commands;
+use super::run::CommandCounts;
 use rebound_server::valkey::{CommandKind, Flags};
 
-/// Kinds of command that a failover treats differently.
+/// Reads and writes, which a failover affects differently.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount)]
 pub enum ServiceKind {
-    /// It can be served by any node that has the data.
+    /// Any node with the data can serve the command.
     Read,
-    /// It has to wait for a primary.
+    /// The command needs a primary.
     Write,
 }
 
 impl ServiceKind {
-    /// Both, in the order of reports.
+    /// Both kinds, in the order of reports.
     pub const ALL: [ServiceKind; ServiceKind::COUNT] = [ServiceKind::Read, ServiceKind::Write];
 
-    /// What waits for a primary is a write, whatever else it does; a transaction is one too.
+    /// Classifies a command. Any command that needs a primary is a write, including a transaction.
     #[inline]
     pub fn of(command: CommandKind) -> ServiceKind {
         let writes = Flags::WRITE.with(Flags::MAY_REPLICATE);
@@ -36,17 +36,16 @@ impl ServiceKind {
     }
 }
 
-/// What the clients of one group felt, in one run or in several. Merging is commutative and
-/// associative.
+/// The service of one client group in one or more runs. Merging is commutative and associative.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GroupTally {
     /// The group's name.
     pub name: String,
-    /// Its clients, in all runs.
+    /// The number of clients, summed over all runs.
     pub clients: u64,
     /// Their commands.
-    pub commands: Commands,
+    pub commands: CommandCounts,
     /// Errors that reached them, by code.
     pub errors: BTreeMap<String, u64>,
     /// Latencies and outages, by [`ServiceKind`].
@@ -57,18 +56,18 @@ pub struct GroupTally {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceTally {
-    /// From a command's issue to its end, or to the end of the run.
+    /// The time from a command's issue to its completion, or to the end of the run.
     pub latencies: Latencies,
     /// Clients by their longest outage, in nanoseconds; zero for those without one.
     pub outages: Buckets,
-    /// The longest of them.
+    /// The longest outage, in nanoseconds.
     pub longest_outage: u64,
 }
 
 impl GroupTally {
-    /// Forgets what the group felt, but neither the group nor the memory.
+    /// Resets the results, keeping the name, the number of clients and the allocations.
     pub fn forget_runs(&mut self) {
-        self.commands = Commands::default();
+        self.commands = CommandCounts::default();
         self.errors.clear();
         for service in &mut self.service {
             service.latencies.clear();
@@ -77,7 +76,7 @@ impl GroupTally {
         }
     }
 
-    /// Adds what another has of the same group.
+    /// Adds other runs of the same group.
     pub fn merge(&mut self, other: &GroupTally) {
         self.clients += other.clients;
         self.commands.add(&other.commands);
@@ -91,7 +90,7 @@ impl GroupTally {
         }
     }
 
-    /// Adds what the same groups felt elsewhere; without any, `sums` has had no run yet.
+    /// Merges `more` into `sums`, group by group. An empty `sums` stands for no runs.
     pub fn merge_all(sums: &mut Vec<GroupTally>, more: &[GroupTally]) {
         if sums.is_empty() {
             *sums = more.to_vec();
@@ -102,7 +101,7 @@ impl GroupTally {
         }
     }
 
-    /// The errors that reached the applications of some groups, by code.
+    /// Returns the errors of all `groups`, by code.
     pub fn errors_of(groups: &[GroupTally]) -> BTreeMap<String, u64> {
         let mut all = GroupTally::default();
         for (code, count) in groups.iter().flat_map(|group| &group.errors) {
@@ -111,7 +110,7 @@ impl GroupTally {
         all.errors
     }
 
-    /// Counts errors.
+    /// Counts `count` errors with `code`.
     pub fn error(&mut self, code: &str, count: u64) {
         match self.errors.get_mut(code) {
             Some(sum) => *sum += count,
@@ -121,7 +120,7 @@ impl GroupTally {
         }
     }
 
-    /// As reports have it.
+    /// Builds the report.
     pub fn report(&self) -> GroupReport {
         let [reads, writes] = &self.service;
         GroupReport {
@@ -145,16 +144,16 @@ impl ServiceTally {
     }
 }
 
-/// What the applications of a group of clients felt.
+/// The latencies, outages and errors of a client group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GroupReport {
     /// The group's name.
     pub group: String,
-    /// Its clients; of a sweep, in all runs.
+    /// The number of clients. In a sweep it is summed over all runs.
     pub clients: u64,
     /// Their commands.
-    pub commands: Commands,
+    pub commands: CommandCounts,
     /// Errors that reached them, by code.
     pub errors: BTreeMap<String, u64>,
     /// Commands that any node with the data can serve.
@@ -163,12 +162,12 @@ pub struct GroupReport {
     pub writes: ServiceReport,
 }
 
-/// How one kind of command was served.
+/// The latencies and outages of reads or of writes.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceReport {
-    /// From a command's issue to its end, whatever that was; of one without an end, to the end of
-    /// the run. Blocking pops are left out: they wait for an element.
+    /// The time from a command's issue to its reply or failure, or to the end of the run. Blocking
+    /// pops are omitted, because they wait for an element.
     pub latency: LatencyReport,
     /// The longest time that a client's commands for one shard went unserved; zero if there was no outage.
     pub longest_outage_ns: u64,

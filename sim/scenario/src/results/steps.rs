@@ -42,7 +42,7 @@ pub struct StepReport {
     pub may_fail: bool,
     /// The outcome.
     pub outcome: StepOutcome,
-    /// Why the step did not take effect, in full sentences. Missing if it did.
+    /// The reason why the step did not take effect, in full sentences. Missing if it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -96,7 +96,7 @@ pub struct StepSummary {
 pub struct StepExample {
     /// The seed, as a decimal string.
     pub seed: String,
-    /// Why the step did not take effect.
+    /// The reason why the step did not take effect.
     pub reason: String,
 }
 
@@ -149,7 +149,7 @@ impl StepSummary {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct BudgetStop {
-    /// When the run stopped, in nanoseconds of virtual time.
+    /// The virtual time at which the run stopped, in nanoseconds.
     pub at_ns: u64,
     /// The scenario's `phases.load_until`, in nanoseconds.
     pub planned_ns: u64,

@@ -6,10 +6,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::CheckId;
-use super::cause::{Causes, SweptCause};
+use super::cause::{CauseSummary, Causes};
 use super::detail::DetailReport;
 use super::resyncs::Resyncs;
-use super::run::{Bounces, Clients, Commands, Hops, Writes};
+use super::run::{Bounces, ClientCounts, CommandCounts, Hops, WriteCounts};
 use super::service::GroupReport;
 use super::steps::{BudgetStop, StepSummary};
 
@@ -23,15 +23,15 @@ pub struct SweepReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
-    /// The scenario's file, as the command line named it; empty in reports of earlier builds.
+    /// The scenario's path, as given on the command line. Empty in older reports.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub scenario_path: String,
     /// Hash of the scenario file, 32 hexadecimal digits.
     pub scenario_hash: String,
     /// The behaviour that nodes followed.
     pub behaviour: String,
-    /// What of its rules was read in the source and never compared with a real server, such as
-    /// `clusters of 9.2`; missing if all were.
+    /// The rules that were taken from Valkey's source and never compared with a real server, such
+    /// as `clusters of 9.2`. Missing if all were compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
     /// The server binaries, if the nodes were real.
@@ -43,7 +43,7 @@ pub struct SweepReport {
     pub seeds: SeedSpan,
     /// Runs by verdict.
     pub verdicts: Verdicts,
-    /// In how many runs each timeline step took effect.
+    /// The number of runs in which each timeline step took effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<StepSummary>,
     /// The earliest point at which a budget stopped a run. Missing if every run reached its end.
@@ -71,33 +71,33 @@ pub struct SweepReport {
     pub finding_first: BTreeMap<String, String>,
     /// The causes of the findings, by check.
     #[serde(default)]
-    pub causes: Causes<SweptCause>,
+    pub causes: Causes<CauseSummary>,
     /// Redirects that were followed.
     pub hops: Hops,
     /// Redirects that led back to a node which had already redirected the command.
     pub bounces: Bounces,
     /// Logical commands.
-    pub commands: Commands,
+    pub commands: CommandCounts,
     /// Clients of all runs.
-    pub clients: Clients,
+    pub clients: ClientCounts,
     /// Errors that reached applications, by code.
     pub errors: BTreeMap<String, u64>,
-    /// What the applications of each group of clients felt in all runs, in the scenario's order.
+    /// The latencies, outages and errors of each client group in all runs, in the scenario's order.
     #[serde(default)]
     pub groups: Vec<GroupReport>,
-    /// How replicas synchronized with their primaries in all runs, by node.
+    /// The resyncs of each node in all runs.
     #[serde(default)]
     pub resyncs: BTreeMap<String, Resyncs>,
     /// Connections that were opened.
     pub connections_opened: u64,
-    /// Writes that did not go as they should.
-    pub writes: Writes,
-    /// Events that happened.
+    /// Lost and duplicated writes.
+    pub writes: WriteCounts,
+    /// The number of events.
     pub events: u64,
     /// A digest of all runs, 32 hexadecimal digits: equal for equal sweeps, whatever the number
     /// of threads and the order in which they worked.
     pub digest: String,
-    /// How things are spread over commands, clients, seeds and time; only with `--detail`.
+    /// Distributions over commands, clients, seeds and time. Present only with `--detail`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<DetailReport>,
 }
@@ -115,7 +115,7 @@ pub struct SeedSpan {
     pub from: String,
     /// One more than the last, as a decimal string.
     pub to: String,
-    /// How many of them were run.
+    /// The number of seeds that were run.
     pub done: u64,
 }
 
@@ -132,30 +132,30 @@ pub struct Verdicts {
 }
 
 impl Verdicts {
-    /// Adds others.
+    /// Adds the counts of `others`.
     pub fn add(&mut self, others: &Verdicts) {
         self.clean += others.clean;
         self.flagged += others.flagged;
         self.inconclusive += others.inconclusive;
     }
 
-    /// All of them.
+    /// Returns the number of runs.
     pub const fn total(&self) -> u64 {
         self.clean + self.flagged + self.inconclusive
     }
 }
 
-/// Some seeds.
+/// The size and the first members of a set of seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SeedList {
-    /// How many there are.
+    /// The number of seeds.
     pub count: u64,
     /// The lowest of them, at most ten, as decimal strings.
     pub first: Vec<String>,
 }
 
-/// A seed, and how bad it was.
+/// A seed with a long redirect chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct WorstSeed {
@@ -165,14 +165,14 @@ pub struct WorstSeed {
     pub max_chain: u64,
 }
 
-/// Runs whose longest chains are about as long.
+/// The number of runs whose longest redirect chain is within a range.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChainLengths {
-    /// The least length.
+    /// The minimum length.
     pub from: u64,
-    /// The greatest.
+    /// The maximum length, inclusive.
     pub to: u64,
-    /// How many runs there are.
+    /// The number of runs.
     pub seeds: u64,
 }

@@ -1,7 +1,7 @@
-//! What a sweep keeps of its runs: sums, extremes and the few seeds worth a look.
+//! The running totals of a sweep: sums, extremes and a few notable seeds.
 //!
-//! A tally takes the same memory for a thousand runs as for a billion. Merging is
-//! commutative and associative, so threads may share the work in any way.
+//! A tally takes the same memory for a thousand runs as for a billion. Merging is commutative and
+//! associative, so threads may share the work in any way.
 
 use std::collections::BTreeMap;
 
@@ -10,24 +10,26 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::CheckId;
 use super::cause::CausesTally;
-use super::detail::{Buckets, Detail};
+use super::detail::{Buckets, DetailTally};
 use super::resyncs::Resyncs;
-use super::run::{Bounces, Clients, Commands, Hops, MODEL, RunReport, Verdict, Writes};
+use super::run::{
+    Bounces, ClientCounts, CommandCounts, Hops, MODEL, RunReport, Verdict, WriteCounts,
+};
 use super::service::{GroupTally, ServiceKind};
 use super::steps::{BudgetStop, StepSummary};
 use super::sweep::{ChainLengths, SeedList, SeedSpan, SweepReport, Verdicts, WorstSeed};
 
-/// Seeds that each list keeps.
-const KEPT: usize = 10;
+/// The maximum length of each list of seeds.
+const MAX_LISTED: usize = 10;
 
 /// The sum of some runs of one scenario under one behaviour.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SweepTally {
     verdicts: Verdicts,
-    flagged: Vec<SeedMark>,
-    inconclusive: Vec<SeedMark>,
-    worst: Vec<Ranked>,
+    flagged: Vec<SeedTrace>,
+    inconclusive: Vec<SeedTrace>,
+    worst: Vec<RankedSeed>,
     findings: BTreeMap<String, u64>,
     finding_seeds: BTreeMap<String, u64>,
     finding_first: BTreeMap<String, u64>,
@@ -35,22 +37,22 @@ pub struct SweepTally {
     causes: CausesTally,
     hops: Hops,
     bounces: Bounces,
-    commands: Commands,
-    clients: Clients,
+    commands: CommandCounts,
+    clients: ClientCounts,
     errors: BTreeMap<String, u64>,
     #[serde(default)]
     groups: Vec<GroupTally>,
     #[serde(default)]
     resyncs: BTreeMap<String, Resyncs>,
     connections_opened: u64,
-    writes: Writes,
+    writes: WriteCounts,
     events: u64,
-    /// Runs by their longest chain: none, 1, 2 and 3, 4 to 7 and so on.
+    /// Runs by the length of their longest chain: 0, 1, 2 to 3, 4 to 7 and so on.
     chains: Vec<u64>,
     #[serde(with = "hexadecimal")]
     digest: u128,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    detail: Option<Detail>,
+    detail: Option<DetailTally>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     steps: Vec<StepSummary>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,7 +64,7 @@ pub struct SweepTally {
 /// A seed and the hash of its run's trace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct SeedMark {
+pub struct SeedTrace {
     /// The seed.
     pub seed: u64,
     /// The trace's hash.
@@ -72,17 +74,17 @@ pub struct SeedMark {
 /// A seed with the longest chain of its run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Ranked {
+pub struct RankedSeed {
     /// The longest chain.
     pub max_chain: u64,
     /// The seed and its trace.
-    pub mark: SeedMark,
+    pub mark: SeedTrace,
 }
 
 impl SweepTally {
-    /// Takes in the report of the run with `seed`.
+    /// Adds the report of the run with `seed`.
     pub fn add(&mut self, seed: u64, run: &RunReport) {
-        let mark = || SeedMark {
+        let mark = || SeedTrace {
             seed,
             trace_hash: run.trace_hash.clone(),
         };
@@ -97,8 +99,8 @@ impl SweepTally {
                 keep_lowest(&mut self.inconclusive, [mark()]);
             }
         }
-        if run.hops.max_chain > 0 && self.ranks(seed, run.hops.max_chain) {
-            let entry = Ranked {
+        if run.hops.max_chain > 0 && self.is_among_worst(seed, run.hops.max_chain) {
+            let entry = RankedSeed {
                 max_chain: run.hops.max_chain,
                 mark: mark(),
             };
@@ -107,7 +109,7 @@ impl SweepTally {
         add_counts(&mut self.findings, &run.findings_total);
         for check in run.found() {
             bump(&mut self.finding_seeds, check, 1);
-            lower(&mut self.finding_first, check, seed);
+            keep_minimum(&mut self.finding_first, check, seed);
         }
         self.causes.add(seed, run);
         StepSummary::add_run(&mut self.steps, seed, &run.steps);
@@ -123,16 +125,16 @@ impl SweepTally {
         self.connections_opened += run.connections_opened;
         self.add_writes(&run.writes);
         self.events += run.events;
-        add_places(&mut self.chains, [(place_of(run.hops.max_chain), 1)]);
+        add_buckets(&mut self.chains, [(chain_bucket(run.hops.max_chain), 1)]);
         self.digest = self.digest.wrapping_add(fingerprint(seed, run));
     }
 
-    /// Takes in what each group of clients felt in a run, or in several.
+    /// Adds the client groups of one or more runs.
     pub fn add_groups(&mut self, groups: &[GroupTally]) {
         GroupTally::merge_all(&mut self.groups, groups);
     }
 
-    /// Takes in what another tally holds. The two must have no seed in common.
+    /// Adds the runs of `other`. The two tallies must have no seed in common.
     pub fn merge(&mut self, other: SweepTally) {
         self.verdicts.add(&other.verdicts);
         keep_lowest(&mut self.flagged, other.flagged);
@@ -141,7 +143,7 @@ impl SweepTally {
         add_counts(&mut self.findings, &other.findings);
         add_counts(&mut self.finding_seeds, &other.finding_seeds);
         for (check, seed) in &other.finding_first {
-            lower(&mut self.finding_first, check, *seed);
+            keep_minimum(&mut self.finding_first, check, *seed);
         }
         self.causes.merge(other.causes);
         StepSummary::merge_all(&mut self.steps, other.steps);
@@ -158,7 +160,7 @@ impl SweepTally {
         self.connections_opened += other.connections_opened;
         self.add_writes(&other.writes);
         self.events += other.events;
-        add_places(&mut self.chains, other.chains.into_iter().enumerate());
+        add_buckets(&mut self.chains, other.chains.into_iter().enumerate());
         self.digest = self.digest.wrapping_add(other.digest);
         match (&mut self.detail, other.detail) {
             (Some(ours), Some(theirs)) => ours.merge(theirs),
@@ -167,13 +169,13 @@ impl SweepTally {
         }
     }
 
-    /// Where more than sums is kept; it is there from now on. If it is kept of some runs, it has
-    /// to be of all.
-    pub fn detail_mut(&mut self) -> &mut Detail {
+    /// Returns the distributions, creating them on first use. The caller must add either every run
+    /// to them or none.
+    pub fn detail_mut(&mut self) -> &mut DetailTally {
         self.detail.get_or_insert_default()
     }
 
-    /// The clients of all groups by their longest outages of each kind.
+    /// Returns the read and write outages of all groups.
     fn outages(&self) -> [Buckets; 2] {
         ServiceKind::ALL.map(|kind| {
             let mut all = Buckets::default();
@@ -198,7 +200,7 @@ impl SweepTally {
         }
     }
 
-    fn add_writes(&mut self, writes: &Writes) {
+    fn add_writes(&mut self, writes: &WriteCounts) {
         self.writes.lost += writes.lost;
         self.writes.duplicated += writes.duplicated;
     }
@@ -207,8 +209,8 @@ impl SweepTally {
         &mut self,
         hops: &Hops,
         bounces: &Bounces,
-        commands: &Commands,
-        clients: &Clients,
+        commands: &CommandCounts,
+        clients: &ClientCounts,
         errors: &BTreeMap<String, u64>,
     ) {
         self.hops.total += hops.total;
@@ -227,38 +229,38 @@ impl SweepTally {
         add_counts(&mut self.errors, errors);
     }
 
-    /// Whether a seed with this longest chain would be kept among the worst. Spares a copy of
-    /// the trace's hash for most seeds of a long sweep.
-    fn ranks(&self, seed: u64, max_chain: u64) -> bool {
-        self.worst.len() < KEPT
+    /// Returns `true` if this seed would enter the list of the worst. That saves a copy of the
+    /// trace hash for most seeds of a long sweep.
+    fn is_among_worst(&self, seed: u64, max_chain: u64) -> bool {
+        self.worst.len() < MAX_LISTED
             || self.worst.last().is_some_and(|last| {
                 max_chain > last.max_chain || (max_chain == last.max_chain && seed < last.mark.seed)
             })
     }
 
-    /// Runs by verdict.
+    /// Returns the number of runs with each verdict.
     pub fn verdicts(&self) -> &Verdicts {
         &self.verdicts
     }
 
-    /// Events that happened.
+    /// Returns the number of events in all runs.
     pub fn events(&self) -> u64 {
         self.events
     }
 
-    /// The lowest flagged seeds.
-    pub fn flagged(&self) -> &[SeedMark] {
+    /// Returns the lowest flagged seeds.
+    pub fn flagged(&self) -> &[SeedTrace] {
         &self.flagged
     }
 
-    /// The seeds with the longest chains.
-    pub fn worst(&self) -> &[Ranked] {
+    /// Returns the seeds with the longest chains.
+    pub fn worst(&self) -> &[RankedSeed] {
         &self.worst
     }
 
-    /// The report, which is the same for equal sweeps.
-    pub fn report(&self, of: SweepOf<'_>) -> SweepReport {
-        let list = |count, marks: &[SeedMark]| SeedList {
+    /// Builds the report, which does not depend on the order of the runs.
+    pub fn report(&self, of: SweepIdentity<'_>) -> SweepReport {
+        let list = |count, marks: &[SeedTrace]| SeedList {
             count,
             first: marks.iter().map(|mark| mark.seed.to_string()).collect(),
         };
@@ -319,9 +321,9 @@ impl SweepTally {
     }
 }
 
-/// What a sweep was over, for its report.
+/// The scenario, behaviour and seeds of a sweep.
 #[derive(Clone, Debug)]
-pub struct SweepOf<'a> {
+pub struct SweepIdentity<'a> {
     /// The scenario's name.
     pub scenario: &'a str,
     /// The scenario's file.
@@ -330,13 +332,13 @@ pub struct SweepOf<'a> {
     pub scenario_hash: String,
     /// The behaviour's name.
     pub behaviour: &'a str,
-    /// What of its rules was never compared with a real server.
+    /// The rules that were never compared with a real server.
     pub not_compared: Option<String>,
     /// The seeds.
     pub seeds: std::ops::Range<u64>,
 }
 
-/// What one run adds to the digest. A sum over runs does not depend on their order.
+/// Returns one run's term of the digest. The digest is a sum, so the order of runs does not matter.
 fn fingerprint(seed: u64, run: &RunReport) -> u128 {
     let mut bytes = Vec::with_capacity(48);
     bytes.extend_from_slice(&seed.to_le_bytes());
@@ -349,12 +351,12 @@ fn fingerprint(seed: u64, run: &RunReport) -> u128 {
     xxh3_128(&bytes)
 }
 
-/// The place among chains of a chain of this length.
-fn place_of(chain: u64) -> usize {
+/// Returns the index in [`SweepTally::chains`] for a chain of this length.
+fn chain_bucket(chain: u64) -> usize {
     chain.checked_ilog2().map_or(0, |log| log as usize + 1)
 }
 
-fn add_places(sums: &mut Vec<u64>, more: impl IntoIterator<Item = (usize, u64)>) {
+fn add_buckets(sums: &mut Vec<u64>, more: impl IntoIterator<Item = (usize, u64)>) {
     for (index, count) in more {
         if sums.len() <= index {
             sums.resize(index + 1, 0);
@@ -363,7 +365,7 @@ fn add_places(sums: &mut Vec<u64>, more: impl IntoIterator<Item = (usize, u64)>)
     }
 }
 
-/// The places that have runs, with the lengths that they stand for.
+/// Returns the non-empty buckets with their ranges.
 fn longest_chains(chains: &[u64]) -> Vec<ChainLengths> {
     let lengths = |(index, seeds): (usize, &u64)| {
         let (from, to) = match index {
@@ -380,19 +382,19 @@ fn longest_chains(chains: &[u64]) -> Vec<ChainLengths> {
     all.filter(|lengths| lengths.seeds > 0).collect()
 }
 
-fn keep_lowest(kept: &mut Vec<SeedMark>, more: impl IntoIterator<Item = SeedMark>) {
+fn keep_lowest(kept: &mut Vec<SeedTrace>, more: impl IntoIterator<Item = SeedTrace>) {
     kept.extend(more);
     kept.sort_unstable();
-    kept.truncate(KEPT);
+    kept.truncate(MAX_LISTED);
 }
 
-fn keep_worst(kept: &mut Vec<Ranked>, more: impl IntoIterator<Item = Ranked>) {
+fn keep_worst(kept: &mut Vec<RankedSeed>, more: impl IntoIterator<Item = RankedSeed>) {
     kept.extend(more);
     kept.sort_unstable_by(|a, b| {
         let chain = b.max_chain.cmp(&a.max_chain);
         chain.then_with(|| a.mark.cmp(&b.mark))
     });
-    kept.truncate(KEPT);
+    kept.truncate(MAX_LISTED);
 }
 
 fn add_counts(sums: &mut BTreeMap<String, u64>, more: &BTreeMap<String, u64>) {
@@ -413,7 +415,7 @@ fn bump(sums: &mut BTreeMap<String, u64>, key: &str, count: u64) {
     }
 }
 
-fn lower(lowest: &mut BTreeMap<String, u64>, key: &str, seed: u64) {
+fn keep_minimum(lowest: &mut BTreeMap<String, u64>, key: &str, seed: u64) {
     match lowest.get_mut(key) {
         Some(known) => *known = (*known).min(seed),
         None => {
@@ -422,7 +424,7 @@ fn lower(lowest: &mut BTreeMap<String, u64>, key: &str, seed: u64) {
     }
 }
 
-/// 128 bits as 32 hexadecimal digits: JSON has no such numbers.
+/// Serializes a `u128` as 32 hexadecimal digits, because it exceeds JSON's numbers.
 mod hexadecimal {
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
@@ -463,11 +465,11 @@ mod tests {
             trace_hash: format!("{trace:032x}"),
             events: 10 + chain,
             virtual_ns: 5,
-            clients: Clients {
+            clients: ClientCounts {
                 total: 4,
                 flagged: chain % 2,
             },
-            commands: Commands {
+            commands: CommandCounts {
                 issued: 9,
                 served: 7,
                 failed: 1,
@@ -486,7 +488,7 @@ mod tests {
             groups: Vec::new(),
             resyncs: BTreeMap::new(),
             connections_opened: 2,
-            writes: Writes::default(),
+            writes: WriteCounts::default(),
             findings: Vec::new(),
             findings_total: counted.collect(),
             findings_clients: BTreeMap::new(),
@@ -521,10 +523,8 @@ mod tests {
     }
 
     proptest! {
-        /// However the runs are dealt out and in whatever order parts are merged, the sum is
-        /// the same.
         #[test]
-        fn order_and_grouping_mean_nothing(
+        fn merging_is_commutative_and_associative(
             runs in some_runs(), keys in prop::collection::vec(0usize..5, 60), turn in 0usize..5
         ) {
             let whole = tally(&runs);

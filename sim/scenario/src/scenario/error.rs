@@ -1,81 +1,78 @@
-//! What is wrong with a scenario, in one message.
+//! Scenario errors and their messages.
 
 use std::fmt;
 
 use rebound_server::text::hint;
 use rebound_server::text::{cut, plain};
 
-/// Longest message, in characters: a misplaced megabyte is not repeated.
-const LONGEST: usize = 600;
+/// The maximum length of a message in characters, so that it never echoes a huge value.
+const MAX_MESSAGE: usize = 600;
 
-/// Longest place in a document, in characters: the names in it are the document's own.
-const LONGEST_PATH: usize = 100;
+/// The maximum length of a JSON path in characters. Its keys come from the user's document.
+const MAX_PATH: usize = 100;
 
-/// What is wrong with a scenario: one message that says where, what was found, and what was
+/// An error in a scenario. It displays as one line with the location, the value found and the value
 /// expected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScenarioError {
-    /// The file, as it was named.
+    /// The file's path, as given.
     pub file: String,
-    /// Line and column in it, from one, where they are known.
+    /// The line and column, counted from one, if they are known.
     pub position: Option<(usize, usize)>,
-    /// The place in the document, such as `timeline[2].do.crash.node`; empty for all of it.
+    /// The JSON path, such as `timeline[2].do.crash.node`. Empty for the whole document.
     pub path: String,
-    /// What was found and what was expected.
+    /// The value found and the value expected.
     pub message: String,
 }
 
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", end_of(&plain(&self.file)))?;
+        write!(f, "{}", shorten_path(&plain(&self.file)))?;
         if let Some((line, column)) = self.position {
             write!(f, ":{line}:{column}")?;
         }
         if !self.path.is_empty() {
-            write!(f, ": {}", cut(&plain(&self.path), LONGEST_PATH))?;
+            write!(f, ": {}", cut(&plain(&self.path), MAX_PATH))?;
         }
-        write!(f, ": {}", brief(&plain(&self.message)))
+        write!(f, ": {}", shorten_quotes(&plain(&self.message)))
     }
 }
 
 impl std::error::Error for ScenarioError {}
 
-/// Longest path of a file, in characters. Another file may have named it.
-const LONGEST_FILE: usize = 180;
+/// The maximum length of a file's path in characters. The path may come from another file.
+const MAX_FILE: usize = 180;
 
-/// A path, or the end of it: that tells files apart.
-fn end_of(path: &str) -> String {
+/// Shortens a long path to its end, which is the part that distinguishes files.
+fn shorten_path(path: &str) -> String {
     let length = path.chars().count();
-    if length <= LONGEST_FILE {
+    if length <= MAX_FILE {
         return path.to_owned();
     }
-    let end = path.chars().skip(length - LONGEST_FILE);
+    let end = path.chars().skip(length - MAX_FILE);
     ['…'].into_iter().chain(end).collect()
 }
 
-/// A mistake at a place of the document; [`ScenarioError`] adds the file.
+/// An error at a JSON path. [`ScenarioError`] adds the file and position.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Problem {
-    /// The place.
+pub(crate) struct FieldError {
     pub path: String,
-    /// What was found and what was expected.
     pub message: String,
 }
 
-impl Problem {
-    /// A mistake at `path`.
-    pub fn new(path: impl Into<String>, message: impl Into<String>) -> Problem {
-        Problem {
+impl FieldError {
+    pub fn new(path: impl Into<String>, message: impl Into<String>) -> FieldError {
+        FieldError {
             path: path.into(),
             message: message.into(),
         }
     }
 
-    /// A mistake at `path` that serde found.
+    /// Converts a serde error in the value at `path`.
     pub(crate) fn from_json(
         path: &str,
         error: &serde_path_to_error::Error<serde_json::Error>,
-    ) -> Problem {
+    ) -> FieldError {
         let inner = error.path().to_string();
         let path = match (path, inner.as_str()) {
             (path, ".") => path.to_owned(),
@@ -83,13 +80,13 @@ impl Problem {
             (path, inner) if inner.starts_with('[') => format!("{path}{inner}"),
             (path, inner) => format!("{path}.{inner}"),
         };
-        Problem::new(path, phrase(&error.inner().to_string()))
+        FieldError::new(path, reword_serde_error(&error.inner().to_string()))
     }
 }
 
-/// Says in our words what serde says in its own: on one line, cut if it is very long.
-pub fn phrase(serde: &str) -> String {
-    // serde_json ends every message with its position, which stands elsewhere in ours.
+/// Rewords a serde error in the terms of JSON, on one line of bounded length.
+pub fn reword_serde_error(serde: &str) -> String {
+    // Drop serde_json's position: the caller prints it before the message.
     let text = match serde.rfind(" at line ") {
         Some(end) => &serde[..end],
         None => serde,
@@ -100,28 +97,28 @@ pub fn phrase(serde: &str) -> String {
         .or_else(|| single(text, "missing field `", "missing field"))
         .or_else(|| single(text, "duplicate field `", "second field"))
         .unwrap_or_else(|| text.to_owned());
-    cut(&brief(&plain(&text)), LONGEST)
+    cut(&shorten_quotes(&plain(&text)), MAX_MESSAGE)
 }
 
-/// Longest text in quotes, in characters.
-const LONGEST_QUOTE: usize = 100;
+/// The maximum length of quoted text, in characters.
+const MAX_QUOTE: usize = 100;
 
-/// `text` with what stands in quotes shortened: that is the document's own.
-fn brief(text: &str) -> String {
+/// Shortens the quoted parts of `text`, which come from the user's document.
+fn shorten_quotes(text: &str) -> String {
     let parts = text.split('"').enumerate();
     let parts: Vec<String> = parts
-        .map(|(place, part)| match place % 2 {
+        .map(|(index, part)| match index % 2 {
             0 => part.to_owned(),
-            _ => cut(part, LONGEST_QUOTE),
+            _ => cut(part, MAX_QUOTE),
         })
         .collect();
     parts.join("\"")
 }
 
-/// ``unknown field `x`, expected one of `a`, `b` ``
+/// Rewords ``unknown field `x`, expected one of `a`, `b` ``.
 fn unknown(text: &str, start: &str, kind: &str, plural: &str) -> Option<String> {
     let rest = text.strip_prefix(start)?;
-    // A name may hold anything, the words that follow it too: the last ones are serde's.
+    // The name may itself contain the separator, so split at the last one.
     let (found, expected) = rest
         .rsplit_once("`, expected ")
         .or_else(|| rest.rsplit_once("`, there are no "))?;
@@ -133,7 +130,7 @@ fn unknown(text: &str, start: &str, kind: &str, plural: &str) -> Option<String> 
     ))
 }
 
-/// ``invalid type: integer `5`, expected a string``
+/// Rewords ``invalid type: integer `5`, expected a string``.
 fn wrong_type(text: &str) -> Option<String> {
     let rest = text
         .strip_prefix("invalid type: ")
@@ -173,13 +170,13 @@ fn wrong_type(text: &str) -> Option<String> {
     Some(format!("found {found}, expected {expected}"))
 }
 
-/// ``missing field `x` ``
+/// Rewords ``missing field `x` ``.
 fn single(text: &str, start: &str, what: &str) -> Option<String> {
     let name = text.strip_prefix(start)?.strip_suffix('`')?;
     Some(format!("{what} {}", rebound_server::text::quoted(name)))
 }
 
-/// `string "…very long…"` with the middle left out.
+/// Removes the backticks from serde's description of a value, or truncates a long one.
 fn shorten_in_quotes(text: &str) -> String {
     match text.char_indices().nth(100) {
         None => text.replace('`', ""),
@@ -192,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn serdes_words_become_ours() {
+    fn serde_errors_are_reworded() {
         for (serde, ours) in [
             (
                 "unknown field `nod`, expected one of `node`, `run` at line 3 column 5",
@@ -223,15 +220,16 @@ mod tests {
                 "found a list of length 1, expected a list of 2 values",
             ),
         ] {
-            assert_eq!(phrase(serde), ours);
+            assert_eq!(reword_serde_error(serde), ours);
         }
     }
 
     #[test]
-    fn what_is_quoted_is_short_and_what_is_expected_is_whole() {
-        let said = phrase(&format!("duration \"{}\": expected 5s", "x".repeat(9_999)));
-        assert!(said.starts_with("duration \"xxx") && said.ends_with("x…\": expected 5s"));
-        assert!(said.chars().count() < 150, "{said}");
+    fn quoted_values_are_truncated_but_expectations_are_not() {
+        let message =
+            reword_serde_error(&format!("duration \"{}\": expected 5s", "x".repeat(9_999)));
+        assert!(message.starts_with("duration \"xxx") && message.ends_with("x…\": expected 5s"));
+        assert!(message.chars().count() < 150, "{message}");
     }
 
     #[test]

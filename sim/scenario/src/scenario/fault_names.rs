@@ -1,19 +1,19 @@
-//! What the faults that may happen are called by choices: after what they do and to whom, since
-//! their places change with each fault that is added.
+//! Stable names for random faults, by which schedules refer to them. A name consists of the action
+//! and its target, because an index would change whenever a fault is added.
 
 use std::collections::BTreeMap;
 
 use super::SENTINEL;
-use super::plan::{Action, PathFault, Paths, Plan, Selector, SentinelAction, WhichSentinel};
+use super::plan::{Action, PathFault, Paths, Plan, Selector, SentinelAction, SentinelTarget};
 use rebound_server::valkey::Addr;
 
-/// The names of a plan's faults, in its order, such as `crash/old` and `clog/old>new`. Of several
-/// with one name, each but the first has its number: `crash/old#2`.
+/// Returns the names of a plan's faults in order, such as `crash/old` and `clog/old>new`. A
+/// repeated name gets a number: `crash/old#2`.
 pub fn fault_names(plan: &Plan) -> Vec<String> {
-    let mut alike: BTreeMap<String, u32> = BTreeMap::new();
+    let mut counts: BTreeMap<String, u32> = BTreeMap::new();
     let names = plan.faults.specs.iter().map(|spec| {
         let name = action_name(plan, &spec.action);
-        let count = alike.entry(name.clone()).or_default();
+        let count = counts.entry(name.clone()).or_default();
         *count += 1;
         match *count {
             1 => name,
@@ -24,14 +24,14 @@ pub fn fault_names(plan: &Plan) -> Vec<String> {
 }
 
 fn action_name(plan: &Plan, action: &Action) -> String {
-    let (what, whom) = match action {
+    let (kind, target) = match action {
         Action::Operator(node, _) => ("command", plan.node_name(*node).to_owned()),
         Action::Point(name, _) => {
-            let place = plan.nodes.len() + name;
-            let entry = plan.addresses.entry(Addr(place as u16));
+            let index = plan.nodes.len() + name;
+            let entry = plan.addresses.entry(Addr(index as u16));
             ("point", entry.host.clone())
         }
-        Action::Sentinel(which, done) => return sentinel_name(*which, done),
+        Action::Sentinel(sentinel, action) => return sentinel_name(*sentinel, action),
         Action::Paths(paths, fault, _) => (path_fault(*fault), paths_name(plan, paths)),
         Action::Reset(paths) => ("reset", paths_name(plan, paths)),
         Action::Pause(node, _) => ("pause", plan.node_name(*node).to_owned()),
@@ -42,20 +42,20 @@ fn action_name(plan: &Plan, action: &Action) -> String {
         Action::JumpClock(process, _) => ("jump-clock", plan.names().party(*process)),
         Action::Restart(node) => ("restart", plan.node_name(*node).to_owned()),
     };
-    format!("{what}/{whom}")
+    format!("{kind}/{target}")
 }
 
-fn sentinel_name(which: WhichSentinel, done: &SentinelAction) -> String {
-    let what = match done {
+fn sentinel_name(sentinel: SentinelTarget, action: &SentinelAction) -> String {
+    let kind = match action {
         SentinelAction::Commands(_) => "command",
         SentinelAction::Pause(_) => "pause",
         SentinelAction::Crash(_) => "crash",
         SentinelAction::HostDown(_) => "host-down",
         SentinelAction::Restart => "restart",
     };
-    match which {
-        WhichSentinel::This(id) => format!("{what}/{SENTINEL}/{}", id.0),
-        WhichSentinel::Leader => format!("{what}/{SENTINEL}/leader"),
+    match sentinel {
+        SentinelTarget::This(id) => format!("{kind}/{SENTINEL}/{}", id.0),
+        SentinelTarget::Leader => format!("{kind}/{SENTINEL}/leader"),
     }
 }
 

@@ -1,107 +1,111 @@
-//! The scenario file as it is written: what serde reads, and what the JSON Schema describes.
+//! The syntax of a scenario file, for serde and the JSON Schema.
 //!
-//! Nothing here knows whether a name exists or a number makes sense; that is [`super::resolve`].
-//! Unknown fields are errors everywhere, since a misspelt fault that is quietly ignored makes a
-//! test that tests nothing. Field comments become the schema's descriptions.
+//! [`super::resolve`] validates names and numbers. Unknown fields are errors everywhere, because a
+//! misspelt fault would otherwise be ignored and the scenario would test nothing. The doc comments
+//! become the schema's descriptions.
 
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::either::{Arrival, BehaviourName, ConfigOverrides, Ends, Latency, PolicyChoice, Start};
-use crate::results::{CheckConfig, CheckId};
+use super::check_config::CheckConfig;
+use super::check_id::CheckId;
+use super::string_or_object::{
+    ArrivalWindow, BehaviourName, ConfigOverrides, Ends, Latency, NameList, PolicyChoice,
+};
 use rebound_client::Workload;
 use rebound_engine::{Duration, Schedule};
 use rebound_server::sentinel::{Release, Way};
 
-/// A scenario: servers, network, clients, what happens to them, and what is expected.
+/// A scenario: servers, network, clients, faults and expected results.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a scenario, which is an object")]
 #[schemars(title = "Rebound scenario")]
-pub struct Scenario {
-    /// Where editors find this schema. Ignored.
+#[serde(rename = "Scenario")]
+pub struct ScenarioFile {
+    /// The location of this schema, for editors. Ignored.
     #[expect(dead_code, reason = "for editors and readers")]
     #[serde(rename = "$schema")]
     pub schema: Option<String>,
     /// The scenario's name, as in reports.
     pub name: String,
-    /// What it shows. For readers; ignored.
+    /// A description for readers. Ignored.
     #[expect(dead_code, reason = "for editors and readers")]
     pub description: Option<String>,
-    /// Where it comes from: an issue, a report, a measurement. For readers; ignored.
+    /// The origin, such as an issue, a report or a measurement. Ignored.
     #[expect(dead_code, reason = "for editors and readers")]
     pub source: Option<String>,
-    /// Whether `rebound conform` also runs the scenario on real servers. Default false.
-    /// If it is true and a step cannot be driven there, that is an error.
+    /// Makes `rebound conform` also run the scenario on real servers. A step that cannot run there
+    /// is then an error. Default false.
     #[serde(default)]
     pub live: bool,
     /// The servers' behaviour: a version, or a version with remedies. Default `8.0.0-rc1`.
     pub behaviour: Option<BehaviourName>,
     /// The servers: 1 to 16.
-    pub nodes: Vec<Node>,
+    pub nodes: Vec<NodeSection>,
     /// Allows more than one node without `replica_of`. Default false, since that is mostly a
     /// forgotten `replica_of`.
     #[serde(default)]
     pub allow_several_primaries: bool,
-    /// Names that lead to nodes and can be made to lead elsewhere: DNS, a Kubernetes Service, a load
-    /// balancer. At most 16.
+    /// Names that resolve to nodes and can be repointed, such as a DNS name, a Kubernetes Service
+    /// or a load balancer. At most 16.
     #[serde(default)]
-    pub names: Vec<Named>,
+    pub names: Vec<DnsName>,
     /// Makes the servers a cluster; `{}` is enough. Absent for standalone servers.
-    pub cluster: Option<Cluster>,
+    pub cluster: Option<ClusterSection>,
     /// Configuration of all nodes, by the names of valkey.conf.
     pub config: Option<ConfigOverrides>,
     /// Further valkey.conf settings for all nodes when they are real (`--server`). The model
     /// ignores them.
     #[serde(default)]
     pub server_config: ServerConfig,
-    /// The password that nodes with `requirepass` want from real clients in `rebound serve`.
+    /// The password that nodes with `requirepass` require from real clients in `rebound serve`.
     /// Default: they accept any.
     pub password: Option<String>,
     /// The network.
     #[serde(default)]
-    pub network: Network,
+    pub network: NetworkSection,
     /// Groups of clients.
     #[serde(default)]
-    pub clients: Vec<Group>,
-    /// Sentinels, which watch a primary and its replicas. Absent for none.
-    pub sentinel: Option<Sentinel>,
-    /// What always happens.
+    pub clients: Vec<GroupSection>,
+    /// Sentinels that monitor a primary and its replicas. Absent for none.
+    pub sentinel: Option<SentinelSection>,
+    /// The steps of every run.
     #[serde(default)]
-    pub timeline: Vec<Item>,
-    /// What may happen: each seed draws its own subset.
+    pub timeline: Vec<StepSpec>,
+    /// Random faults. Each seed selects its own subset.
     #[serde(default)]
-    pub faults: MayHappen,
-    /// When faults and load end.
+    pub faults: RandomFaults,
+    /// The times at which faults and load end.
     #[serde(default)]
     pub phases: Phases,
     /// The limits at which a run is stopped as inconclusive.
     #[serde(default)]
     pub budget: Budget,
-    /// Which of two events at the same nanosecond comes first.
+    /// The order of events at the same nanosecond.
     #[serde(default)]
-    pub tie_break: Ties,
-    /// What chance decides, by name, such as `{"app/0 think 2": "5ms"}`: then no seed decides
-    /// anything, and what is not named has its calmest answer. `{}` is the calmest run. Absent if
-    /// the seed decides.
+    pub tie_break: TieBreakSpec,
+    /// Fixed random choices by name, such as `{"app/0 think 2": "5ms"}`. If present, the seed has
+    /// no effect and every other choice takes its default, so `{}` is the run with only defaults.
     pub choices: Option<Schedule>,
     /// The checks. Most are on unless turned off.
     #[serde(default)]
     pub checks: CheckConfig,
-    /// What a sweep over this scenario is expected to find.
+    /// The expected results of a sweep.
     #[serde(default)]
-    pub expect: Vec<Expected>,
+    pub expect: Vec<ExpectationSpec>,
 }
 
-/// What the servers of a cluster have in common.
+/// The settings of a cluster.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
     default,
     expecting = "the cluster, which is an object"
 )]
-pub struct Cluster {
-    /// How many neighbouring keys share a hash tag, and so a slot: keys 0 to 9 are `{0}:0` to
-    /// `{0}:9` if it is 10. An `MGET` and a transaction need that many or fewer. Default 1.
+#[serde(rename = "Cluster")]
+pub struct ClusterSection {
+    /// The number of consecutive keys that share a hash tag, and so a slot: with 10, keys 0 to 9
+    /// are `{0}:0` to `{0}:9`. An `MGET` or a transaction may use at most this many. Default 1.
     pub keys_per_tag: Option<u32>,
     /// Allows slots that no node owns at the start. Default false.
     pub uncovered: bool,
@@ -110,17 +114,18 @@ pub struct Cluster {
 /// A server.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a node, which is an object")]
-pub struct Node {
+#[serde(rename = "Node")]
+pub struct NodeSection {
     /// Its name, which is also the host that it announces.
     pub name: String,
-    /// The node whose replica it is at the start. Absent for a primary.
+    /// The node that it replicates at the start. Absent for a primary.
     pub replica_of: Option<String>,
-    /// In a cluster, the slots of a primary at the start: slots and ranges, such as
-    /// `["0-5460", "7000"]`. Default: if no node says any, all are shared out evenly.
+    /// In a cluster, a primary's initial slots and ranges, such as `["0-5460", "7000"]`. If no node
+    /// has this field, the slots are divided evenly.
     pub slots: Option<Vec<String>>,
     /// Its port. Default 6379.
     pub port: Option<u16>,
-    /// In a cluster, the one of `names` by which clients are told to reach it
+    /// In a cluster, the entry of `names` that it announces to clients
     /// (`cluster-announce-hostname`). Default: its own name.
     pub hostname: Option<String>,
     /// Its behaviour, if it differs from that of the other nodes.
@@ -130,20 +135,21 @@ pub struct Node {
     /// Further valkey.conf settings for this node when it is real. They follow the scenario's.
     #[serde(default)]
     pub server_config: ServerConfig,
-    /// In a cluster, whether it begins as one of its own, without slots, that knows no other node:
-    /// `CLUSTER MEET` brings them together. Default false.
+    /// In a cluster, starts the node as a cluster of its own, without slots or peers, until a
+    /// `CLUSTER MEET`. Default false.
     #[serde(default)]
     pub alone: bool,
 }
 
-/// A name that leads to nodes.
+/// A name that resolves to nodes.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a name, which is an object")]
-pub struct Named {
+#[serde(rename = "Named")]
+pub struct DnsName {
     /// The name. Clients can start there, and nodes can replicate from it, at port 6379.
     pub name: String,
-    /// The node that it leads to, or several, which new connections take in turn.
-    pub leads_to: Start,
+    /// The node that it resolves to, or a list that new connections use in turn.
+    pub leads_to: NameList,
 }
 
 /// The network.
@@ -153,26 +159,27 @@ pub struct Named {
     default,
     expecting = "the network, which is an object"
 )]
-pub struct Network {
+#[serde(rename = "Network")]
+pub struct NetworkSection {
     /// One-way delay of a segment on every path. Default: log-normal, median 120us, p99 400us
-    /// (hosts of one availability zone, 0.2 to 0.5 ms there and back).
+    /// (round trips of 0.2 to 0.5 ms, as within an availability zone).
     pub latency: Option<Latency>,
     /// Segments lost on every path, in parts per million. Default 0.
     pub loss_ppm: u32,
-    /// Paths that differ; later entries override earlier ones.
+    /// Paths with other settings. Later entries override earlier ones.
     pub paths: Vec<PathSpec>,
     /// The kernel's TCP timers. Defaults are Linux's.
     pub tcp: Tcp,
 }
 
-/// The connections that some hosts open to others, in both of their directions.
+/// The connections that some hosts open to others, in both directions.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a path, which is an object")]
 pub struct PathSpec {
-    /// Who opens them: `all`, `nodes`, `clients`, `sentinel`, a node or a group; in a cluster also
-    /// `bus`, and `NODE@bus`: a node's end of the cluster bus.
+    /// The hosts that connect: `all`, `nodes`, `clients`, `sentinel`, a node or a group. A cluster
+    /// also has `bus`, and `NODE@bus` for a node's end of the cluster bus.
     pub from: Ends,
-    /// Who accepts them: `all`, `nodes` or a node; in a cluster also `bus` and `NODE@bus`.
+    /// The hosts that accept: `all`, `nodes` or a node. A cluster also has `bus` and `NODE@bus`.
     pub to: Ends,
     /// One-way delay from `from` to `to`. Default: the network's.
     pub latency: Option<Latency>,
@@ -214,12 +221,12 @@ pub struct Tcp {
     /// SYN timeouts before they begin to double (`tcp_syn_linear_timeouts`). Default 4, at
     /// most 30.
     pub syn_linear_timeouts: Option<u32>,
-    /// How long unacknowledged data is retransmitted before the connection is aborted
+    /// The time for which unacknowledged data is retransmitted before the connection is aborted
     /// (`tcp_retries2`). Default 924.6s.
     pub retries_limit: Option<Duration>,
-    /// How many bytes a network packet has at most, 576 to 65,536. Default 1500. Where one takes a
-    /// whole packet of the cluster bus (jumbo frames, loopback), the second of two in a row is up
-    /// to 40 ms late.
+    /// The maximum size of a network packet, 576 to 65,536 bytes. Default 1500. If a whole cluster
+    /// bus message fits (jumbo frames, loopback), the second of two consecutive messages is delayed
+    /// by up to 40 ms.
     pub mtu: Option<u32>,
 }
 
@@ -229,57 +236,59 @@ pub struct Tcp {
     deny_unknown_fields,
     expecting = "a group of clients, which is an object"
 )]
-pub struct Group {
+#[serde(rename = "Group")]
+pub struct GroupSection {
     /// The group's name.
     pub name: String,
-    /// How many clients. Default 1; at most 100,000 in all groups.
+    /// The number of clients. Default 1; at most 100,000 in all groups.
     pub count: Option<u32>,
-    /// The node or name they start at, or a list that is used in turn. Default: the first
-    /// primary. Those that ask Sentinels may start at one of them, such as `sentinel/1`, and
+    /// The node or name that they connect to first, or a list that is used in turn. Default: the
+    /// first primary. Sentinel-aware clients may name a Sentinel, such as `sentinel/1`, and
     /// otherwise ask `sentinel/0` first.
-    pub start: Option<Start>,
-    /// When they begin: a time, or uniformly between two. Default: between 0 and 100ms.
-    pub arrive: Option<Arrival>,
-    /// The client library: a preset's name, or an object with `preset` and what differs from
-    /// it. Default `valkey-go`; in a cluster `valkey-go-cluster`.
+    pub start: Option<NameList>,
+    /// The start time, or an interval from which it is drawn uniformly. Default: 0 to 100ms.
+    pub arrive: Option<ArrivalWindow>,
+    /// The client library: a preset's name, or an object with `preset` and overrides. Default
+    /// `valkey-go`; in a cluster `valkey-go-cluster`.
     pub policy: Option<PolicyChoice>,
-    /// Whether they send READONLY on each connection. Default: what the policy says.
+    /// Sends READONLY on each connection. Default: the policy's setting.
     pub readonly: Option<bool>,
-    /// Which commands the applications issue.
+    /// The commands that the applications issue.
     #[serde(default)]
     pub workload: Workload,
 }
 
-/// Sentinels, each on a host of its own: `sentinel/0`, `sentinel/1` and so on. They watch from the
-/// start, and one of them replaces the primary when enough of them find it down, or when the timeline
-/// says so.
+/// Sentinels, each on a host of its own: `sentinel/0`, `sentinel/1` and so on. They monitor the
+/// primary from the start, and one of them fails it over when a quorum considers it down or when
+/// the timeline requests it.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "the Sentinels, which are an object")]
-pub struct Sentinel {
-    /// How many. Default 3.
+#[serde(rename = "Sentinel")]
+pub struct SentinelSection {
+    /// The number of Sentinels. Default 3.
     pub count: Option<u32>,
-    /// How many must find the primary down before one of them may replace it. Most of all must vote
-    /// for that one in any case. Default: most of them.
+    /// The number of Sentinels that must consider the primary down. The leader of a failover always
+    /// needs the votes of a majority as well. Default: a majority.
     pub quorum: Option<u32>,
-    /// The primary that they watch. Default: the first primary.
+    /// The monitored primary. Default: the first primary.
     pub primary: Option<String>,
-    /// Whether they are new: then they meet the replicas with the first `INFO`, and each other after two
-    /// seconds. Default false: they have run for long.
+    /// Starts the Sentinels without prior state: they discover the replicas with the first `INFO`,
+    /// and each other after two seconds. Default false.
     #[serde(default)]
     pub new: bool,
     /// Their release. Default `9.0`.
     pub version: Option<Release>,
-    /// `down-after-milliseconds`: how long a node must be silent to be down. Default 30s.
+    /// `down-after-milliseconds`: the silence after which a node is considered down. Default 30s.
     pub down_after: Option<Duration>,
     /// `failover-timeout`. Default 180s.
     pub failover_timeout: Option<Duration>,
-    /// `parallel-syncs`: how many replicas are pointed to a new primary at a time. Default 1.
+    /// `parallel-syncs`: the number of replicas that are reconfigured at a time. Default 1.
     pub parallel_syncs: Option<u32>,
-    /// `master-reboot-down-after-period`: how long a primary that was restarted may answer
-    /// `-LOADING` before it is down. Default: for as long as it takes.
+    /// `master-reboot-down-after-period`: the time for which a restarted primary may answer
+    /// `-LOADING` before it is considered down. Default: unlimited.
     pub reboot_down_after: Option<Duration>,
-    /// How long it takes a Sentinel to write its configuration file, which it does at every change
-    /// before anything else. Default: log-normal, median 2ms, p99 20ms.
+    /// The time that a Sentinel takes to write its configuration file, which it does first after
+    /// every change. Default: log-normal, median 2ms, p99 20ms.
     pub config_write: Option<Latency>,
     /// Further sentinel.conf settings for real Sentinels, such as
     /// `{"sentinel resolve-hostnames": "no"}`.
@@ -287,34 +296,36 @@ pub struct Sentinel {
     pub server_config: ServerConfig,
 }
 
-/// Something that always happens: `do`, `at` a time or `when` a condition holds.
+/// A timeline step: `do` an action `at` a time or `when` a trigger fires.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
     expecting = "an item of the timeline, which is an object"
 )]
-pub struct Item {
+#[serde(rename = "Item")]
+pub struct StepSpec {
     /// The time, counted from the run's start.
     pub at: Option<Duration>,
-    /// What to wait for.
-    pub when: Option<When>,
+    /// The trigger.
+    pub when: Option<TriggerSpec>,
     /// With `when`: earlier occurrences do not count. Default 0.
     pub not_before: Option<Duration>,
-    /// Delay after that. Default 0.
+    /// The delay between the time or trigger and the action. Default 0.
     pub after: Option<Duration>,
     /// Allows the step not to take effect. Default false: a run in which the step is rejected or
     /// never triggers is inconclusive.
     #[serde(default)]
     pub may_fail: bool,
-    /// What happens.
+    /// The action.
     #[serde(rename = "do")]
-    pub action: Act,
+    pub action: ActionSpec,
 }
 
-/// What to wait for: a node or a Sentinel, and exactly one of the other fields.
+/// A trigger: a node or a Sentinel, and exactly one of the other fields.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a trigger, which is an object")]
-pub struct When {
+#[serde(rename = "When")]
+pub struct TriggerSpec {
     /// The node. With `says` a Sentinel, or `sentinel` for any of them.
     pub node: String,
     /// Its `master_failover_state` becomes this.
@@ -370,10 +381,10 @@ pub enum HandoverMessage {
     PsyncFailoverReply,
 }
 
-/// What happens: an object with exactly one key.
+/// An action: an object with exactly one key.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Act {
+#[serde(rename = "Act", rename_all = "snake_case", deny_unknown_fields)]
+pub enum ActionSpec {
     /// The operator runs commands on a node's own machine, one after the other.
     Command {
         /// The node, or a Sentinel: `sentinel/0`, or `sentinel/leader` for the one that was elected last.
@@ -382,72 +393,74 @@ pub enum Act {
         /// `SENTINEL FAILOVER mymaster`.
         run: Vec<String>,
     },
-    /// A name leads elsewhere: new connections go there, open ones stay.
+    /// Repoints a name. New connections use the new target, and open ones are unaffected.
     Point {
         /// The name.
         name: String,
-        /// The node that it leads to from now on, or several.
-        to: Start,
+        /// The node that it resolves to from now on, or a list of nodes.
+        to: NameList,
     },
-    /// The first Sentinel is asked to replace the primary.
+    /// Asks the first Sentinel to fail over the primary.
     Sentinel {
-        /// How: `classic` (`SENTINEL FAILOVER`) or `coordinated` (with `COORDINATED`, since 9.0).
+        /// The mode: `classic` (`SENTINEL FAILOVER`) or `coordinated` (with `COORDINATED`, since
+        /// 9.0).
         failover: Way,
     },
-    /// A network partition: everything on the paths is lost for a while; retransmissions go on.
-    Cut(Between),
+    /// A network partition: every segment on the paths is lost for a while. Retransmissions
+    /// continue.
+    Cut(PathOutage),
     /// Everything on the paths is held for a while, then released in order, at once.
-    Clog(Between),
-    /// Latency: everything on the paths takes longer for a while.
+    Clog(PathOutage),
+    /// A latency spike on the paths.
     Spike {
-        /// Who opens the connections.
+        /// The hosts that connect.
         from: Ends,
-        /// Who accepts them.
+        /// The hosts that accept.
         to: Ends,
-        /// Whether connections opened in the opposite direction are also affected. Default false.
+        /// Also affects connections opened in the opposite direction. Default false.
         #[serde(default)]
         both_ways: bool,
-        /// How much longer, one-way.
+        /// The additional one-way delay.
         extra: Duration,
-        /// How long. Not in a fault, which has its own `lasts`.
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
     /// More segments are lost on the paths for a while.
     Loss {
-        /// Who opens the connections.
+        /// The hosts that connect.
         from: Ends,
-        /// Who accepts them.
+        /// The hosts that accept.
         to: Ends,
-        /// Whether connections opened in the opposite direction are also affected. Default false.
+        /// Also affects connections opened in the opposite direction. Default false.
         #[serde(default)]
         both_ways: bool,
-        /// How many, in parts per million; at most 500,000.
+        /// The loss rate in parts per million, at most 500,000.
         loss_ppm: u32,
-        /// How long. Not in a fault, which has its own `lasts`.
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
     /// Open connections are reset; data in flight is lost.
     Reset {
-        /// Who opened them.
+        /// The hosts that connect.
         from: Ends,
-        /// Who accepted them.
+        /// The hosts that accept.
         to: Ends,
-        /// Whether connections opened in the opposite direction are also affected. Default false.
+        /// Also affects connections opened in the opposite direction. Default false.
         #[serde(default)]
         both_ways: bool,
     },
-    /// Nobody can connect to a process; open connections stay.
+    /// A process refuses new connections for a while. Open ones are unaffected.
     Refuse {
         /// The node.
         node: String,
-        /// How long. Not in a fault, which has its own `lasts`.
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
-    /// A process is stopped (SIGSTOP) for a while; its kernel goes on.
+    /// A process is stopped (SIGSTOP) for a while. Its kernel keeps running.
     Pause {
         /// The node.
         node: String,
-        /// How long. Not in a fault, which has its own `lasts`.
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
     /// A process is slow for a while.
@@ -456,21 +469,22 @@ pub enum Act {
         node: String,
         /// The factor: 2 to 1,000,000.
         factor: u32,
-        /// How long. Not in a fault, which has its own `lasts`.
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
     /// A process dies; its kernel resets its connections.
     Crash {
         /// The node.
         node: String,
-        /// When it is restarted. Absent for never. Not in a fault, which says so itself.
+        /// The delay until it restarts. Absent for never. Not allowed in a fault, which uses its
+        /// `lasts`.
         restart_after: Option<Duration>,
     },
     /// A machine goes silent, and comes back with its process restarted.
     HostDown {
         /// The node.
         node: String,
-        /// How long. Not in a fault, which has its own `lasts`.
+        /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
     /// A dead process is started. It accepts connections after `boot`.
@@ -482,9 +496,9 @@ pub enum Act {
     JumpClock {
         /// The node or Sentinel.
         node: String,
-        /// How far it jumps forward.
+        /// The size of a jump forward.
         forward: Option<Duration>,
-        /// How far it jumps back.
+        /// The size of a jump back.
         back: Option<Duration>,
     },
 }
@@ -495,61 +509,64 @@ pub type ServerConfig = serde_json::Map<String, serde_json::Value>;
 /// Paths that are cut or clogged.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "an object with `from` and `to`")]
-pub struct Between {
-    /// Who opens the connections.
+#[serde(rename = "Between")]
+pub struct PathOutage {
+    /// The hosts that connect.
     pub from: Ends,
-    /// Who accepts them.
+    /// The hosts that accept.
     pub to: Ends,
-    /// Whether connections opened in the opposite direction are also affected. Default false.
+    /// Also affects connections opened in the opposite direction. Default false.
     #[serde(default)]
     pub both_ways: bool,
     /// One direction only. Default: both.
-    pub direction: Option<Heading>,
-    /// How long. Not in a fault, which has its own `lasts`.
+    pub direction: Option<PathDirection>,
+    /// The duration. Not allowed in a fault, which has its own `lasts`.
     pub lasts: Option<Duration>,
 }
 
 /// A direction of a path.
 #[derive(Copy, Clone, Debug, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Heading {
+#[serde(rename = "Heading", rename_all = "kebab-case")]
+pub enum PathDirection {
     /// From the host that opens connections to the one that accepts them.
     Forward,
-    /// Back.
+    /// From the host that accepts connections to the one that opens them.
     Backward,
 }
 
-/// What may happen.
+/// The random faults of a scenario.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
     default,
     expecting = "the faults, which are an object"
 )]
-pub struct MayHappen {
-    /// How many may happen in one run at most. Default: all.
+#[serde(rename = "MayHappen")]
+pub struct RandomFaults {
+    /// The maximum number of faults in one run. Default: all.
     pub budget: Option<u32>,
     /// The faults; each is drawn once per run.
-    pub may: Vec<May>,
+    pub may: Vec<RandomFault>,
 }
 
-/// A fault that may happen.
+/// A random fault.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a fault, which is an object")]
-pub struct May {
+#[serde(rename = "May")]
+pub struct RandomFault {
     /// The probability that a run has it, in parts per million. Default 1,000,000: always.
     pub chance_ppm: Option<u32>,
-    /// It begins uniformly between these two times.
+    /// The interval from which its start is drawn uniformly.
     pub between: (Duration, Duration),
     /// Its duration is drawn uniformly between these two. Everything heals at
     /// `phases.faults_until` at the latest.
     pub lasts: Option<(Duration, Duration)>,
-    /// What happens.
+    /// The action.
     #[serde(rename = "do")]
-    pub action: Act,
+    pub action: ActionSpec,
 }
 
-/// When faults and load end.
+/// The times at which faults and load end.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
@@ -557,12 +574,11 @@ pub struct May {
     expecting = "the phases, which are an object"
 )]
 pub struct Phases {
-    /// Until then faults may happen; then everything heals. Default 5s, or `load_until` if that
-    /// is earlier.
+    /// The time at which every fault heals. Default 5s, or `load_until` if that is earlier.
     pub faults_until: Option<Duration>,
-    /// Until then clients issue new commands. Default 3s after `faults_until`.
+    /// The time at which clients stop issuing commands. Default 3s after `faults_until`.
     pub load_until: Option<Duration>,
-    /// How long after that everything must have completed. Default 30s.
+    /// The time after `load_until` within which every command must complete. Default 30s.
     pub settle_within: Option<Duration>,
 }
 
@@ -582,24 +598,25 @@ pub struct Budget {
     pub max_memory: Option<u64>,
 }
 
-/// Which of two events at the same nanosecond comes first.
+/// The order of events at the same nanosecond.
 #[derive(Copy, Clone, Debug, Default, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Ties {
-    /// The one that was scheduled first.
+#[serde(rename = "Ties", rename_all = "kebab-case")]
+pub enum TieBreakSpec {
+    /// The order in which they were scheduled.
     #[default]
     Fifo,
-    /// A random one, so that a sweep explores races.
+    /// A random order, so that a sweep explores races.
     Seeded,
 }
 
-/// What a sweep is expected to find.
+/// The expected result of a sweep.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "an expectation, which is an object")]
-pub struct Expected {
+#[serde(rename = "Expected")]
+pub struct ExpectationSpec {
     /// The behaviours it applies to. Default: the scenario's.
     pub behaviours: Option<Vec<BehaviourName>>,
-    /// How many runs are flagged.
+    /// The expected share of flagged runs.
     pub verdict: ExpectedRuns,
     /// Checks that have a finding in every flagged run.
     #[serde(default)]
@@ -613,15 +630,15 @@ pub struct Expected {
     pub min_max_chain: Option<u32>,
 }
 
-/// How many runs are flagged.
+/// The expected share of flagged runs.
 #[derive(Copy, Clone, Debug, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ExpectedRuns {
-    /// None.
+    /// No run is flagged.
     Clean,
-    /// Every one.
+    /// Every run is flagged.
     Flagged,
-    /// A share.
+    /// The share of flagged runs is within a range.
     Share {
         /// The minimum, out of a thousand.
         least_per_mille: u32,

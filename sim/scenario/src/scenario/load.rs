@@ -1,4 +1,4 @@
-//! From a file to a plan, with one clear message for whatever is wrong on the way.
+//! Loading of scenario files.
 
 use std::fs::File;
 use std::io::Read;
@@ -8,20 +8,20 @@ use serde_json::Value;
 use serde_json::error::Category;
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::error::{Problem, ScenarioError, phrase};
-use super::format::Scenario;
+use super::error::{FieldError, ScenarioError, reword_serde_error};
+use super::format::ScenarioFile;
 use super::locate::position_of;
 use super::plan::Plan;
 use super::resolve;
 
-/// Largest scenario file: 16 MiB, which is room for the choices of a run of a thousand clients. A
-/// larger one is refused without being read to its end.
+/// The maximum size of a scenario file: 16 MiB, enough for the choices of a run with a thousand
+/// clients. A larger file is refused without being read to its end.
 pub(crate) const MAX_FILE_BYTES: u64 = 16 << 20;
 
-/// Reads a scenario file and checks everything in it.
+/// Reads and validates a scenario file.
 ///
 /// # Errors
-/// If the file cannot be read, or anything in it is wrong.
+/// If the file cannot be read or is invalid.
 pub fn load(path: &Path) -> Result<Plan, ScenarioError> {
     let file = path.display().to_string();
     let fail = |message: String| ScenarioError {
@@ -52,31 +52,31 @@ pub fn load(path: &Path) -> Result<Plan, ScenarioError> {
     parse(text, &file)
 }
 
-/// Reads a scenario and checks everything in it. `path_for_messages` is what messages and
-/// replay lines call it.
+/// Parses and validates a scenario. `path_for_messages` names it in errors and replay commands.
 ///
 /// # Errors
-/// If anything in it is wrong.
+/// If the scenario is invalid.
 pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError> {
-    let fail = |position, problem: Problem| ScenarioError {
+    let fail = |position, problem: FieldError| ScenarioError {
         file: path_for_messages.to_owned(),
         position,
         path: problem.path,
         message: problem.message,
     };
-    let whole = |message: String| Problem::new("", message);
+    let whole = |message: String| FieldError::new("", message);
     check_size(text.len()).map_err(|message| fail(None, whole(message)))?;
     let json = text.strip_prefix('\u{feff}').unwrap_or(text);
     if json.trim().is_empty() {
         let message = "is empty: expected a scenario's JSON object".to_owned();
         return Err(fail(None, whole(message)));
     }
-    // Syntax first and on its own, so that what serde calls a syntax error below is one of ours.
-    let document: Value =
-        serde_json::from_str(json).map_err(|error| fail(place(&error), whole(syntax(&error))))?;
+    // Check the JSON syntax in a separate pass, so that a syntax error in the next pass can only
+    // concern the scenario's structure.
+    let document: Value = serde_json::from_str(json)
+        .map_err(|error| fail(error_position(&error), whole(syntax(&error))))?;
     let scenario = read(json).map_err(|(position, problem)| fail(position, problem))?;
     if let Some(path) = misplaced_list(&document, "", "") {
-        let problem = Problem::new(path, "found a list, expected an object");
+        let problem = FieldError::new(path, "found a list, expected an object");
         return Err(fail(position_of(json, &problem.path), problem));
     }
     let hash = xxh3_128(text.as_bytes());
@@ -84,9 +84,9 @@ pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError>
         .map_err(|problem| fail(position_of(json, &problem.path), problem))
 }
 
-/// The JSON Schema of the format, for editors.
+/// Returns the JSON Schema of scenario files, for editors.
 pub fn schema() -> Value {
-    schemars::schema_for!(Scenario).to_value()
+    schemars::schema_for!(ScenarioFile).to_value()
 }
 
 fn check_size(bytes: usize) -> Result<(), String> {
@@ -96,14 +96,13 @@ fn check_size(bytes: usize) -> Result<(), String> {
     Ok(())
 }
 
-fn read(json: &str) -> Result<Scenario, (Option<(usize, usize)>, Problem)> {
+fn read(json: &str) -> Result<ScenarioFile, (Option<(usize, usize)>, FieldError)> {
     let mut reader = serde_json::Deserializer::from_str(json);
     serde_path_to_error::deserialize(&mut reader).map_err(|error| {
-        let position = place(error.inner());
-        let mut problem = Problem::from_json("", &error);
+        let position = error_position(error.inner());
+        let mut problem = FieldError::from_json("", &error);
         if error.inner().classify() == Category::Syntax {
-            // The text is proper JSON: serde met a second key, or none, where an object
-            // chooses between several things.
+            // The text is valid JSON, so serde found no key or a second key in an enum's object.
             problem.message = "expected an object with exactly one key".to_owned();
         }
         (position, problem)
@@ -134,13 +133,13 @@ const LISTS: [&str; 20] = [
     "to",
 ];
 
-/// The path of a list that stands for an object. serde takes an object's fields from a list as
-/// well, in order, which nobody can mean in a scenario.
+/// Returns the path of a list that stands where an object belongs. serde would accept it as the
+/// object's fields in order, which no author intends.
 fn misplaced_list(value: &Value, path: &str, field: &str) -> Option<String> {
     match value {
         Value::Array(_) if !LISTS.contains(&field) => Some(path.to_owned()),
         Value::Array(items) => (items.iter().enumerate())
-            .find_map(|(place, item)| misplaced_list(item, &format!("{path}[{place}]"), "")),
+            .find_map(|(index, item)| misplaced_list(item, &format!("{path}[{index}]"), "")),
         // Any setting can have a list of values.
         Value::Object(_) if field == "server_config" => None,
         Value::Object(fields) => fields.iter().find_map(|(name, inner)| {
@@ -151,13 +150,13 @@ fn misplaced_list(value: &Value, path: &str, field: &str) -> Option<String> {
     }
 }
 
-fn place(error: &serde_json::Error) -> Option<(usize, usize)> {
+fn error_position(error: &serde_json::Error) -> Option<(usize, usize)> {
     (error.line() > 0).then(|| (error.line(), error.column().max(1)))
 }
 
-/// What is wrong with text that is not JSON.
+/// Describes a JSON syntax error.
 fn syntax(error: &serde_json::Error) -> String {
-    let detail = phrase(&error.to_string());
+    let detail = reword_serde_error(&error.to_string());
     match error.classify() {
         Category::Eof => format!("the JSON ends too early ({detail}): is the file truncated?"),
         Category::Syntax | Category::Data | Category::Io => format!("not JSON: {detail}"),

@@ -1,8 +1,8 @@
-//! Where in the text a place of the document stands, for mistakes that are found after reading.
+//! The line and column of a JSON path, for errors that are found after parsing.
 
-/// Line and column (from one) of the value at `path`, such as `timeline[2].do.crash`, in `json`,
-/// which must be well-formed. If the path leads nowhere (a default, a field that is missing),
-/// the nearest value around it.
+/// Returns the line and column, counted from one, of the value at `path`, such as
+/// `timeline[2].do.crash`. `json` must be well-formed. If the value is absent, this returns the
+/// position of its nearest ancestor.
 pub fn position_of(json: &str, path: &str) -> Option<(usize, usize)> {
     let mut scanner = Scanner {
         bytes: json.as_bytes(),
@@ -10,10 +10,10 @@ pub fn position_of(json: &str, path: &str) -> Option<(usize, usize)> {
     };
     scanner.skip_space();
     let mut found = scanner.at;
-    for step in steps(path) {
-        let entered = match step {
-            Step::Key(key) => scanner.enter_key(key),
-            Step::Index(index) => scanner.enter_index(index),
+    for segment in segments(path) {
+        let entered = match segment {
+            PathSegment::Key(key) => scanner.enter_key(key),
+            PathSegment::Index(index) => scanner.enter_index(index),
         };
         match entered {
             Some(()) => found = scanner.at,
@@ -26,18 +26,19 @@ pub fn position_of(json: &str, path: &str) -> Option<(usize, usize)> {
     Some((line, column))
 }
 
-enum Step<'p> {
+enum PathSegment<'p> {
     Key(&'p str),
     Index(usize),
 }
 
-/// Splits a path into its steps.
-fn steps(path: &str) -> impl Iterator<Item = Step<'_>> {
+fn segments(path: &str) -> impl Iterator<Item = PathSegment<'_>> {
     path.split(['.', '['])
         .filter(|part| !part.is_empty())
         .map(|part| match part.strip_suffix(']') {
-            Some(index) => index.parse().map_or(Step::Key(part), Step::Index),
-            None => Step::Key(part),
+            Some(index) => index
+                .parse()
+                .map_or(PathSegment::Key(part), PathSegment::Index),
+            None => PathSegment::Key(part),
         })
 }
 
@@ -57,7 +58,7 @@ impl Scanner<'_> {
         }
     }
 
-    /// Takes `byte` and the space around it.
+    /// Consumes `byte` and the white space around it.
     fn take(&mut self, byte: u8) -> Option<()> {
         self.skip_space();
         if self.peek()? != byte {
@@ -68,7 +69,7 @@ impl Scanner<'_> {
         Some(())
     }
 
-    /// From an object's beginning to the value of `key`.
+    /// Advances from the start of an object to the value of `key`.
     fn enter_key(&mut self, key: &str) -> Option<()> {
         self.take(b'{')?;
         loop {
@@ -84,7 +85,7 @@ impl Scanner<'_> {
         }
     }
 
-    /// From a list's beginning to its value at `index`.
+    /// Advances from the start of a list to the element at `index`.
     fn enter_index(&mut self, index: usize) -> Option<()> {
         self.take(b'[')?;
         for _ in 0..index {
@@ -110,7 +111,7 @@ impl Scanner<'_> {
         Some(())
     }
 
-    /// To what follows the value that begins here.
+    /// Advances past the value that starts here.
     fn skip_value(&mut self) -> Option<()> {
         let mut depth = 0_usize;
         loop {
@@ -136,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_found_and_missing_ones_lead_to_what_surrounds_them() {
+    fn a_missing_path_resolves_to_its_nearest_ancestor() {
         let json = "{\n  \"a\": [1, {\"b\\\"]\": \"}\", \"c\": 5}],\n  \"d\": {}\n}";
         for (path, position) in [
             ("", (1, 1)),

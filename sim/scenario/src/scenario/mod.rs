@@ -1,38 +1,39 @@
 //! Scenarios: the file format, its validation, and the plan that a world is built from.
 //!
-//! The way down: [`load`] reads a file, `format` (with `either`) says what may stand in it,
-//! `resolve` looks up every name and checks every number, and the result is a [`Plan`].
+//! [`load`] reads a file with the syntax in `format`. `resolve` then looks up every name and checks
+//! every number, and returns a [`Plan`].
 
-mod cluster_plan;
-mod compared;
-mod drivable;
-mod either;
+pub(crate) mod check_config;
+pub(crate) mod check_id;
 mod error;
+pub mod external_clients;
 mod fault_names;
 mod format;
+mod live_support;
 mod load;
 mod locate;
 mod memory;
 mod names;
 mod plan;
-mod policy;
 mod real;
 mod replay_command;
 pub mod request;
 mod resolve;
+mod string_or_object;
+mod validation_status;
 
-pub use cluster_plan::ClusterPlan;
-pub use drivable::{AS_DRIVEN, Drivability, undrivable};
-pub use error::{ScenarioError, phrase};
+#[doc(hidden)]
+pub use crate::compat::scenario::*;
+pub use error::{ScenarioError, reword_serde_error};
 pub use fault_names::fault_names;
+pub use live_support::{LIVE_FALLBACK, LiveObstacle, live_obstacles};
 pub use load::{load, parse, schema};
 pub use locate::position_of;
 pub use names::{HostRole, Names};
-pub use plan::SENTINEL;
 pub use plan::{
-    Action, ClientGroup, Expectation, ExpectedVerdict, FaultSpec, Faults, NetworkPlan, NodePlan,
-    Occasion, PathFault, PathPlan, Paths, Plan, Selector, SentinelAction, SentinelPlan,
-    TimelineItem, Trigger, TriggerMessage, WhichSentinel,
+    Action, ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, FaultSpec, Faults, NetworkPlan,
+    NodePlan, PathFault, PathPlan, Paths, Plan, SENTINEL, Selector, SentinelAction, SentinelPlan,
+    SentinelTarget, StepTiming, TimelineItem, Trigger, TriggerMessage,
 };
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};

@@ -1,6 +1,6 @@
-//! What nodes, clients, hosts and addresses are called, by everything that names them to a reader.
+//! The display names of nodes, clients, hosts and addresses.
 
-use crate::guests::Visit;
+use crate::scenario::external_clients::RecordedClients;
 use crate::scenario::{Plan, SENTINEL};
 use rebound_client::ClientId;
 use rebound_net::HostId;
@@ -8,43 +8,43 @@ use rebound_server::sentinel::{Party, SentinelId};
 use rebound_server::valkey::{Addr, AddressBook, NodeId};
 
 impl Plan {
-    /// What its nodes, clients, hosts and addresses are called.
+    /// Returns the display names of the plan's nodes, clients, hosts and addresses.
     pub fn names(&self) -> Names<'_> {
         Names::new(self)
     }
 }
 
-/// The names of a plan's hosts.
+/// A view of a plan that maps identifiers to display names.
 #[derive(Copy, Clone)]
 pub struct Names<'a> {
     plan: &'a Plan,
 }
 
 impl<'a> Names<'a> {
-    /// What the only host is called that is not one of the plan's.
+    /// The name of the operator, who is not one of the plan's hosts.
     pub const OPERATOR: &'static str = "the operator";
 
-    /// The names in `plan`.
+    /// Creates the view of `plan`.
     pub fn new(plan: &'a Plan) -> Names<'a> {
         Names { plan }
     }
 
-    /// The scenario's name.
+    /// Returns the scenario's name.
     pub fn scenario(&self) -> &'a str {
         &self.plan.name
     }
 
-    /// A node's name.
+    /// Returns a node's name.
     pub fn node(&self, node: NodeId) -> &'a str {
         self.plan.node_name(node)
     }
 
-    /// A client as `group/number`, numbered from zero.
+    /// Returns a client's name, `group/number`, numbered from zero.
     pub fn client(&self, client: ClientId) -> String {
         self.plan.client_name(client)
     }
 
-    /// A host: a node's name or a client's.
+    /// Returns the name of the node, client or Sentinel on a host.
     pub fn host(&self, host: HostId) -> String {
         match self.role(host) {
             HostRole::Node(node) => self.node(node).to_owned(),
@@ -54,7 +54,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// The host that a fault's path leads to: a node has another end on the cluster bus.
+    /// Like [`host`](Self::host), but distinguishes a node's end of the cluster bus from the node.
     pub fn end(&self, host: HostId) -> String {
         let own = self
             .plan
@@ -66,12 +66,12 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// A Sentinel, numbered from zero as clients are.
+    /// Returns a Sentinel's name, `sentinel/number`, numbered from zero.
     pub fn sentinel(&self, sentinel: SentinelId) -> String {
         format!("{SENTINEL}/{}", sentinel.0)
     }
 
-    /// Whom a Sentinel knows.
+    /// Returns the name of a node or Sentinel.
     pub fn party(&self, party: Party) -> String {
         match party {
             Party::Node(node) => self.node(node).to_owned(),
@@ -79,7 +79,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// The host of whom a Sentinel knows.
+    /// Returns the host of a node or Sentinel.
     pub fn party_host(&self, party: Party) -> HostId {
         match party {
             Party::Node(node) => self.plan.node_host(node),
@@ -87,12 +87,12 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// The host of a client.
+    /// Returns the host of a client.
     pub fn client_host(&self, client: ClientId) -> HostId {
         self.plan.client_host(client)
     }
 
-    /// Whether a host is a node or a client, and which.
+    /// Returns the node, client, Sentinel or operator on a host.
     pub fn role(&self, host: HostId) -> HostRole {
         if host == OPERATOR {
             return HostRole::Operator;
@@ -106,34 +106,34 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// What real clients said and were told, if the run is of them.
-    pub fn visit(&self) -> Option<&'a dyn Visit> {
+    /// Returns the recording, if the run has external clients.
+    pub fn visit(&self) -> Option<&'a dyn RecordedClients> {
         self.plan.visit.as_deref()
     }
 
-    /// A key: its number, or what real clients call it.
+    /// Returns the external clients' name for a key, or else its number.
     pub fn key(&self, key: u32) -> String {
         let named = self.visit().and_then(|visit| visit.key(key));
         named.map_or_else(|| key.to_string(), str::to_owned)
     }
 
-    /// A channel: its number, or what real clients call it.
+    /// Returns the external clients' name for a channel, or else its number.
     pub fn channel(&self, channel: u32) -> String {
         let named = self.visit().and_then(|visit| visit.channel(channel));
         named.map_or_else(|| channel.to_string(), str::to_owned)
     }
 
-    /// Which node listens where.
+    /// Returns the plan's address book.
     pub fn addresses(&self) -> &'a AddressBook {
         &self.plan.addresses
     }
 
-    /// An address as `host:port`.
+    /// Formats an address as `host:port`.
     pub fn address(&self, addr: Addr) -> String {
         self.plan.addresses.text(addr)
     }
 
-    /// Who listens at an address: the node's name, or `host:port` where nobody does.
+    /// Returns the name of the node that listens at `addr`, or `host:port` if none does.
     pub fn listener(&self, addr: Addr) -> String {
         match self.plan.addresses.node(addr) {
             Some(node) => self.node(node).to_owned(),
@@ -141,14 +141,14 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// The address that a node is a replica of when the run starts.
+    /// Returns the address that a node replicates from at the start.
     pub fn first_primary(&self, node: NodeId) -> Option<Addr> {
         self.plan.nodes[usize::from(node.0)]
             .replica_of
             .map(AddressBook::of)
     }
 
-    /// The longest name of a host, in characters, for columns.
+    /// Returns the length of the longest host name in characters, for aligning columns.
     pub fn width(&self) -> usize {
         let nodes = self.plan.nodes.iter().map(|node| node.name.chars().count());
         let groups = self.plan.groups.iter().map(|group| {
@@ -160,15 +160,15 @@ impl<'a> Names<'a> {
         nodes.chain(groups).chain(sentinels).max().unwrap_or(0)
     }
 
-    /// How many nodes there are.
+    /// Returns the number of nodes.
     pub fn nodes(&self) -> usize {
         self.plan.nodes.len()
     }
 
-    /// The node of that name.
+    /// Looks up a node by name.
     ///
     /// # Errors
-    /// A sentence that lists the nodes there are.
+    /// A sentence that lists the nodes.
     pub fn node_named(&self, text: &str) -> Result<NodeId, String> {
         let index = self.plan.nodes.iter().position(|node| node.name == text);
         index.map(|index| NodeId(index as u16)).ok_or_else(|| {
@@ -177,10 +177,10 @@ impl<'a> Names<'a> {
         })
     }
 
-    /// The client called `group/number`, or simply its number through all groups.
+    /// Looks up a client by `group/number`, or by its number across all groups.
     ///
     /// # Errors
-    /// A sentence that says which clients there are.
+    /// A sentence that lists the clients.
     pub fn client_named(&self, text: &str) -> Result<ClientId, String> {
         let total = self.plan.clients();
         let none = || {
@@ -212,7 +212,7 @@ impl<'a> Names<'a> {
     }
 }
 
-/// What a host is.
+/// The occupant of a host.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum HostRole {
     /// A server.
@@ -225,5 +225,5 @@ pub enum HostRole {
     Sentinel(SentinelId),
 }
 
-/// The host from which servers say that an operator's commands come.
+/// The host that servers report as the source of an operator's commands.
 const OPERATOR: HostId = HostId(u32::MAX);

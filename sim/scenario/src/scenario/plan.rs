@@ -1,10 +1,9 @@
-//! The plan: a scenario with every name resolved and every number checked. What a world is
-//! built from; nothing downstream of it can be wrong.
+//! The plan: a validated scenario with every name resolved, from which a world is built.
 
-use super::cluster_plan::ClusterPlan;
+use super::check_config::CheckConfig;
+use super::check_id::CheckId;
+use super::external_clients::RecordedClients;
 use super::real::RealPlan;
-use crate::guests::Visit;
-use crate::results::{CheckConfig, CheckId};
 use rebound_client::{ClientId, Policy, Workload};
 use rebound_engine::{Duration, Limits, Odds, Schedule, TieBreak, Time, Unnamed};
 use rebound_net::{Direction, HostId, PathProfile, TcpTimers};
@@ -12,59 +11,60 @@ use rebound_server::sentinel::{
     Note as SentinelNote, Party, SentinelCommand, SentinelConfig, SentinelId,
 };
 use rebound_server::valkey::{
-    Addr, AddressBook, Behaviour, Command, CommandKind, Config, FailoverState, NodeId,
+    Addr, AddressBook, Behaviour, Command, CommandKind, Config, FailoverState, HashSlot, NodeId,
 };
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
-/// A scenario, resolved.
+/// A validated scenario with every name resolved.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// The scenario's name.
     pub name: String,
-    /// The path that the file was read from, for replay lines; the name where there is none.
+    /// The path of the file, for replay commands, or the name if there is no file.
     pub path: String,
     /// Hash of the scenario file's contents.
     pub hash: u128,
-    /// The scenario as it is written.
+    /// The scenario's JSON document.
     pub written: Arc<Value>,
-    /// Whether it is also driven on real servers.
+    /// `true` if `rebound conform` also runs it on real servers.
     pub live: bool,
-    /// What nodes follow unless they name another behaviour.
+    /// The behaviour of nodes that name none of their own.
     pub behaviour: &'static Behaviour,
     /// The servers. Node `n` is host `n`.
     pub nodes: Vec<NodePlan>,
-    /// Every address that can occur. Names follow the nodes, in their order.
+    /// Every address that can occur: those of the nodes, then those of [`Plan::names`].
     pub addresses: AddressBook,
-    /// Where each name leads at the start.
+    /// The nodes that each DNS name resolves to at the start.
     pub names: Vec<Vec<NodeId>>,
     /// The network.
     pub network: NetworkPlan,
-    /// Cluster mode: none for standalone servers.
+    /// The cluster, or `None` for standalone servers.
     pub cluster: Option<ClusterPlan>,
-    /// The client groups. Clients are numbered through all groups.
+    /// The client groups. Clients are numbered across all groups.
     pub groups: Vec<ClientGroup>,
-    /// What real clients did, if they are the groups.
-    pub visit: Option<Arc<dyn Visit>>,
-    /// What real clients must say to nodes with `requirepass`; without it, anything will do.
+    /// The recording, if the groups are external clients.
+    pub visit: Option<Arc<dyn RecordedClients>>,
+    /// The password that nodes with `requirepass` require from external clients. With `None` they
+    /// accept any.
     pub password: Option<String>,
     /// The Sentinels, if there are any.
     pub sentinel: Option<SentinelPlan>,
-    /// What surely happens, in the file's order.
+    /// The steps of every run, in the file's order.
     pub timeline: Vec<TimelineItem>,
-    /// What may happen.
+    /// The random faults.
     pub faults: Faults,
     /// Phases and budgets.
     pub limits: Limits,
-    /// Ties at equal times.
+    /// The order of simultaneous events.
     pub tie_break: TieBreak,
-    /// What chance decides in every run; none if the seed says it.
+    /// Fixed random choices, or `None` if the seed decides.
     pub choices: Option<Arc<Schedule>>,
-    /// Who decides what those do not name.
+    /// The fallback for choices that [`Plan::choices`] does not name.
     pub unnamed: Unnamed,
     /// The checks.
     pub checks: CheckConfig,
-    /// What a sweep is expected to find, per behaviour.
+    /// The expected results of a sweep, by behaviour.
     pub expect: Vec<Expectation>,
     /// The settings and trigger conditions that only real servers use.
     pub real: RealPlan,
@@ -75,27 +75,53 @@ pub struct Plan {
 pub struct NodePlan {
     /// Its name; also the host that it announces unless configured otherwise.
     pub name: String,
-    /// Whose replica it is at the start.
+    /// The node that it replicates at the start.
     pub replica_of: Option<NodeId>,
-    /// The behaviour it follows whatever the run's is.
+    /// Its own behaviour, which overrides the run's.
     pub behaviour: Option<&'static Behaviour>,
     /// Its configuration.
     pub config: Config,
 }
 
-/// What all Sentinels' hosts are called. Each is called after its place, such as `sentinel/0`.
+/// The initial layout of a cluster.
+#[derive(Clone, Debug)]
+pub struct ClusterPlan {
+    /// The slots of each node at the start, as inclusive ranges.
+    pub slots: Vec<Vec<(HashSlot, HashSlot)>>,
+    /// For each node, `true` if it starts as a cluster of its own, without peers or slots.
+    pub alone: Vec<bool>,
+    /// `true` if the nodes know each other from `nodes.conf`, as after a restart, rather than from
+    /// a recent `CLUSTER MEET`.
+    pub loaded: bool,
+    /// The number of consecutive keys that share a hash tag, and so a slot.
+    pub keys_per_tag: u32,
+}
+
+impl ClusterPlan {
+    /// Returns `true` if `node` starts as a cluster of its own.
+    pub fn is_alone(&self, node: NodeId) -> bool {
+        self.alone[usize::from(node.0)]
+    }
+
+    /// Returns `true` if the two nodes know each other at the start.
+    pub fn are_acquainted(&self, one: NodeId, other: NodeId) -> bool {
+        one == other || !self.is_alone(one) && !self.is_alone(other)
+    }
+}
+
+/// The name of the set of all Sentinels, and the prefix of each one's name, as in `sentinel/0`.
 pub const SENTINEL: &str = "sentinel";
 
 /// The Sentinels.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SentinelPlan {
-    /// How many.
+    /// The number of Sentinels.
     pub count: u8,
     /// The configuration of each.
     pub config: SentinelConfig,
-    /// The primary that they watch at first.
+    /// The primary that they monitor at the start.
     pub primary: NodeId,
-    /// Whether they begin without knowing each other or the primary's replicas.
+    /// `true` if they start without knowing each other or the primary's replicas.
     pub new: bool,
 }
 
@@ -106,27 +132,27 @@ pub struct NetworkPlan {
     pub tcp: TcpTimers,
     /// Profiles that paths refer to.
     pub profiles: Vec<PathProfile>,
-    /// Profiles of paths, later entries overruling earlier ones.
+    /// The profiles of paths. Later entries override earlier ones.
     pub paths: Vec<PathPlan>,
 }
 
-/// Which paths have which profile.
+/// The latency and loss profiles of a set of paths.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PathPlan {
-    /// Who opens the connection.
+    /// The hosts that connect.
     pub from: Selector,
-    /// Who accepts it (clients never do).
+    /// The hosts that accept. Clients never do.
     pub to: Selector,
-    /// Profile of the forward direction, by place in [`NetworkPlan::profiles`].
+    /// The forward direction's index in [`NetworkPlan::profiles`].
     pub forward: usize,
-    /// Profile of the backward direction.
+    /// The backward direction's index.
     pub backward: usize,
 }
 
-/// Some hosts.
+/// A set of hosts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Selector {
-    /// All of them.
+    /// All hosts.
     All,
     /// All servers, with their ends of the cluster bus.
     Nodes,
@@ -138,7 +164,7 @@ pub enum Selector {
     BusOf(NodeId),
     /// All clients.
     Clients,
-    /// The clients of a group, by its place in [`Plan::groups`].
+    /// The clients of the group at this index of [`Plan::groups`].
     Group(usize),
     /// All Sentinels.
     Sentinels,
@@ -151,11 +177,11 @@ pub enum Selector {
 pub struct ClientGroup {
     /// The group's name.
     pub name: String,
-    /// How many.
+    /// The number of clients.
     pub count: u32,
-    /// Where they start: client `i` of the group at `start[i % start.len()]`.
+    /// The seed addresses: client `i` of the group connects to `start[i % start.len()]` first.
     pub start: Vec<Addr>,
-    /// When they begin: uniformly between these two.
+    /// The interval from which each client's start time is drawn uniformly.
     pub arrive: (Time, Time),
     /// The library.
     pub policy: Policy,
@@ -163,34 +189,34 @@ pub struct ClientGroup {
     pub workload: Workload,
 }
 
-/// Something that surely happens.
+/// A step of the timeline.
 #[derive(Clone, Debug)]
 pub struct TimelineItem {
-    /// When.
-    pub occasion: Occasion,
-    /// How long after the occasion.
+    /// The time or trigger.
+    pub occasion: StepTiming,
+    /// The delay between the time or trigger and the action.
     pub after: Duration,
-    /// What.
+    /// The action.
     pub action: Action,
-    /// Whether the run can be clean if the step does not take effect.
+    /// `true` if the run can be clean even if the step does not take effect.
     pub may_fail: bool,
 }
 
-/// When something happens.
+/// The time or trigger of a timeline step.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Occasion {
+pub enum StepTiming {
     /// At a time.
     At(Time),
-    /// The first time that something is the case (counted from `not_before`).
+    /// The first time that a trigger fires.
     When {
-        /// What.
+        /// The trigger.
         trigger: Trigger,
-        /// Not before this time.
+        /// The trigger is ignored before this time.
         not_before: Time,
     },
 }
 
-/// Something that can be waited for.
+/// An event that a timeline step can wait for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Trigger {
     /// A node's failover state becomes this.
@@ -202,15 +228,15 @@ pub enum Trigger {
     /// A node is about to send this message; the action takes place before it is on the wire,
     /// so a cut or a reset hits it.
     Sends(NodeId, TriggerMessage),
-    /// A node has taken this message in, before it answers.
+    /// A node has received this message and has not yet answered.
     Receives(NodeId, TriggerMessage),
-    /// A Sentinel, or any of them, tells of this.
+    /// This Sentinel, or any for `None`, logs this event.
     Says(Option<SentinelId>, SentinelNote),
     /// A real server meets the condition at this index of [`RealPlan::conditions`].
     Real(u16),
 }
 
-/// A message of the hand-over that can be waited for.
+/// A message of the hand-over that a step can wait for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum TriggerMessage {
     /// `PING` of the handshake.
@@ -221,46 +247,46 @@ pub enum TriggerMessage {
     PsyncFailoverReply,
 }
 
-/// Some paths.
+/// A set of network paths.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Paths {
-    /// Who opens the connections, and who accepts them.
+    /// Pairs of the hosts that connect and the hosts that accept.
     pub ends: Vec<(Selector, Selector)>,
-    /// Whether connections opened in the opposite direction are also affected.
+    /// `true` if connections opened in the opposite direction are included.
     pub both_ways: bool,
 }
 
-/// What is wrong with a path.
+/// A fault of a network path.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum PathFault {
-    /// Everything is lost in this direction, or in both; retransmissions go on.
+    /// Every segment is lost in this direction, or in both. Retransmissions continue.
     Cut(Option<Direction>),
     /// Everything is held in this direction, or in both, and then released in order, at once.
     Clog(Option<Direction>),
-    /// Everything takes this much longer, one way.
+    /// Every segment has this additional one-way delay.
     Spike(Duration),
-    /// Segments are lost with these odds.
+    /// Segments are lost with this probability.
     Loss(Odds),
 }
 
-/// What happens.
+/// The action of a timeline step or a random fault.
 #[derive(Clone, Debug)]
 pub enum Action {
     /// The operator runs commands on a node's own machine, one after the other.
     Operator(NodeId, Vec<Command>),
-    /// A name, by its place in [`Plan::names`], leads to other nodes.
+    /// The name at this index of [`Plan::names`] resolves to other nodes.
     Point(usize, Vec<NodeId>),
-    /// Something is done to a Sentinel.
-    Sentinel(WhichSentinel, SentinelAction),
-    /// Something is wrong with some paths, for a while.
+    /// An action on a Sentinel.
+    Sentinel(SentinelTarget, SentinelAction),
+    /// Paths have a fault for a while.
     Paths(Paths, PathFault, Duration),
     /// Open connections on some paths are reset; data in flight is lost.
     Reset(Paths),
-    /// A process is stopped (SIGSTOP) for a while; its kernel goes on.
+    /// A process is stopped (SIGSTOP) for a while. Its kernel keeps running.
     Pause(NodeId, Duration),
-    /// Nobody can connect to a process for a while; connections that are open stay.
+    /// A process refuses new connections for a while. Open ones are unaffected.
     Refuse(NodeId, Duration),
-    /// A process is slower by `factor` for a while.
+    /// A process is slower by this factor for a while.
     Slow(NodeId, u32, Duration),
     /// A process dies (its kernel resets its connections), and is started again after a while
     /// if a time is given.
@@ -274,7 +300,7 @@ pub enum Action {
 }
 
 impl Action {
-    /// What the operator runs on a node's own machine; nothing if something else happens.
+    /// Returns the commands of an [`Action::Operator`], and none for other actions.
     pub fn commands(&self) -> &[Command] {
         match self {
             Action::Operator(_, commands) => commands,
@@ -293,21 +319,21 @@ impl Action {
     }
 }
 
-/// To which Sentinel something happens.
+/// The Sentinel that an action applies to.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum WhichSentinel {
-    /// To this one.
+pub enum SentinelTarget {
+    /// This Sentinel.
     This(SentinelId),
-    /// To the one that was elected last; to none if none was.
+    /// The most recently elected leader, if there is one.
     Leader,
 }
 
-/// What happens to a Sentinel.
+/// An action on a Sentinel.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SentinelAction {
     /// An operator runs commands on its own machine, one after the other.
     Commands(Vec<SentinelCommand>),
-    /// The process is stopped (SIGSTOP) for a while; its kernel goes on.
+    /// The process is stopped (SIGSTOP) for a while. Its kernel keeps running.
     Pause(Duration),
     /// The process dies, and is started again after a while if a time is given.
     Crash(Option<Duration>),
@@ -317,34 +343,35 @@ pub enum SentinelAction {
     Restart,
 }
 
-/// Faults that each seed draws its own subset of.
+/// The random faults, of which each seed selects a subset.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
-    /// How many may happen in one run at most.
+    /// The maximum number of faults in one run.
     pub budget: u32,
     /// Each is drawn once per run.
     pub specs: Vec<FaultSpec>,
 }
 
-/// A fault that may happen.
+/// A random fault.
 #[derive(Clone, Debug)]
 pub struct FaultSpec {
-    /// The odds that a run has it.
+    /// The probability that a run has it.
     pub odds: Odds,
-    /// It begins uniformly between these two.
+    /// The interval from which its start is drawn uniformly.
     pub between: (Time, Time),
-    /// Its length is drawn uniformly between these two and replaces that of the action.
+    /// The interval from which its duration is drawn uniformly. That replaces the action's
+    /// duration.
     pub lasts: (Duration, Duration),
-    /// What.
+    /// The action.
     pub action: Action,
 }
 
-/// What a sweep over a scenario is expected to find.
+/// The expected result of a sweep.
 #[derive(Clone, Debug)]
 pub struct Expectation {
     /// The behaviours it applies to.
     pub behaviours: Vec<&'static Behaviour>,
-    /// What verdict.
+    /// The expected verdict.
     pub verdict: ExpectedVerdict,
     /// Checks that must have a finding in every flagged run.
     pub findings: Vec<CheckId>,
@@ -363,19 +390,19 @@ pub enum ExpectedVerdict {
     Clean,
     /// Every run is flagged.
     Flagged,
-    /// At least this many of a thousand runs are flagged, and at most that many.
+    /// The share of flagged runs is within a range.
     Share {
-        /// At least.
+        /// The minimum, in thousandths.
         least: u32,
-        /// At most.
+        /// The maximum, in thousandths.
         most: u32,
     },
 }
 
 impl Plan {
-    /// The scenario as it is written, without what no run needs and what it no longer is once
-    /// something of it is changed.
-    pub fn written_for_runs(&self) -> Map<String, Value> {
+    /// Returns the scenario's JSON fields without those that runs ignore and that would be wrong in
+    /// a modified copy, such as `description` and `expect`.
+    pub fn runnable_fields(&self) -> Map<String, Value> {
         let mut fields = self.written.as_object().cloned().unwrap_or_default();
         for field in ["$schema", "description", "source", "expect", "live"] {
             fields.remove(field);
@@ -383,19 +410,19 @@ impl Plan {
         fields
     }
 
-    /// How many clients there are.
+    /// Returns the number of clients.
     pub fn clients(&self) -> u32 {
         self.groups.iter().map(|group| group.count).sum()
     }
 
-    /// All that operators run in the timeline and in faults.
+    /// Returns the operator's commands in the timeline and in faults.
     pub fn operators_commands(&self) -> impl Iterator<Item = &Command> {
         let timeline = self.timeline.iter().map(|item| &item.action);
         let faults = self.faults.specs.iter().map(|fault| &fault.action);
         timeline.chain(faults).flat_map(Action::commands)
     }
 
-    /// Whether an operator gives slots to another shard.
+    /// Returns `true` if the operator moves slots to another shard.
     pub fn moves_slots(&self) -> bool {
         let moves = [
             CommandKind::ClusterSetSlot,
@@ -405,19 +432,19 @@ impl Plan {
             .any(|command| moves.contains(&command.kind()))
     }
 
-    /// A node's name.
+    /// Returns a node's name.
     pub fn node_name(&self, node: NodeId) -> &str {
         &self.nodes[usize::from(node.0)].name
     }
 
-    /// A client's name: its group's and its place there, from zero, such as `app/17`.
+    /// Returns a client's name: its group and its index there, such as `app/17`.
     pub fn client_name(&self, client: ClientId) -> String {
         let (group, index) = self.group_of(client.0);
         format!("{}/{index}", self.groups[group].name)
     }
 
-    /// The primary that a node follows at the start, at once or through others; itself if it is
-    /// one.
+    /// Returns the primary at the top of a node's initial replication chain, which may be the node
+    /// itself.
     pub fn root_of(&self, node: NodeId) -> NodeId {
         let mut root = node;
         while let Some(primary) = self.nodes[usize::from(root.0)].replica_of {
@@ -426,8 +453,7 @@ impl Plan {
         root
     }
 
-    /// The shard of a node: in a cluster, that of the primary that it follows at the start; all
-    /// standalone servers are one.
+    /// Returns a node's shard: in a cluster the index of its initial primary, and otherwise zero.
     pub fn shard_of(&self, node: NodeId) -> usize {
         match self.cluster {
             Some(_) => usize::from(self.root_of(node).0),
@@ -435,50 +461,50 @@ impl Plan {
         }
     }
 
-    /// The host of a node.
+    /// Returns the host of a node.
     pub fn node_host(&self, node: NodeId) -> HostId {
         HostId(u32::from(node.0))
     }
 
-    /// The Sentinels, in order.
+    /// Returns the Sentinels in order.
     pub fn sentinels(&self) -> impl Iterator<Item = SentinelId> + use<> {
         let count = self.sentinel.as_ref().map_or(0, |plan| plan.count);
         (0..count).map(SentinelId)
     }
 
-    /// The host of a Sentinel.
+    /// Returns the host of a Sentinel.
     pub fn sentinel_host(&self, sentinel: SentinelId) -> HostId {
         HostId(self.ends() + u32::from(sentinel.0))
     }
 
-    /// The Sentinel at a host.
+    /// Returns the Sentinel on a host.
     pub(crate) fn sentinel_at(&self, host: HostId) -> Option<SentinelId> {
         self.sentinels()
             .find(|sentinel| self.sentinel_host(*sentinel) == host)
     }
 
-    /// Where a Sentinel listens: its address follows those of nodes and names.
+    /// Returns a Sentinel's address. These follow the addresses of nodes and names.
     pub fn sentinel_address(&self, sentinel: SentinelId) -> Addr {
         let before = self.nodes.len() + self.names.len();
         Addr(before as u16 + u16::from(sentinel.0))
     }
 
-    /// The Sentinel that listens at an address.
+    /// Returns the Sentinel that listens at an address.
     #[inline]
     pub fn sentinel_listening(&self, address: Addr) -> Option<SentinelId> {
         let count = self.sentinel.as_ref()?.count;
-        let place = address
+        let index = address
             .0
             .checked_sub(self.sentinel_address(SentinelId(0)).0)?;
-        (place < u16::from(count)).then_some(SentinelId(place as u8))
+        (index < u16::from(count)).then_some(SentinelId(index as u8))
     }
 
-    /// How many hosts there are.
+    /// Returns the number of hosts.
     pub fn hosts(&self) -> u32 {
         self.servers() + self.clients()
     }
 
-    /// Who opens the connections of some paths and who accepts them, each pair once.
+    /// Returns each pair of connecting host and accepting host in `paths` once.
     pub fn pairs(&self, paths: &Paths) -> Vec<(HostId, HostId)> {
         let mut pairs = Vec::new();
         for host in (0..self.hosts()).map(HostId) {
@@ -491,7 +517,7 @@ impl Plan {
         pairs
     }
 
-    /// Whether the connections that a host opens to a server are among these.
+    /// Returns `true` if `paths` includes the connections from `host` to `server`.
     pub fn joins(&self, paths: &Paths, host: HostId, server: HostId) -> bool {
         let named = |host, server| {
             let mut ends = paths.ends.iter();
@@ -500,7 +526,7 @@ impl Plan {
         named(host, server) || paths.both_ways && named(server, host)
     }
 
-    /// The nodes that have an end of the cluster bus: all of them or none.
+    /// Returns the nodes that have an end of the cluster bus: all of them or none.
     pub fn buses(&self) -> impl Iterator<Item = NodeId> {
         let nodes = match self.cluster {
             Some(_) => self.nodes.len() as u16,
@@ -509,46 +535,46 @@ impl Plan {
         (0..nodes).map(NodeId)
     }
 
-    /// How many hosts accept connections: the nodes come first, then their ends of the cluster
-    /// bus, then the Sentinels. The clients are behind them.
+    /// Returns the number of hosts that accept connections. Host IDs run through the nodes, their
+    /// ends of the cluster bus, the Sentinels, and then the clients.
     pub fn servers(&self) -> u32 {
         self.ends() + self.sentinels().count() as u32
     }
 
-    /// How many hosts are nodes' or their ends of the cluster bus.
+    /// Returns the number of nodes plus their ends of the cluster bus.
     fn ends(&self) -> u32 {
         (self.nodes.len() + self.buses().count()) as u32
     }
 
-    /// The host that stands for a node's end of the cluster bus.
+    /// Returns the host that stands for a node's end of the cluster bus.
     pub fn bus_host(&self, node: NodeId) -> HostId {
         HostId(self.nodes.len() as u32 + u32::from(node.0))
     }
 
-    /// The host of a client.
+    /// Returns the host of a client.
     pub fn client_host(&self, client: ClientId) -> HostId {
         HostId(self.servers() + client.0)
     }
 
-    /// The client at a host.
+    /// Returns the client on a host.
     pub fn client_at(&self, host: HostId) -> Option<ClientId> {
         let client = host.0.checked_sub(self.servers())?;
         (client < self.clients()).then_some(ClientId(client))
     }
 
-    /// The node at a host, or whose end of the cluster bus it is.
+    /// Returns the node that owns a host, which may be its end of the cluster bus.
     pub fn node_at(&self, host: HostId) -> Option<NodeId> {
         let nodes = self.nodes.len() as u32;
         (host.0 < self.ends()).then(|| NodeId((host.0 % nodes) as u16))
     }
 
-    /// Which of `names` an address is, if it is one.
-    pub fn led_at(&self, addr: Addr) -> Option<usize> {
-        let place = usize::from(addr.0).checked_sub(self.nodes.len())?;
-        (place < self.names.len()).then_some(place)
+    /// Returns the index in [`Plan::names`] of the name with this address.
+    pub fn dns_name_at(&self, addr: Addr) -> Option<usize> {
+        let index = usize::from(addr.0).checked_sub(self.nodes.len())?;
+        (index < self.names.len()).then_some(index)
     }
 
-    /// The group of a client and its place in it.
+    /// Returns the index of a client's group, and the client's index within it.
     pub fn group_of(&self, client: u32) -> (usize, u32) {
         let mut rest = client;
         for (index, group) in self.groups.iter().enumerate() {
@@ -560,13 +586,12 @@ impl Plan {
         unreachable!("client {client} is in no group")
     }
 
-    /// The longest that a segment takes from a group's clients to a node and back again, if
-    /// nothing is wrong with the way.
+    /// Returns the longest round trip from a group's clients to any node, without faults.
     pub fn longest_round_trip(&self, group: usize) -> Duration {
         let before = self.groups[..group].iter().map(|group| group.count);
         let client = self.client_host(ClientId(before.sum()));
         let nodes = (0..self.nodes.len() as u16).map(|node| self.node_host(NodeId(node)));
-        let there_and_back = nodes.map(|node| {
+        let round_trips = nodes.map(|node| {
             let paths = self.network.paths.iter().rev();
             let mut ways = paths
                 .filter(|path| self.selects(path.from, client) && self.selects(path.to, node))
@@ -575,17 +600,17 @@ impl Plan {
             let [forward, backward] = ways.next().unwrap_or_default().map(longest);
             forward + backward
         });
-        there_and_back.max().unwrap_or_default()
+        round_trips.max().unwrap_or_default()
     }
 
-    /// The address at which a client starts.
+    /// Returns the address that a client connects to first.
     pub fn start_of(&self, client: ClientId) -> Addr {
         let (group, index) = self.group_of(client.0);
         let start = &self.groups[group].start;
         start[index as usize % start.len()]
     }
 
-    /// Whether a selector means this host.
+    /// Returns `true` if `selector` includes `host`.
     pub fn selects(&self, selector: Selector, host: HostId) -> bool {
         match selector {
             Selector::All => true,

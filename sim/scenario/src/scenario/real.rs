@@ -1,6 +1,6 @@
 //! The parts of a plan that only real servers use.
 
-use super::{Action, Occasion, Plan, Trigger};
+use super::{Action, Plan, StepTiming, Trigger};
 use rebound_server::sentinel::Party;
 
 /// A line of a configuration file: a name and its value as the server will parse it.
@@ -18,7 +18,7 @@ pub struct RealPlan {
     pub conditions: Vec<(Party, Condition)>,
 }
 
-/// Something that a step can wait for only on a real server.
+/// An event that a step can wait for only on a real server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Condition {
@@ -43,13 +43,14 @@ impl std::fmt::Display for Condition {
 }
 
 impl Plan {
-    /// Returns the place of the first step that the model cannot carry out, such as `timeline[2]`.
+    /// Returns the JSON path of the first step that the model cannot perform, such as
+    /// `timeline[2]`.
     pub fn needs_real_servers(&self) -> Option<String> {
         let jumps = |action: &Action| matches!(action, Action::JumpClock(..));
         let step = self.timeline.iter().position(|item| {
             let waits = matches!(
                 item.occasion,
-                Occasion::When {
+                StepTiming::When {
                     trigger: Trigger::Real(_),
                     ..
                 }

@@ -5,7 +5,7 @@ use rebound_server::valkey::Behaviour;
 
 use super::Plan;
 
-/// The command that tells the story of a run.
+/// Returns the `rebound replay` command for a run.
 pub fn replay_command(plan: &Plan, behaviour: &Behaviour, seed: u64) -> String {
     format!(
         "rebound replay {} --seed {seed} {}",

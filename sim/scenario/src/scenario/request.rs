@@ -5,7 +5,9 @@ use rebound_server::valkey::{Addr, Command, WriteId};
 
 use super::ClusterPlan;
 
-pub use rebound_server::valkey::codec::{EncodeError as NoWords, cluster_id};
+#[doc(hidden)]
+pub use crate::compat::request::*;
+pub use rebound_server::valkey::codec::cluster_id;
 
 /// Returns the value that `write` stores on a real server. See [`WriteId::payload`].
 pub fn value(write: WriteId) -> String {

@@ -3,7 +3,7 @@
 use super::{Phrase, Text, epoch, replid, say};
 use rebound_sim::scenario::{MONITORED, Names};
 use rebound_sim::sentinel::{self, HELLO};
-use rebound_sim::valkey::codec::{self, Token};
+use rebound_sim::valkey::codec::{self, CommandToken};
 use rebound_sim::valkey::{Addr, AddressBook, Command, SyncSlots};
 
 fn host_and_port(names: Names<'_>, addr: Addr) -> String {
@@ -21,12 +21,12 @@ impl Phrase for Command {
         let printed = codec::print(self, |token| {
             let gap = std::mem::replace(&mut separator, " ");
             match token {
-                Token::Keywords(words) => say!(text, gap, words),
-                Token::Number(number) => say!(text, gap, number),
-                Token::Key(key) => say!(text, " key:", key),
-                Token::Channel(channel) => say!(text, " channel:", channel),
-                Token::Address(addr) => say!(text, gap, host_and_port(names, addr)),
-                Token::Node(node) => say!(text, gap, names.node(node)),
+                CommandToken::Keywords(words) => say!(text, gap, words),
+                CommandToken::Number(number) => say!(text, gap, number),
+                CommandToken::Key(key) => say!(text, " key:", key),
+                CommandToken::Channel(channel) => say!(text, " channel:", channel),
+                CommandToken::Address(addr) => say!(text, gap, host_and_port(names, addr)),
+                CommandToken::Node(node) => say!(text, gap, names.node(node)),
                 _ => {}
             }
         });

@@ -1,49 +1,49 @@
-//! Sums over stretches of virtual time, in bounded memory.
+//! A histogram over virtual time, in bounded memory.
 //!
-//! All bins are of one width, a power of two, which doubles whenever there would be too many. So
-//! the bins depend on what was added alone, and not on the order or on the grouping.
+//! All bins have the same width, a power of two, which doubles whenever there would be too many
+//! bins. The result therefore does not depend on the order or grouping of additions.
 
 use serde::{Deserialize, Serialize};
 
 use rebound_engine::Time;
 
-/// The narrowest bin, as an exponent of two: 1.05 ms.
-const NARROWEST: u32 = 20;
+/// The base-2 logarithm of the smallest width in nanoseconds: 1.05 ms.
+const MIN_EXPONENT: u32 = 20;
 
-/// At most `MOST` bins from the beginning of a run on.
+/// Up to `MAX` sums over equal intervals of virtual time, starting at time zero.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "Raw", into = "Raw")]
-pub struct Bins<const MOST: usize> {
-    /// The width is two to this power, in nanoseconds.
+#[serde(try_from = "RawBins", into = "RawBins")]
+pub struct Bins<const MAX: usize> {
+    /// The base-2 logarithm of the width in nanoseconds.
     exponent: u32,
     /// The last one is never zero.
     sums: Vec<u64>,
 }
 
-/// Bins as they are kept.
+/// The serialized form, before validation.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Raw {
+struct RawBins {
     exponent: u32,
     sums: Vec<u64>,
 }
 
-impl<const MOST: usize> From<Bins<MOST>> for Raw {
-    fn from(bins: Bins<MOST>) -> Raw {
-        Raw {
+impl<const MAX: usize> From<Bins<MAX>> for RawBins {
+    fn from(bins: Bins<MAX>) -> RawBins {
+        RawBins {
             exponent: bins.exponent,
             sums: bins.sums,
         }
     }
 }
 
-impl<const MOST: usize> TryFrom<Raw> for Bins<MOST> {
+impl<const MAX: usize> TryFrom<RawBins> for Bins<MAX> {
     type Error = String;
 
-    fn try_from(raw: Raw) -> Result<Self, String> {
-        if !(NARROWEST..u64::BITS).contains(&raw.exponent) || raw.sums.len() > MOST {
+    fn try_from(raw: RawBins) -> Result<Self, String> {
+        if !(MIN_EXPONENT..u64::BITS).contains(&raw.exponent) || raw.sums.len() > MAX {
             return Err(format!(
-                "{} bins of 2^{} ns: expected at most {MOST} of 2^{NARROWEST} or more",
+                "{} bins of 2^{} ns: expected at most {MAX} of 2^{MIN_EXPONENT} or more",
                 raw.sums.len(),
                 raw.exponent
             ));
@@ -55,31 +55,31 @@ impl<const MOST: usize> TryFrom<Raw> for Bins<MOST> {
     }
 }
 
-impl<const MOST: usize> Default for Bins<MOST> {
+impl<const MAX: usize> Default for Bins<MAX> {
     fn default() -> Self {
         Bins {
-            exponent: NARROWEST,
+            exponent: MIN_EXPONENT,
             sums: Vec::new(),
         }
     }
 }
 
-impl<const MOST: usize> Bins<MOST> {
-    /// Adds to the bin of a moment.
+impl<const MAX: usize> Bins<MAX> {
+    /// Adds `count` to the bin that contains `at`.
     #[inline]
     pub fn add(&mut self, at: Time, count: u64) {
         if count > 0 {
-            let index = self.reach(at.nanos());
+            let index = self.index_for(at.nanos());
             self.sums[index] = self.sums[index].saturating_add(count);
         }
     }
 
-    /// Adds to each bin the nanoseconds that a stretch of time has in it.
+    /// Adds to each bin its overlap with `from..until`, in nanoseconds.
     pub fn spread(&mut self, from: Time, until: Time) {
         if from >= until {
             return;
         }
-        let last = self.reach(until.nanos() - 1);
+        let last = self.index_for(until.nanos() - 1);
         let first = (from.nanos() >> self.exponent) as usize;
         for index in first..=last {
             let begins = (index as u64) << self.exponent;
@@ -89,8 +89,8 @@ impl<const MOST: usize> Bins<MOST> {
         }
     }
 
-    /// Adds what another has.
-    pub fn merge(&mut self, other: &Bins<MOST>) {
+    /// Adds the sums of `other`.
+    pub fn merge(&mut self, other: &Bins<MAX>) {
         self.coarsen(other.exponent);
         let narrower = self.exponent - other.exponent;
         for (index, sum) in other.sums.iter().enumerate() {
@@ -102,7 +102,7 @@ impl<const MOST: usize> Bins<MOST> {
         }
     }
 
-    /// Makes bins as wide as this, if they are narrower.
+    /// Widens the bins to at least 2^`exponent` ns.
     pub fn coarsen(&mut self, exponent: u32) {
         while self.exponent < exponent {
             self.sums = self
@@ -114,27 +114,27 @@ impl<const MOST: usize> Bins<MOST> {
         }
     }
 
-    /// The width as an exponent of two.
+    /// Returns the base-2 logarithm of the width in nanoseconds.
     pub fn exponent(&self) -> u32 {
         self.exponent
     }
 
-    /// The width.
+    /// Returns the width of a bin in nanoseconds.
     pub fn width_ns(&self) -> u64 {
         1 << self.exponent
     }
 
-    /// The sums, from the beginning of the run on; after the last, all are zero.
+    /// Returns the sums from time zero on, without trailing zeros.
     pub fn sums(&self) -> &[u64] {
         &self.sums
     }
 
-    /// The bin of a moment, which is there from now on.
+    /// Returns the index of the bin that contains `nanos`, adding or widening bins as needed.
     #[inline]
-    fn reach(&mut self, nanos: u64) -> usize {
+    fn index_for(&mut self, nanos: u64) -> usize {
         let mut index = nanos >> self.exponent;
         if index as usize >= self.sums.len() {
-            while index >= MOST as u64 {
+            while index >= MAX as u64 {
                 self.coarsen(self.exponent + 1);
                 index = nanos >> self.exponent;
             }
@@ -160,7 +160,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn order_and_grouping_mean_nothing(
+        fn merging_is_commutative_and_associative(
             times in prop::collection::vec(0u64..1 << 40, 0..40), cut in 0usize..40
         ) {
             let whole = of(times.iter().copied());
@@ -178,7 +178,7 @@ mod tests {
         }
 
         #[test]
-        fn a_stretch_is_as_long_as_its_parts(from in 0u64..1 << 30, long in 0u64..1 << 30) {
+        fn spreading_an_interval_preserves_its_length(from in 0u64..1 << 30, long in 0u64..1 << 30) {
             let mut bins = Bins::<8>::default();
             bins.spread(Time(from), Time(from + long));
             prop_assert_eq!(bins.sums().iter().sum::<u64>(), long);
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_sweep_wrote_is_refused() {
+    fn invalid_serialized_bins_are_rejected() {
         for text in [
             r#"{"exponent": 64, "sums": []}"#,
             r#"{"exponent": 20, "sums": [1,1,1,1,1,1,1,1,1]}"#,

@@ -1,11 +1,11 @@
-//! How often values of each order of magnitude occur, in bounded memory: two buckets to each
-//! doubling, so that a bucket's ends are at most half as much apart again.
+//! A logarithmic histogram with two buckets per power of two, so that a bucket's upper bound is at
+//! most 1.5 times its lower bound.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Two for each power of two.
-const MOST: usize = 128;
+/// Two buckets for each bit of a `u64`.
+const MAX: usize = 128;
 
 /// Counts of values by magnitude. Zero and one have buckets of their own.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,22 +25,22 @@ impl TryFrom<Vec<u64>> for Buckets {
     type Error = String;
 
     fn try_from(counts: Vec<u64>) -> Result<Buckets, String> {
-        if counts.len() > MOST {
-            return Err(format!("{} buckets: expected at most {MOST}", counts.len()));
+        if counts.len() > MAX {
+            return Err(format!("{} buckets: expected at most {MAX}", counts.len()));
         }
         Ok(Buckets { counts })
     }
 }
 
-/// Values from `from` up to but not including `to`, and how many there are.
+/// The number of values in the range `from..to`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bucket {
-    /// The least value that counts.
+    /// The lower bound, inclusive.
     pub from: u64,
-    /// The least value above it that does not.
+    /// The upper bound, exclusive.
     pub to: u64,
-    /// How many there are.
+    /// The number of values.
     pub count: u64,
 }
 
@@ -48,14 +48,14 @@ impl Buckets {
     /// Counts a value.
     #[inline]
     pub fn add(&mut self, value: u64) {
-        let place = place(value);
-        if place >= self.counts.len() {
-            self.counts.resize(place + 1, 0);
+        let index = bucket_of(value);
+        if index >= self.counts.len() {
+            self.counts.resize(index + 1, 0);
         }
-        self.counts[place] += 1;
+        self.counts[index] += 1;
     }
 
-    /// Adds what another has.
+    /// Adds the counts of `other`.
     pub fn merge(&mut self, other: &Buckets) {
         if self.counts.len() < other.counts.len() {
             self.counts.resize(other.counts.len(), 0);
@@ -65,17 +65,17 @@ impl Buckets {
         }
     }
 
-    /// How many values are above zero.
+    /// Returns the number of values above zero.
     pub(crate) fn above_zero(&self) -> u64 {
         self.counts.iter().skip(1).sum()
     }
 
-    /// The buckets with something in them, from the lowest up.
+    /// Returns the non-empty buckets in ascending order.
     pub fn report(&self) -> Vec<Bucket> {
         let used = self.counts.iter().enumerate().filter(|(_, n)| **n > 0);
-        used.map(|(place, count)| Bucket {
-            from: lowest(place),
-            to: lowest(place + 1),
+        used.map(|(index, count)| Bucket {
+            from: lowest(index),
+            to: lowest(index + 1),
             count: *count,
         })
         .collect()
@@ -83,7 +83,7 @@ impl Buckets {
 }
 
 #[inline]
-fn place(value: u64) -> usize {
+fn bucket_of(value: u64) -> usize {
     if value < 2 {
         return value as usize;
     }
@@ -92,12 +92,12 @@ fn place(value: u64) -> usize {
     (2 * exponent) as usize + upper_half as usize
 }
 
-/// The lowest value of a bucket.
-fn lowest(place: usize) -> u64 {
-    match place {
-        0 | 1 => place as u64,
-        MOST.. => u64::MAX,
-        _ => (2 + (place as u64 & 1)) << (place / 2 - 1),
+/// Returns the lower bound of a bucket.
+fn lowest(index: usize) -> u64 {
+    match index {
+        0 | 1 => index as u64,
+        MAX.. => u64::MAX,
+        _ => (2 + (index as u64 & 1)) << (index / 2 - 1),
     }
 }
 
@@ -109,12 +109,12 @@ mod tests {
     fn each_value_is_in_its_bucket() {
         let spots = (0..63).flat_map(|e| [1_u64 << e, (1 << e) + 1, (3 << e) >> 1, (1 << e) - 1]);
         for value in spots.chain([u64::MAX - 1]) {
-            let place = place(value);
-            assert!(place < MOST, "{value}");
-            assert!(lowest(place) <= value, "{value}");
-            assert!(value < lowest(place + 1), "{value}");
+            let index = bucket_of(value);
+            assert!(index < MAX, "{value}");
+            assert!(lowest(index) <= value, "{value}");
+            assert!(value < lowest(index + 1), "{value}");
         }
-        assert!((0..MOST).all(|place| lowest(place) < lowest(place + 1)));
+        assert!((0..MAX).all(|index| lowest(index) < lowest(index + 1)));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! When the redirects of each seed happened: sums by seeds and time, in bounded memory.
+//! The heat map of redirects by seed and time, in bounded memory.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,72 +8,71 @@ use serde::{Deserialize, Serialize};
 
 use super::bins::Bins;
 
-/// Rows and columns at most.
-const MOST: usize = 64;
+/// The maximum number of rows, and of columns.
+const MAX: usize = 64;
 
-/// Bins of time of a run.
-pub type RunBins = Bins<MOST>;
+/// The time bins of one run.
+pub type RunBins = Bins<MAX>;
 
-/// Redirects by neighbouring seeds and time. Rows hold a power of two of seeds, which doubles
+/// Redirects by range of seeds and time. A row covers a power of two of seeds, which doubles
 /// whenever there would be too many rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Heat {
-    /// A row has two to this power of seeds.
+pub struct HeatTally {
+    /// The base-2 logarithm of the seeds per row.
     exponent: u32,
-    /// By the seed's number without its lowest `exponent` bits.
-    rows: BTreeMap<u64, Row>,
+    /// Keyed by `seed >> exponent`.
+    rows: BTreeMap<u64, RowTally>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Row {
+struct RowTally {
     runs: u64,
     redirects: RunBins,
-    /// The most redirects of a run, and the lowest seed with as many.
+    /// The highest number of redirects in a run, and the lowest seed that has it.
     most: Option<(u64, Reverse<u64>)>,
 }
 
-impl Row {
-    fn merge(&mut self, other: &Row) {
+impl RowTally {
+    fn merge(&mut self, other: &RowTally) {
         self.runs += other.runs;
         self.redirects.merge(&other.redirects);
         self.most = self.most.max(other.most);
     }
 }
 
-/// Redirects by seeds and time, as a report has them.
+/// Redirects by seed and time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HeatMap {
-    /// Seeds that one row is for, a power of two.
+    /// The seeds that one row covers, a power of two.
     pub seeds_per_row: u64,
-    /// Virtual time that one column is for, in nanoseconds, a power of two.
+    /// The virtual time that one column covers, in nanoseconds. It is a power of two.
     pub column_ns: u64,
     /// The rows that have a run, lowest seeds first; at most 64.
     pub rows: Vec<HeatRow>,
 }
 
-/// The redirects of neighbouring seeds.
+/// The redirects of a range of seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HeatRow {
-    /// The lowest seed that belongs here, as a decimal string, whether or not it was run.
+    /// The first seed of the range, as a decimal string, even if it was not run.
     pub from: String,
-    /// How many runs there were.
+    /// The number of runs.
     pub runs: u64,
-    /// Of their seeds the one with the most redirects, as a decimal string; empty in reports of earlier
-    /// builds.
+    /// The seed with the most redirects, as a decimal string. Empty in older reports.
     #[serde(default)]
     pub worst_seed: String,
-    /// Redirects of all of them by time, from the beginning on; behind the last, there was none.
+    /// The redirects of these runs in each column, without trailing zeros.
     pub redirects: Vec<u64>,
 }
 
-impl Heat {
+impl HeatTally {
     /// Adds a run.
     pub fn add(&mut self, seed: u64, redirects: &RunBins) {
-        let row = Row {
+        let row = RowTally {
             runs: 1,
             redirects: redirects.clone(),
             most: Some((redirects.sums().iter().sum(), Reverse(seed))),
@@ -85,8 +84,8 @@ impl Heat {
         self.bound();
     }
 
-    /// Adds what another has.
-    pub fn merge(&mut self, mut other: Heat) {
+    /// Adds the runs of `other`.
+    pub fn merge(&mut self, mut other: HeatTally) {
         let exponent = self.exponent.max(other.exponent);
         self.coarsen(exponent);
         other.coarsen(exponent);
@@ -96,12 +95,12 @@ impl Heat {
         self.bound();
     }
 
-    /// Doubles the rows until they are few enough from the first to the last, the empty ones
-    /// included: so it depends only on the lowest and the highest seed.
+    /// Widens the rows until at most [`MAX`] of them span all seeds. Empty rows count, so the
+    /// result depends only on the lowest and the highest seed.
     fn bound(&mut self) {
         while let (Some((first, _)), Some((last, _))) =
             (self.rows.first_key_value(), self.rows.last_key_value())
-            && last - first >= MOST as u64
+            && last - first >= MAX as u64
         {
             self.coarsen(self.exponent + 1);
         }
@@ -119,13 +118,13 @@ impl Heat {
         self.exponent = exponent;
     }
 
-    /// As a report has it: all rows with columns of the same width.
+    /// Returns the map, with the same column width in every row.
     pub fn report(&self) -> HeatMap {
         let widest = self.rows.values().map(|row| row.redirects.exponent()).max();
         let Some(widest) = widest else {
             return HeatMap::default();
         };
-        let row = |(key, row): (&u64, &Row)| {
+        let row = |(key, row): (&u64, &RowTally)| {
             let mut redirects = row.redirects.clone();
             redirects.coarsen(widest);
             HeatRow {
@@ -157,8 +156,8 @@ mod tests {
     }
 
     #[test]
-    fn rows_double_when_seeds_lie_apart() {
-        let mut heat = Heat::default();
+    fn rows_widen_to_span_all_seeds() {
+        let mut heat = HeatTally::default();
         for seed in 100..164 {
             heat.add(seed, &run(1));
         }
@@ -174,7 +173,7 @@ mod tests {
 
     #[test]
     fn the_farthest_seeds_still_fit() {
-        let mut heat = Heat::default();
+        let mut heat = HeatTally::default();
         heat.add(0, &run(5));
         heat.add(u64::MAX, &run(5));
         let map = heat.report();

@@ -1,44 +1,45 @@
-//! What a sweep keeps beyond sums if it is asked to: the distributions of chains and
-//! bounces, when the redirects of each seed happened, and in what flagged and clean runs differ.
-//! Memory is bounded, and merging is commutative and associative, as for the sums.
+//! The distributions that `sweep --detail` collects: redirect chains, bounces, redirects by seed
+//! and time, and figures of flagged and clean runs.
+//!
+//! Memory is bounded, and merging is commutative and associative.
 
-mod apart;
 mod bins;
 mod buckets;
+mod flagged_vs_clean;
 mod heat;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use apart::{Apart, FigureApart};
 pub use bins::Bins;
 pub use buckets::{Bucket, Buckets};
-pub use heat::{Heat, HeatMap, HeatRow, RunBins};
+pub use flagged_vs_clean::{FigureContrast, FlaggedVsClean};
+pub use heat::{HeatMap, HeatRow, HeatTally, RunBins};
 
-/// What is kept of some runs.
+/// The distributions of a set of runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Detail {
-    /// Ended commands by the redirects that they met.
+pub struct DetailTally {
+    /// Completed commands by their number of redirects.
     pub chains: Buckets,
-    /// Ended commands by their bounces.
+    /// Completed commands by their number of bounces.
     pub bounces: Buckets,
-    /// When the redirects of each seed happened.
-    pub redirects: Heat,
+    /// Redirects by seed and time.
+    pub redirects: HeatTally,
     /// The figures of flagged and of clean runs.
-    pub apart: Apart,
+    pub apart: FlaggedVsClean,
 }
 
-impl Detail {
-    /// Adds what another has.
-    pub fn merge(&mut self, other: Detail) {
+impl DetailTally {
+    /// Adds the runs of `other`.
+    pub fn merge(&mut self, other: DetailTally) {
         self.chains.merge(&other.chains);
         self.bounces.merge(&other.bounces);
         self.redirects.merge(other.redirects);
         self.apart.merge(other.apart);
     }
 
-    /// As a report has it, with the outages of all clients by kind of command.
+    /// Builds the report. The argument holds the read and write outages of all clients.
     pub(super) fn report(&self, [reads, writes]: [Buckets; 2]) -> DetailReport {
         DetailReport {
             chains: self.chains.report(),
@@ -55,20 +56,20 @@ impl Detail {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DetailReport {
-    /// Commands that ended, by the redirects that they met.
+    /// Completed commands by their number of redirects.
     pub chains: Vec<Bucket>,
-    /// Commands that ended, by the redirects that led back.
+    /// Completed commands by their number of bounces.
     pub bounces: Vec<Bucket>,
-    /// Clients of all runs by their longest time without a read served, in nanoseconds; zero for
-    /// those without an outage.
+    /// Clients of all runs by their longest read outage, in nanoseconds. A client without an outage
+    /// counts as zero.
     pub read_outages_ns: Vec<Bucket>,
-    /// Clients of all runs by their longest time without a write served.
+    /// Clients of all runs by their longest write outage, in nanoseconds.
     pub write_outages_ns: Vec<Bucket>,
-    /// When the redirects of each seed happened.
+    /// Redirects by seed and time.
     pub redirects: HeatMap,
-    /// The figures of flagged and of clean runs, by name; none if all were of one kind.
+    /// Each figure in flagged and in clean runs. Empty unless there are runs of both verdicts.
     #[serde(default)]
-    pub apart: Vec<FigureApart>,
+    pub apart: Vec<FigureContrast>,
 }
 
 #[cfg(test)]
@@ -79,8 +80,8 @@ mod tests {
 
     type Run = (u64, Vec<u64>);
 
-    fn detail<'a>(runs: impl IntoIterator<Item = &'a Run>) -> Detail {
-        let mut detail = Detail::default();
+    fn detail<'a>(runs: impl IntoIterator<Item = &'a Run>) -> DetailTally {
+        let mut detail = DetailTally::default();
         for (seed, times) in runs {
             let mut bins = RunBins::default();
             for time in times {
@@ -100,28 +101,26 @@ mod tests {
     }
 
     proptest! {
-        /// However the runs are dealt out and in whatever order parts are merged, the whole is
-        /// the same, and so is what a saved one reads back.
         #[test]
-        fn order_and_grouping_mean_nothing(
+        fn merging_is_commutative_and_associative(
             runs in some_runs(), keys in prop::collection::vec(0usize..4, 80), turn in 0usize..4
         ) {
             let whole = detail(&runs);
             let part = |k| detail(runs.iter().zip(&keys).filter(|(_, key)| **key == k).map(|(r, _)| r));
             let mut parts: Vec<_> = (0..4).map(part).collect();
             parts.rotate_left(turn);
-            let mut left = Detail::default();
+            let mut left = DetailTally::default();
             for part in parts.clone() {
                 left.merge(part);
             }
             prop_assert_eq!(&left, &whole);
-            let right = parts.into_iter().rev().fold(Detail::default(), |sum, mut part| {
+            let right = parts.into_iter().rev().fold(DetailTally::default(), |sum, mut part| {
                 part.merge(sum);
                 part
             });
             prop_assert_eq!(&right, &whole);
             let text = serde_json::to_string(&whole).expect("serializable");
-            prop_assert_eq!(serde_json::from_str::<Detail>(&text).expect("readable"), whole);
+            prop_assert_eq!(serde_json::from_str::<DetailTally>(&text).expect("readable"), whole);
         }
     }
 

@@ -1,30 +1,27 @@
-//! The client groups: where they start, what library they use, what they ask for.
+//! Validation of client groups: seed addresses, policies and workloads.
 
-use super::names::Names;
-use super::{Problem, Result, check};
+use super::names::NameTable;
+use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
-use crate::scenario::either::{PolicyChoice, Start};
-use crate::scenario::format::Group;
+use crate::scenario::format::GroupSection;
 use crate::scenario::plan::{ClientGroup, NodePlan};
-use crate::scenario::policy;
+use crate::scenario::string_or_object::{NameList, PolicyChoice};
 use rebound_client::{ClientSpec, Mix, PRESETS, Pace, Policy, Workload, check_in_cluster};
 use rebound_engine::{Duration, Limits, Time};
 use rebound_server::text::no_such;
 use rebound_server::valkey::codec::KEYS;
 use rebound_server::valkey::{Addr, AddressBook, NodeId};
 
-/// Clients of a scenario at most.
-const MOST_CLIENTS: u64 = 100_000;
-/// Commands, or connections, that all clients together may have open at most.
-const MOST_OPEN: u64 = 10_000_000;
-/// A command's weight in a mix at most.
-const MOST_WEIGHT: u64 = 1_000_000;
+const MAX_CLIENTS: u64 = 100_000;
+/// The maximum number of pending commands, and of connections, of all clients together.
+const MAX_OPEN: u64 = 10_000_000;
+/// The maximum weight of a command in a mix.
+const MAX_WEIGHT: u64 = 1_000_000;
 
-/// The groups.
 pub fn groups(
-    written: &[Group],
+    written: &[GroupSection],
     nodes: &[NodePlan],
-    names: &Names<'_>,
+    names: &NameTable<'_>,
     limits: &Limits,
     cluster: Option<&ClusterPlan>,
 ) -> Result<Vec<ClientGroup>> {
@@ -39,16 +36,16 @@ pub fn groups(
         commands = commands.saturating_add(count.saturating_mul(workload.open_commands()));
         let per_client = u64::from(workload.connections) * nodes.len() as u64;
         connections = connections.saturating_add(count * per_client);
-        let of_its_own = if workload.own_keys { count } else { 1 };
-        keys = keys.saturating_add(of_its_own * u64::from(workload.keys));
+        let owners = if workload.own_keys { count } else { 1 };
+        keys = keys.saturating_add(owners * u64::from(workload.keys));
         for (what, number, most) in [
-            ("clients", clients, MOST_CLIENTS),
-            ("commands open at once", commands, MOST_OPEN),
-            ("connections", connections, MOST_OPEN),
+            ("clients", clients, MAX_CLIENTS),
+            ("commands open at once", commands, MAX_OPEN),
+            ("connections", connections, MAX_OPEN),
             ("keys", keys, KEYS.into()),
         ] {
             if number > most {
-                return Err(Problem::new(
+                return Err(FieldError::new(
                     &path,
                     format!(
                         "{number} {what} with this group: expected {most} at most in all groups"
@@ -58,10 +55,10 @@ pub fn groups(
         }
         let (policy, workload) = (&resolved.policy, &resolved.workload);
         ClientSpec::new(policy.clone(), workload.clone(), nodes.len() as u16)
-            .map_err(|message| Problem::new(&path, message))?;
+            .map_err(|message| FieldError::new(&path, message))?;
         if let Some(cluster) = cluster {
             check_in_cluster(policy, workload, cluster.keys_per_tag)
-                .map_err(|message| Problem::new(&path, message))?;
+                .map_err(|message| FieldError::new(&path, message))?;
         }
         groups.push(resolved);
     }
@@ -70,14 +67,14 @@ pub fn groups(
 
 fn resolve_group(
     path: &str,
-    group: &Group,
+    group: &GroupSection,
     nodes: &[NodePlan],
-    names: &Names<'_>,
+    names: &NameTable<'_>,
     limits: &Limits,
     cluster: Option<&ClusterPlan>,
 ) -> Result<ClientGroup> {
     let count = group.count.unwrap_or(1);
-    check::between(format!("{path}.count"), count.into(), 1, MOST_CLIENTS)?;
+    check::between(format!("{path}.count"), count.into(), 1, MAX_CLIENTS)?;
     let mut policy = resolve_policy(
         &format!("{path}.policy"),
         group.policy.as_ref(),
@@ -98,7 +95,7 @@ fn resolve_group(
     check::ordered(format!("{path}.arrive"), from, to)?;
     let (from, to) = (Time::ZERO + from, Time::ZERO + to);
     if to > limits.load_until {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             format!("{path}.arrive"),
             format!(
                 "clients start at {to}, after phases.load_until ({}), when no new commands are issued",
@@ -124,9 +121,9 @@ fn resolve_group(
 
 fn start(
     path: &str,
-    written: Option<&Start>,
+    written: Option<&NameList>,
     nodes: &[NodePlan],
-    names: &Names<'_>,
+    names: &NameTable<'_>,
     ask_sentinels: bool,
 ) -> Result<Vec<Addr>> {
     match written {
@@ -143,31 +140,31 @@ fn resolve_policy(
     path: &str,
     choice: Option<&PolicyChoice>,
     cluster: Option<&ClusterPlan>,
-    names: &Names<'_>,
+    names: &NameTable<'_>,
 ) -> Result<Policy> {
-    let usual = PolicyChoice {
+    let default = PolicyChoice {
         preset: match cluster {
             None => "valkey-go".to_owned(),
             Some(_) => "valkey-go-cluster".to_owned(),
         },
         overrides: serde_json::Map::new(),
     };
-    let choice = choice.unwrap_or(&usual);
-    let Some(preset) = policy::preset(&choice.preset) else {
-        let names = policy::preset_names();
-        return Err(Problem::new(
+    let choice = choice.unwrap_or(&default);
+    let Some(preset) = rebound_client::preset(&choice.preset) else {
+        let names: Vec<&str> = PRESETS.iter().map(|preset| preset.name).collect();
+        return Err(FieldError::new(
             path,
             no_such("policy", "policies", &choice.preset, &names),
         ));
     };
-    let policy: Policy = check::with_changes(path, &preset, &choice.overrides)?;
-    fits_the_servers(path, &choice.preset, &policy, cluster.is_some())?;
+    let policy: Policy = check::with_changes(path, &preset.policy(), &choice.overrides)?;
+    check_policy_mode(path, &choice.preset, &policy, cluster.is_some())?;
     if policy.sentinel.is_some() && !names.has_sentinels() {
         let message = format!(
             "\"{}\" asks Sentinels, but there are none: expected another policy, or \"sentinel\": {{}} in the scenario",
             choice.preset
         );
-        return Err(Problem::new(path, message));
+        return Err(FieldError::new(path, message));
     }
     for (field, span) in [
         ("dial_timeout", Some(policy.dial_timeout)),
@@ -176,18 +173,18 @@ fn resolve_policy(
     ] {
         if span == Some(Duration::ZERO) {
             let message = "0 is too short: everything would fail at once";
-            return Err(Problem::new(format!("{path}.{field}"), message));
+            return Err(FieldError::new(format!("{path}.{field}"), message));
         }
     }
     if policy.refresh == Some(Duration::ZERO) {
         let message = "0 is too short: expected an interval, or null for never";
-        return Err(Problem::new(format!("{path}.refresh"), message));
+        return Err(FieldError::new(format!("{path}.refresh"), message));
     }
     Ok(policy)
 }
 
-/// A policy for a cluster goes with a cluster, and one without goes with standalone servers.
-fn fits_the_servers(path: &str, preset: &str, policy: &Policy, cluster: bool) -> Result<()> {
+/// Requires a cluster policy for a cluster, and a standalone policy otherwise.
+fn check_policy_mode(path: &str, preset: &str, policy: &Policy, cluster: bool) -> Result<()> {
     let message = match (policy.cluster.is_some(), cluster) {
         (true, true) | (false, false) => return Ok(()),
         (false, true) => {
@@ -202,7 +199,7 @@ fn fits_the_servers(path: &str, preset: &str, policy: &Policy, cluster: bool) ->
             "\"{preset}\" is for clusters, but these servers are not one: expected another policy, or \"cluster\": {{}} in the scenario"
         ),
     };
-    Err(Problem::new(path, message))
+    Err(FieldError::new(path, message))
 }
 
 fn check_workload(path: &str, workload: &Workload) -> Result<()> {
@@ -229,12 +226,12 @@ fn check_workload(path: &str, workload: &Workload) -> Result<()> {
     }
     let mut sum = 0;
     for (command, weight) in weights(&workload.mix) {
-        check::between(at(&format!("mix.{command}")), weight.into(), 0, MOST_WEIGHT)?;
+        check::between(at(&format!("mix.{command}")), weight.into(), 0, MAX_WEIGHT)?;
         sum += u64::from(weight);
     }
     if sum == 0 {
         let message = "every command has frequency 0: expected at least one above 0";
-        return Err(Problem::new(at("mix"), message));
+        return Err(FieldError::new(at("mix"), message));
     }
     check::between(at("keys"), workload.keys.into(), 1, KEYS.into())?;
     let at_once = u64::from(workload.mget_keys);
@@ -255,7 +252,7 @@ fn check_workload(path: &str, workload: &Workload) -> Result<()> {
     check::not_longer_than_a_run(at("blpop_timeout"), workload.blpop_timeout)
 }
 
-/// The mix, by name. Taken apart field by field, so that none can be forgotten.
+/// Returns the weights by name. The pattern lists every field, so a new one cannot be forgotten.
 fn weights(mix: &Mix) -> [(&'static str, u32); 13] {
     let Mix {
         get,

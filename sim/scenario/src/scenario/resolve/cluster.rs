@@ -1,54 +1,53 @@
-//! Cluster mode: who serves which slot at the start, and what such a scenario may not contain.
+//! Validation of cluster mode, and the initial assignment of slots.
 
-use super::names::Names;
-use super::nodes::NAMED_PORT;
-use super::{Problem, Result, check};
+use super::names::NameTable;
+use super::nodes::DNS_NAME_PORT;
+use super::{FieldError, Result, check};
 use crate::scenario::ClusterPlan;
-use crate::scenario::format::{Item, Node, Scenario};
+use crate::scenario::format::{NodeSection, ScenarioFile, StepSpec};
 use crate::scenario::plan::NodePlan;
 use rebound_server::text::quoted;
 use rebound_server::valkey::{AddressBook, HASH_SLOTS, HashSlot, NodeId};
 
-/// Keys that share a hash tag at most.
-const MOST_PER_TAG: u64 = 1_000_000;
+/// The maximum number of keys that share a hash tag.
+const MAX_PER_TAG: u64 = 1_000_000;
 
 /// First and last slot of a range.
 type Range = (HashSlot, HashSlot);
 
-/// The cluster, if the scenario has one.
-pub fn cluster(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Option<ClusterPlan>> {
+pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<ClusterPlan>> {
     let Some(written) = &scenario.cluster else {
-        let of_clusters = |node: &Node| node.slots.is_some() || node.alone;
+        let of_clusters = |node: &NodeSection| node.slots.is_some() || node.alone;
         return match scenario.nodes.iter().position(of_clusters) {
             None => Ok(None),
-            Some(index) if scenario.nodes[index].alone => Err(Problem::new(
+            Some(index) if scenario.nodes[index].alone => Err(FieldError::new(
                 format!("nodes[{index}].alone"),
                 "\"alone\" applies only to cluster nodes: expected \"cluster\": {} next to \
                  \"nodes\"",
             )),
-            Some(index) => Err(Problem::new(
+            Some(index) => Err(FieldError::new(
                 format!("nodes[{index}].slots"),
                 "standalone servers have no slots: expected \"cluster\": {} next to \"nodes\"",
             )),
         };
     };
     let keys_per_tag = written.keys_per_tag.unwrap_or(1);
-    check::between("cluster.keys_per_tag", keys_per_tag.into(), 1, MOST_PER_TAG)?;
-    no_chains(nodes)?;
+    check::between("cluster.keys_per_tag", keys_per_tag.into(), 1, MAX_PER_TAG)?;
+    check_no_chains(nodes)?;
     let alone = alone(scenario, nodes)?;
-    let said = scenario.nodes.iter().any(|node| node.slots.is_some());
-    let slots = if said {
+    let explicit = scenario.nodes.iter().any(|node| node.slots.is_some());
+    let slots = if explicit {
         written_slots(scenario, nodes)?
     } else {
         even_slots(nodes, &alone)
     };
     let free = first_free(&slots);
     if let (Some((first, last)), false) = (free, written.uncovered) {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             "nodes",
             format!(
                 "no node owns {}: expected it in some primary's \"slots\", or \"uncovered\": true in \"cluster\"",
-                in_words(first, last)
+                describe_slots(first, last)
             ),
         ));
     }
@@ -60,10 +59,10 @@ pub fn cluster(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Option<Cluster
     }))
 }
 
-/// By which names clients are told to reach nodes.
+/// Records the hostnames that nodes announce to clients.
 pub(crate) fn hostnames(
-    scenario: &Scenario,
-    names: &Names<'_>,
+    scenario: &ScenarioFile,
+    names: &NameTable<'_>,
     addresses: &mut AddressBook,
 ) -> Result<()> {
     for (index, node) in scenario.nodes.iter().enumerate() {
@@ -73,14 +72,13 @@ pub(crate) fn hostnames(
         let path = format!("nodes[{index}].hostname");
         if scenario.cluster.is_none() {
             let message = "only cluster nodes announce a hostname: expected \"cluster\": {} next \
-                           to \
-                           \"nodes\", or REPLICAOF with the name in the timeline";
-            return Err(Problem::new(path, message));
+                           to \"nodes\", or REPLICAOF with the name in the timeline";
+            return Err(FieldError::new(path, message));
         }
-        let endpoint = names.address_of(names.led(&path, hostname)?);
-        if node.port.is_some_and(|port| port != NAMED_PORT) {
-            let message = format!("names lead to port {NAMED_PORT}: expected no other \"port\"");
-            return Err(Problem::new(path, message));
+        let endpoint = names.address_of(names.dns_name(&path, hostname)?);
+        if node.port.is_some_and(|port| port != DNS_NAME_PORT) {
+            let message = format!("names lead to port {DNS_NAME_PORT}: expected no other \"port\"");
+            return Err(FieldError::new(path, message));
         }
         addresses.announce(NodeId(index as u16), endpoint);
     }
@@ -89,11 +87,11 @@ pub(crate) fn hostnames(
 
 /// A node of a cluster replicates a primary, never another replica
 /// (8.0.1, `clusterCommandSpecial`, cluster_legacy.c: `CLUSTER REPLICATE`).
-fn no_chains(nodes: &[NodePlan]) -> Result<()> {
+fn check_no_chains(nodes: &[NodePlan]) -> Result<()> {
     for (index, node) in nodes.iter().enumerate() {
         let above = node.replica_of.and_then(|id| nodes.get(usize::from(id.0)));
         if let Some(above) = above.filter(|above| above.replica_of.is_some()) {
-            return Err(Problem::new(
+            return Err(FieldError::new(
                 format!("nodes[{index}].replica_of"),
                 format!(
                     "\"{}\" is a replica itself: in a cluster, expected a primary",
@@ -105,16 +103,16 @@ fn no_chains(nodes: &[NodePlan]) -> Result<()> {
     Ok(())
 }
 
-/// Who begins alone, without slots and replicas.
-fn alone(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Vec<bool>> {
+/// Returns for each node whether it starts alone. Such a node has no slots, replicas or primary.
+fn alone(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<bool>> {
     for (index, node) in scenario.nodes.iter().enumerate() {
         let replica = (nodes.iter()).find(|other| other.replica_of == Some(NodeId(index as u16)));
         let what = match (node, replica) {
-            (Node { alone: false, .. }, _) => continue,
+            (NodeSection { alone: false, .. }, _) => continue,
             (_, Some(replica)) => format!("\"{}\" is its replica", replica.name),
-            (Node { slots: Some(_), .. }, None) => "it has \"slots\"".to_owned(),
+            (NodeSection { slots: Some(_), .. }, None) => "it has \"slots\"".to_owned(),
             (
-                Node {
+                NodeSection {
                     replica_of: Some(_),
                     ..
                 },
@@ -122,7 +120,7 @@ fn alone(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Vec<bool>> {
             ) => "it has a primary".to_owned(),
             (_, None) => continue,
         };
-        return Err(Problem::new(
+        return Err(FieldError::new(
             format!("nodes[{index}].alone"),
             format!("{what}: not allowed for a node that starts alone"),
         ));
@@ -130,8 +128,8 @@ fn alone(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Vec<bool>> {
     Ok(scenario.nodes.iter().map(|node| node.alone).collect())
 }
 
-/// Slots as `valkey-cli --cluster create` shares them out: as evenly as whole numbers allow, in
-/// the order of the nodes (8.0.1, valkey-cli.c, `clusterManagerCommandCreate`).
+/// Divides the slots as `valkey-cli --cluster create` does: as evenly as possible, in the order of
+/// the nodes (8.0.1, valkey-cli.c, `clusterManagerCommandCreate`).
 fn even_slots(nodes: &[NodePlan], alone: &[bool]) -> Vec<Vec<Range>> {
     let has_slots = |(node, alone): &(&NodePlan, &bool)| node.replica_of.is_none() && !**alone;
     let count = nodes.iter().zip(alone).filter(has_slots).count() as u32;
@@ -142,7 +140,7 @@ fn even_slots(nodes: &[NodePlan], alone: &[bool]) -> Vec<Vec<Range>> {
             return Vec::new();
         }
         nth += 1;
-        // 16384 · nth / count, rounded half up, is where the next one's begin.
+        // The next range starts at 16384 · nth / count, rounded half up.
         let next = (2 * nth * u32::from(HASH_SLOTS) + count) / (2 * count);
         let range = (HashSlot(first), HashSlot(next as u16 - 1));
         first = next as u16;
@@ -151,13 +149,13 @@ fn even_slots(nodes: &[NodePlan], alone: &[bool]) -> Vec<Vec<Range>> {
     nodes.iter().zip(alone).map(share).collect()
 }
 
-fn written_slots(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Vec<Vec<Range>>> {
+fn written_slots(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<Vec<Range>>> {
     let mut owners: Vec<Option<&str>> = vec![None; usize::from(HASH_SLOTS)];
     let mut all = Vec::with_capacity(nodes.len());
     for (index, node) in scenario.nodes.iter().enumerate() {
         let path = format!("nodes[{index}].slots");
         if node.slots.is_some() && node.replica_of.is_some() {
-            return Err(Problem::new(
+            return Err(FieldError::new(
                 path,
                 "a replica has no slots of its own: expected them at its primary",
             ));
@@ -168,7 +166,7 @@ fn written_slots(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Vec<Vec<Rang
             let (first, last) = range(&path, text)?;
             for slot in first.0..=last.0 {
                 if let Some(other) = owners[usize::from(slot)] {
-                    return Err(Problem::new(
+                    return Err(FieldError::new(
                         path,
                         format!("slot {slot} is already \"{other}\"'s: expected it once"),
                     ));
@@ -183,7 +181,7 @@ fn written_slots(scenario: &Scenario, nodes: &[NodePlan]) -> Result<Vec<Vec<Rang
     Ok(all)
 }
 
-/// `7000`, or `0-5460`.
+/// Parses `7000` or `0-5460`.
 fn range(path: &str, text: &str) -> Result<Range> {
     let slot = |word: &str| {
         let number = word.parse::<u16>().ok()?;
@@ -192,7 +190,7 @@ fn range(path: &str, text: &str) -> Result<Range> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     match (slot(first), slot(last)) {
         (Some(first), Some(last)) if first <= last => Ok((first, last)),
-        (Some(_) | None, Some(_) | None) => Err(Problem::new(
+        (Some(_) | None, Some(_) | None) => Err(FieldError::new(
             path,
             format!(
                 "slots {}: expected a slot such as \"7000\" or a range such as \"0-5460\", from 0 to {}",
@@ -203,7 +201,7 @@ fn range(path: &str, text: &str) -> Result<Range> {
     }
 }
 
-/// The first range of slots that nobody has.
+/// Returns the first range of unassigned slots.
 fn first_free(slots: &[Vec<Range>]) -> Option<(u16, u16)> {
     let mut taken: Vec<Range> = slots.iter().flatten().copied().collect();
     taken.sort();
@@ -217,7 +215,7 @@ fn first_free(slots: &[Vec<Range>]) -> Option<(u16, u16)> {
     (next < HASH_SLOTS).then_some((next, HASH_SLOTS - 1))
 }
 
-fn in_words(first: u16, last: u16) -> String {
+fn describe_slots(first: u16, last: u16) -> String {
     if first == last {
         format!("slot {first}")
     } else {
@@ -225,8 +223,8 @@ fn in_words(first: u16, last: u16) -> String {
     }
 }
 
-/// What a cluster's timeline waits for: it has no `FAILOVER`, so nothing of one ever happens.
-pub(crate) fn check_triggers(timeline: &[Item]) -> Result<()> {
+/// Rejects the triggers of `FAILOVER`, which never fire in a cluster.
+pub(crate) fn check_triggers(timeline: &[StepSpec]) -> Result<()> {
     for (index, item) in timeline.iter().enumerate() {
         let Some(when) = &item.when else { continue };
         for (field, given) in [
@@ -235,7 +233,7 @@ pub(crate) fn check_triggers(timeline: &[Item]) -> Result<()> {
             ("receives", when.receives.is_some()),
         ] {
             if given {
-                return Err(Problem::new(
+                return Err(FieldError::new(
                     format!("timeline[{index}].when.{field}"),
                     "a cluster has no FAILOVER, so this never happens: expected \"becomes\", or \"at\" a time",
                 ));

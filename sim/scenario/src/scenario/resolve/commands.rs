@@ -2,8 +2,8 @@
 
 use rebound_server::valkey::{Command, CommandKind, Shutdown};
 
-/// Whether a `MULTI` is left without its `EXEC` or `DISCARD`; its place then. What is asked later
-/// on the same connection would only be queued.
+/// Returns the index of a `MULTI` without `EXEC` or `DISCARD`. Later commands on the same
+/// connection would only be queued.
 pub(super) fn open_transaction(commands: &[Command]) -> Option<usize> {
     let mut open = None;
     for (index, command) in commands.iter().enumerate() {
@@ -16,11 +16,11 @@ pub(super) fn open_transaction(commands: &[Command]) -> Option<usize> {
     open
 }
 
-/// Why a cluster's nodes refuse a command that standalone servers know, or the other way round:
-/// in a scenario that is a mistake rather than a test.
+/// Rejects a standalone command in a cluster and the reverse, since a scenario with one is
+/// mistaken.
 ///
 /// # Errors
-/// A sentence that names what to use instead.
+/// A sentence that names the alternative.
 pub(super) fn check_mode(command: Command, cluster: bool) -> Result<(), String> {
     if !cluster && matches!(command, Command::Shutdown(Shutdown { failover: true, .. })) {
         return Err(

@@ -1,26 +1,25 @@
-//! Expectations, which must not contradict themselves.
+//! Validation of a scenario's expectations.
 
-use super::{Problem, Result, check, names};
-use crate::results::CheckConfig;
-use crate::scenario::format::{Expected, ExpectedRuns};
+use super::{FieldError, Result, check, names};
+use crate::scenario::check_config::CheckConfig;
+use crate::scenario::format::{ExpectationSpec, ExpectedRuns};
 use crate::scenario::plan::{Expectation, ExpectedVerdict};
 use rebound_server::valkey::Behaviour;
 
-/// The expectations.
 pub(crate) fn expectations(
-    written: &[Expected],
-    usual: &'static Behaviour,
+    written: &[ExpectationSpec],
+    default: &'static Behaviour,
     checks: &CheckConfig,
 ) -> Result<Vec<Expectation>> {
     let mut expectations: Vec<Expectation> = Vec::new();
     for (index, expected) in written.iter().enumerate() {
         let path = format!("expect[{index}]");
-        let behaviours = behaviours(&path, expected, usual, &expectations)?;
+        let behaviours = behaviours(&path, expected, default, &expectations)?;
         check_findings(&path, expected, checks)?;
         if let (Some(max), Some(least)) = (expected.max_chain, expected.min_max_chain)
             && least > max
         {
-            return Err(Problem::new(
+            return Err(FieldError::new(
                 format!("{path}.min_max_chain"),
                 format!("some chain of {least} and none above max_chain {max}: no run does both"),
             ));
@@ -39,19 +38,19 @@ pub(crate) fn expectations(
 
 fn behaviours(
     path: &str,
-    expected: &Expected,
-    usual: &'static Behaviour,
+    expected: &ExpectationSpec,
+    default: &'static Behaviour,
     earlier: &[Expectation],
 ) -> Result<Vec<&'static Behaviour>> {
     let Some(written) = &expected.behaviours else {
-        if earlier.iter().any(|e| e.behaviours.contains(&usual)) {
-            return Err(twice(format!("{path}.behaviours"), usual));
+        if earlier.iter().any(|e| e.behaviours.contains(&default)) {
+            return Err(twice(format!("{path}.behaviours"), default));
         }
-        return Ok(vec![usual]);
+        return Ok(vec![default]);
     };
     if written.is_empty() {
         let message = "an empty list: expected at least one behaviour";
-        return Err(Problem::new(format!("{path}.behaviours"), message));
+        return Err(FieldError::new(format!("{path}.behaviours"), message));
     }
     let mut found = Vec::new();
     for (index, name) in written.iter().enumerate() {
@@ -65,8 +64,8 @@ fn behaviours(
     Ok(found)
 }
 
-fn twice(path: String, behaviour: &Behaviour) -> Problem {
-    Problem::new(
+fn twice(path: String, behaviour: &Behaviour) -> FieldError {
+    FieldError::new(
         path,
         format!(
             "a second expectation for \"{}\": expected one per behaviour",
@@ -75,21 +74,21 @@ fn twice(path: String, behaviour: &Behaviour) -> Problem {
     )
 }
 
-fn check_findings(path: &str, expected: &Expected, checks: &CheckConfig) -> Result<()> {
+fn check_findings(path: &str, expected: &ExpectationSpec, checks: &CheckConfig) -> Result<()> {
     for (index, check) in expected.findings.iter().enumerate() {
         let at = format!("{path}.findings[{index}]");
         let name = check.name();
         if matches!(expected.verdict, ExpectedRuns::Clean) {
             let message = format!("\"{name}\" in a clean run: a clean run has no findings");
-            return Err(Problem::new(at, message));
+            return Err(FieldError::new(at, message));
         }
         if expected.never.contains(check) {
             let message = format!("\"{name}\" is in \"never\" as well");
-            return Err(Problem::new(at, message));
+            return Err(FieldError::new(at, message));
         }
         if !checks.enabled(*check) {
             let message = format!("\"{name}\" is turned off in \"checks\"");
-            return Err(Problem::new(at, message));
+            return Err(FieldError::new(at, message));
         }
     }
     Ok(())

@@ -1,6 +1,6 @@
-//! From the file as written to the plan: every name looked up, every number checked.
+//! Validation of a scenario file and its conversion to a plan.
 //!
-//! The first mistake ends it, so that there is one message, about one place.
+//! It stops at the first error, so that the user gets one message about one field.
 
 mod check;
 mod clients;
@@ -15,12 +15,12 @@ mod real;
 mod sentinel;
 mod timeline;
 
-pub(super) use self::network::is_usual;
+pub(super) use self::network::is_default_latency;
 
-use self::names::Names;
-use super::drivable::undrivable;
-use super::error::Problem;
-use super::format::{Budget, Phases, Scenario, Ties};
+use self::names::NameTable;
+use super::error::FieldError;
+use super::format::{Budget, Phases, ScenarioFile, TieBreakSpec};
+use super::live_support::live_obstacles;
 use super::plan::Plan;
 use rebound_engine::{Duration, Limits, TieBreak, Time, Unnamed};
 use rebound_server::valkey::Behaviour;
@@ -29,39 +29,38 @@ use std::sync::Arc;
 
 /// The longest run: one hour of virtual time.
 const LONGEST_RUN: Duration = Duration::secs(3600);
-/// Events of a run at most: their insertion numbers have 32 bits.
-const MOST_EVENTS: u64 = 4_000_000_000;
-/// Pending events and the like at most: what fits into memory.
-const MOST_BACKLOG: u64 = 100_000_000;
+/// Sequence numbers of events have 32 bits.
+const MAX_EVENTS: u64 = 4_000_000_000;
+/// The limit of `budget.max_backlog`, set by memory.
+const MAX_BACKLOG: u64 = 100_000_000;
 
-/// Bytes of a run at most.
-const MOST_MEMORY: u64 = 1 << 40;
-/// Events of a run unless the scenario says otherwise: about a minute of work. Lowering it
-/// would turn stored scenarios inconclusive.
-const USUAL_EVENTS: u64 = 50_000_000;
-/// Bytes of a run unless the scenario says otherwise.
-const USUAL_MEMORY: u64 = 900_000_000;
+/// The limit of `budget.max_memory`, in bytes.
+const MAX_MEMORY: u64 = 1 << 40;
+/// About a minute of work. Lowering it would turn stored scenarios inconclusive.
+const DEFAULT_EVENTS: u64 = 50_000_000;
+/// In bytes.
+const DEFAULT_MEMORY: u64 = 900_000_000;
 
-type Result<T> = std::result::Result<T, Problem>;
+type Result<T> = std::result::Result<T, FieldError>;
 
-/// Resolves a scenario.
-pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> Result<Plan> {
+/// Resolves a scenario. `hash` and `written` are the hash and the JSON document of its file.
+pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value)) -> Result<Plan> {
     check::identifier("name", &scenario.name)?;
     let behaviour: &'static Behaviour = match &scenario.behaviour {
         Some(name) => names::behaviour("behaviour", name)?,
         None => names::behaviour(
             "behaviour",
-            &super::either::BehaviourName("8.0.0-rc1".into()),
+            &super::string_or_object::BehaviourName("8.0.0-rc1".into()),
         )?,
     };
     let limits = limits(&scenario.phases, &scenario.budget)?;
-    let names = Names::new(scenario)?;
+    let names = NameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     if scenario.password.is_some() && !nodes.iter().any(|node| node.config.requirepass) {
         let message = "no node requires a password: expected \"requirepass\": true in \"config\"";
-        return Err(Problem::new("password", message));
+        return Err(FieldError::new("password", message));
     }
-    let led = nodes::named(scenario, &names, &mut addresses)?;
+    let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
     let cluster = cluster::cluster(scenario, &nodes)?;
     cluster::hostnames(scenario, &names, &mut addresses)?;
     let network = network::network(&scenario.network, &names)?;
@@ -75,18 +74,18 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
     };
     for name in names.sentinels() {
         let added = addresses.intern(name, rebound_server::sentinel::PORT);
-        added.map_err(|message| Problem::new("sentinel.count", message))?;
+        added.map_err(|message| FieldError::new("sentinel.count", message))?;
     }
     let mut real = real::plan(scenario)?;
-    let mut known = timeline::Known {
+    let mut context = timeline::Context {
         real: &mut real,
         names: &names,
         addresses: &mut addresses,
         sentinel: sentinel.as_ref(),
         limits: &limits,
     };
-    let timeline = timeline::timeline(&scenario.timeline, &mut known)?;
-    let faults = timeline::faults(&scenario.faults, &mut known)?;
+    let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
+    let faults = timeline::faults(&scenario.faults, &mut context)?;
     check::positive(
         "checks.thundering-herd.within",
         scenario.checks.thundering_herd.within,
@@ -101,7 +100,7 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
         behaviour,
         nodes,
         addresses,
-        names: led,
+        names: dns_targets,
         network,
         cluster,
         groups,
@@ -114,34 +113,34 @@ pub fn plan(scenario: &Scenario, path: &str, (hash, written): (u128, Value)) -> 
         choices: scenario.choices.clone().map(Arc::new),
         unnamed: Unnamed::Calm,
         tie_break: match scenario.tie_break {
-            Ties::Fifo => TieBreak::Fifo,
-            Ties::Seeded => TieBreak::Seeded,
+            TieBreakSpec::Fifo => TieBreak::Fifo,
+            TieBreakSpec::Seeded => TieBreak::Seeded,
         },
         checks: scenario.checks.clone(),
         expect,
         real,
     };
-    fits_memory(&plan)?;
+    check_memory(&plan)?;
     if plan.live
-        && let Some(step) = undrivable(&plan).into_iter().next()
+        && let Some(step) = live_obstacles(&plan).into_iter().next()
     {
         let message = format!(
             "cannot run on real servers ({}), but the scenario says \"live\": true",
             step.why
         );
-        return Err(Problem::new(step.place, message));
+        return Err(FieldError::new(step.place, message));
     }
     Ok(plan)
 }
 
-/// What a run may take is known before it runs.
-fn fits_memory(plan: &Plan) -> Result<()> {
+/// Rejects a plan whose estimated memory exceeds its budget.
+fn check_memory(plan: &Plan) -> Result<()> {
     let (needed, most) = (plan.memory_required(), plan.limits.max_memory);
     if needed <= most {
         return Ok(());
     }
     const MB: u64 = 1_000_000;
-    Err(Problem::new(
+    Err(FieldError::new(
         "clients",
         format!(
             "their commands and keys may take {} MB of memory at once: expected {} MB at most, or \
@@ -152,11 +151,10 @@ fn fits_memory(plan: &Plan) -> Result<()> {
     ))
 }
 
-/// Phases and budget.
 fn limits(phases: &Phases, budget: &Budget) -> Result<Limits> {
     let faults_until = phases.faults_until.unwrap_or_else(|| {
-        let usual = Duration::secs(5);
-        phases.load_until.map_or(usual, |load| usual.min(load))
+        let default = Duration::secs(5);
+        phases.load_until.map_or(default, |load| default.min(load))
     });
     let load_until = phases
         .load_until
@@ -165,7 +163,7 @@ fn limits(phases: &Phases, budget: &Budget) -> Result<Limits> {
     check::positive("phases.load_until", load_until)?;
     check::positive("phases.settle_within", settle_within)?;
     if load_until < faults_until {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             "phases.load_until",
             format!(
                 "load ends at {load_until}, before faults end at {faults_until}: expected faults_until <= load_until"
@@ -174,19 +172,19 @@ fn limits(phases: &Phases, budget: &Budget) -> Result<Limits> {
     }
     let deadline = load_until + settle_within;
     if deadline > LONGEST_RUN {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             "phases",
             format!(
                 "load_until and settle_within make {deadline}: a run has an hour (60m) at most"
             ),
         ));
     }
-    let max_events = budget.max_events.unwrap_or(USUAL_EVENTS);
+    let max_events = budget.max_events.unwrap_or(DEFAULT_EVENTS);
     let max_backlog = budget.max_backlog.unwrap_or(2_000_000);
-    check::between("budget.max_events", max_events, 1, MOST_EVENTS)?;
-    check::between("budget.max_backlog", max_backlog, 1, MOST_BACKLOG)?;
-    let max_memory = budget.max_memory.unwrap_or(USUAL_MEMORY);
-    check::between("budget.max_memory", max_memory, 1, MOST_MEMORY)?;
+    check::between("budget.max_events", max_events, 1, MAX_EVENTS)?;
+    check::between("budget.max_backlog", max_backlog, 1, MAX_BACKLOG)?;
+    let max_memory = budget.max_memory.unwrap_or(DEFAULT_MEMORY);
+    check::between("budget.max_memory", max_memory, 1, MAX_MEMORY)?;
     Ok(Limits {
         heal_at: Time::ZERO + faults_until,
         load_until: Time::ZERO + load_until,

@@ -1,43 +1,40 @@
-//! Names: nodes, groups and sets of hosts, behaviours.
+//! Resolution of the names of nodes, client groups, sets of hosts and behaviours.
 
 use std::collections::BTreeSet;
 
-use super::sentinel::USUAL;
-use super::{Problem, Result, check};
-use crate::scenario::either::{BehaviourName, Ends, Start};
-use crate::scenario::format::Scenario;
+use super::sentinel::DEFAULT_SENTINELS;
+use super::{FieldError, Result, check};
+use crate::scenario::format::ScenarioFile;
 use crate::scenario::plan::{SENTINEL, Selector};
+use crate::scenario::string_or_object::{BehaviourName, Ends, NameList};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::text::{no_such, quoted};
 use rebound_server::valkey::behaviour_named;
 use rebound_server::valkey::{Addr, AddressBook, Behaviour, NodeId};
 
-/// Nodes of a scenario at most, and names that lead to them.
-const MOST_NODES: usize = 16;
-/// Groups of clients at most.
-const MOST_GROUPS: usize = 1_000;
-/// Pairs of names that two lists may make.
-const MOST_PAIRS: usize = 1_000;
-/// Names of sets of hosts, which nothing else may have.
+/// The maximum number of nodes, and of DNS names.
+const MAX_NODES: usize = 16;
+const MAX_GROUPS: usize = 1_000;
+/// The maximum size of the product of a `from` list and a `to` list.
+const MAX_PAIRS: usize = 1_000;
+/// The reserved names of sets of hosts.
 const SETS: [&str; 4] = ["all", "nodes", "clients", "bus"];
-/// What follows a node's name where its end of the cluster bus is meant.
+/// The suffix that selects a node's end of the cluster bus.
 const BUS: &str = "@bus";
 
-/// Every name that can be referred to.
-pub struct Names<'s> {
+/// The names that a scenario defines.
+pub struct NameTable<'s> {
     nodes: Vec<&'s str>,
     groups: Vec<&'s str>,
-    /// Names that lead to nodes.
-    led: Vec<&'s str>,
-    /// All Sentinels together, and each of them.
+    dns_names: Vec<&'s str>,
+    /// The name of the set of Sentinels, then the name of each.
     sentinels: Vec<String>,
-    /// Whether there is a cluster bus.
     cluster: bool,
 }
 
-impl<'s> Names<'s> {
-    /// Collects the names, none of them twice. With Sentinels theirs is taken.
-    pub fn new(scenario: &'s Scenario) -> Result<Names<'s>> {
+impl<'s> NameTable<'s> {
+    /// Collects the names and rejects duplicates. `sentinel` is reserved if there are Sentinels.
+    pub fn new(scenario: &'s ScenarioFile) -> Result<NameTable<'s>> {
         check_numbers(scenario)?;
         let (nodes, groups) = (&scenario.nodes, &scenario.clients);
         let sentinels = sentinels(scenario);
@@ -56,11 +53,11 @@ impl<'s> Names<'s> {
             check::identifier(&path, name)?;
             if SETS.iter().any(|set| set.eq_ignore_ascii_case(name)) {
                 let message = format!("\"{name}\" means a set of hosts: expected another name");
-                return Err(Problem::new(path, message));
+                return Err(FieldError::new(path, message));
             }
             if !sentinels.is_empty() && SENTINEL.eq_ignore_ascii_case(name) {
                 let message = format!("\"{name}\" means the Sentinels: expected another name");
-                return Err(Problem::new(path, message));
+                return Err(FieldError::new(path, message));
             }
             // Servers compare hosts regardless of case.
             if let Some((other, _)) = seen.iter().find(|(_, n)| n.eq_ignore_ascii_case(name)) {
@@ -68,14 +65,14 @@ impl<'s> Names<'s> {
                     "\"{name}\" is already the name of {}: expected another one",
                     other.trim_end_matches(".name")
                 );
-                return Err(Problem::new(path, message));
+                return Err(FieldError::new(path, message));
             }
             seen.push((path, name));
         }
-        Ok(Names {
+        Ok(NameTable {
             nodes: nodes.iter().map(|node| node.name.as_str()).collect(),
             groups: groups.iter().map(|group| group.name.as_str()).collect(),
-            led: (scenario.names.iter())
+            dns_names: (scenario.names.iter())
                 .map(|named| named.name.as_str())
                 .collect(),
             sentinels,
@@ -83,22 +80,21 @@ impl<'s> Names<'s> {
         })
     }
 
-    /// Whether the servers are a cluster, which has a bus.
-    pub(crate) fn has_bus(&self) -> bool {
+    pub(crate) fn is_cluster(&self) -> bool {
         self.cluster
     }
 
-    /// The node of that name.
+    /// Resolves a node's name.
     pub fn node(&self, path: impl Into<String>, name: &str) -> Result<NodeId> {
-        (self.find_node(name)).ok_or_else(|| Problem::new(path, self.no_node(name)))
+        (self.find_node(name)).ok_or_else(|| FieldError::new(path, self.no_node(name)))
     }
 
     fn find_node(&self, name: &str) -> Option<NodeId> {
-        let place = self.nodes.iter().position(|node| *node == name)?;
-        Some(NodeId(place as u16))
+        let index = self.nodes.iter().position(|node| *node == name)?;
+        Some(NodeId(index as u16))
     }
 
-    /// What is said of a name that no node has.
+    /// Returns the error message for a name that is not a node's.
     fn no_node(&self, name: &str) -> String {
         let sentinels: Vec<&str> = self.sentinels().collect();
         if self.sentinel(name).is_some() {
@@ -110,49 +106,54 @@ impl<'s> Names<'s> {
         }
     }
 
-    /// One node, or a list of them.
-    pub fn several(&self, path: &str, written: &Start) -> Result<Vec<NodeId>> {
-        each(path, written, |path, name| self.node(path, name))
+    /// Resolves one node or a list of nodes.
+    pub fn node_list(&self, path: &str, written: &NameList) -> Result<Vec<NodeId>> {
+        resolve_each(path, written, |path, name| self.node(path, name))
     }
 
-    /// Whether there are Sentinels.
     pub(super) fn has_sentinels(&self) -> bool {
         !self.sentinels.is_empty()
     }
 
-    /// What each Sentinel is called, in order.
+    /// Returns the name of each Sentinel in order.
     pub(super) fn sentinels(&self) -> impl Iterator<Item = &str> {
         self.sentinels.iter().skip(1).map(String::as_str)
     }
 
-    /// The Sentinel of that name.
     pub fn sentinel(&self, name: &str) -> Option<SentinelId> {
-        let place = self
+        let index = self
             .sentinels
             .iter()
             .skip(1)
             .position(|known| known == name)?;
-        Some(SentinelId(place as u8))
+        Some(SentinelId(index as u8))
     }
 
-    /// The name of that name, by its place.
-    pub(crate) fn led(&self, path: impl Into<String>, name: &str) -> Result<usize> {
-        (self.led.iter().position(|led| *led == name))
-            .ok_or_else(|| Problem::new(path, no_such("name", "names", name, &self.led)))
+    /// Returns the index of a DNS name.
+    pub(crate) fn dns_name(&self, path: impl Into<String>, name: &str) -> Result<usize> {
+        (self
+            .dns_names
+            .iter()
+            .position(|dns_names| *dns_names == name))
+        .ok_or_else(|| FieldError::new(path, no_such("name", "names", name, &self.dns_names)))
     }
 
-    /// Where clients start: nodes, names that lead to some, or Sentinels if they ask those.
-    pub fn starts(&self, path: &str, written: &Start, ask_sentinels: bool) -> Result<Vec<Addr>> {
-        each(path, written, |path, name| {
-            if let Some(place) = self.led.iter().position(|led| *led == name) {
-                return Ok(self.address_of(place));
+    /// Resolves a group's `start`: nodes, DNS names, or Sentinels if the policy uses them.
+    pub fn starts(&self, path: &str, written: &NameList, ask_sentinels: bool) -> Result<Vec<Addr>> {
+        resolve_each(path, written, |path, name| {
+            if let Some(index) = self
+                .dns_names
+                .iter()
+                .position(|dns_names| *dns_names == name)
+            {
+                return Ok(self.address_of(index));
             }
             match self.sentinel(name) {
                 None => self.node(path, name).map(AddressBook::of),
                 Some(sentinel) if ask_sentinels => {
-                    Ok(self.address_of(self.led.len() + usize::from(sentinel.0)))
+                    Ok(self.address_of(self.dns_names.len() + usize::from(sentinel.0)))
                 }
-                Some(_) => Err(Problem::new(
+                Some(_) => Err(FieldError::new(
                     path,
                     "the policy asks no Sentinels: expected a node, or a policy such as \"sentinel-aware\"",
                 )),
@@ -160,12 +161,13 @@ impl<'s> Names<'s> {
         })
     }
 
-    /// The address of a name: they follow the nodes', and Sentinels' follow them.
-    pub(crate) fn address_of(&self, place: usize) -> Addr {
-        Addr((self.nodes.len() + place) as u16)
+    /// Returns the address of a DNS name. These follow the nodes' addresses, and precede the
+    /// Sentinels'.
+    pub(crate) fn address_of(&self, index: usize) -> Addr {
+        Addr((self.nodes.len() + index) as u16)
     }
 
-    /// The hosts of that name.
+    /// Resolves the name of a host or of a set of hosts.
     fn hosts(&self, path: impl Into<String>, name: &str) -> Result<Selector> {
         match name {
             "all" => return Ok(Selector::All),
@@ -182,7 +184,7 @@ impl<'s> Names<'s> {
         if on_the_bus && !self.cluster {
             let message =
                 "standalone servers have no cluster bus: expected \"cluster\": {} in the scenario";
-            return Err(Problem::new(path, message));
+            return Err(FieldError::new(path, message));
         }
         if on_the_bus {
             return self.node(path, host).map(Selector::BusOf);
@@ -203,14 +205,13 @@ impl<'s> Names<'s> {
         let sets = SETS.iter().filter(|set| self.cluster || **set != "bus");
         let sets: Vec<&str> = sets.copied().collect();
         let names = [&sets[..], &sentinels, &self.nodes, &self.groups].concat();
-        Err(Problem::new(
+        Err(FieldError::new(
             path,
             no_such("node, group or set of hosts", "they", name, &names),
         ))
     }
 
-    /// The two ends of paths, at `path.from` and `path.to`: every pair of the names between whose
-    /// hosts there can be connections.
+    /// Resolves `path.from` and `path.to` to the pairs between which connections can exist.
     pub fn ends(
         &self,
         path: &str,
@@ -221,43 +222,43 @@ impl<'s> Names<'s> {
         let opens = self.end(&format!("{path}.from"), from)?;
         let accepts = self.end(&format!("{path}.to"), to)?;
         let number = opens.len() * accepts.len();
-        if number > MOST_PAIRS {
-            let message = format!("{number} pairs of names: expected {MOST_PAIRS} at most");
-            return Err(Problem::new(path, message));
+        if number > MAX_PAIRS {
+            let message = format!("{number} pairs of names: expected {MAX_PAIRS} at most");
+            return Err(FieldError::new(path, message));
         }
         let mut pairs = Vec::new();
-        let mut vacuous = None;
+        let mut unconnected = None;
         for (accepts, name) in accepts.into_iter().zip(&to.0) {
             for opens in &opens {
-                match vacuity(*opens, accepts, name, both_ways) {
-                    Some(reason) => vacuous = vacuous.or(Some(reason)),
+                match why_unconnected(*opens, accepts, name, both_ways) {
+                    Some(reason) => unconnected = unconnected.or(Some(reason)),
                     None => pairs.push((*opens, accepts)),
                 }
             }
         }
-        match vacuous {
-            Some(reason) if pairs.is_empty() => Err(Problem::new(format!("{path}.to"), reason)),
+        match unconnected {
+            Some(reason) if pairs.is_empty() => Err(FieldError::new(format!("{path}.to"), reason)),
             Some(_) | None => Ok(pairs),
         }
     }
 
-    /// The hosts at one end.
+    /// Resolves one end of a set of paths.
     fn end(&self, path: &str, end: &Ends) -> Result<Vec<Selector>> {
         match &end.0[..] {
-            [] => Err(Problem::new(
+            [] => Err(FieldError::new(
                 path,
                 "an empty list: expected at least one name",
             )),
             [one] => Ok(vec![self.hosts(path, one)?]),
-            several => {
+            node_list => {
                 let mut seen = BTreeSet::new();
                 let mut hosts = Vec::new();
-                for (index, name) in several.iter().enumerate() {
+                for (index, name) in node_list.iter().enumerate() {
                     let path = format!("{path}[{index}]");
                     if !seen.insert(name) {
                         let found = quoted(name);
                         let message = format!("{found} is in the list already: expected it once");
-                        return Err(Problem::new(path, message));
+                        return Err(FieldError::new(path, message));
                     }
                     hosts.push(self.hosts(path, name)?);
                 }
@@ -267,24 +268,28 @@ impl<'s> Names<'s> {
     }
 }
 
-/// How many of everything that has a name there are. This comes first, since each name is held against
-/// all others.
-fn check_numbers(scenario: &Scenario) -> Result<()> {
+/// Bounds the number of names. This comes first, because the search for duplicates is quadratic.
+fn check_numbers(scenario: &ScenarioFile) -> Result<()> {
     let nodes = scenario.nodes.len();
-    if !(1..=MOST_NODES).contains(&nodes) {
-        let message = format!("{nodes} nodes: expected 1 to {MOST_NODES}");
-        return Err(Problem::new("nodes", message));
+    if !(1..=MAX_NODES).contains(&nodes) {
+        let message = format!("{nodes} nodes: expected 1 to {MAX_NODES}");
+        return Err(FieldError::new("nodes", message));
     }
     let groups = scenario.clients.len();
-    if groups > MOST_GROUPS {
-        let message = format!("{groups} groups: expected {MOST_GROUPS} at most");
-        return Err(Problem::new("clients", message));
+    if groups > MAX_GROUPS {
+        let message = format!("{groups} groups: expected {MAX_GROUPS} at most");
+        return Err(FieldError::new("clients", message));
     }
-    check::between("names", scenario.names.len() as u64, 0, MOST_NODES as u64)
+    check::between("names", scenario.names.len() as u64, 0, MAX_NODES as u64)
 }
 
-/// Why nobody at `opens` connects to `accepts`, which the scenario calls `name`.
-fn vacuity(opens: Selector, accepts: Selector, name: &str, both_ways: bool) -> Option<String> {
+/// Returns the reason why `opens` never connects to `accepts`, which the scenario calls `name`.
+fn why_unconnected(
+    opens: Selector,
+    accepts: Selector,
+    name: &str,
+    both_ways: bool,
+) -> Option<String> {
     let one = matches!(
         opens,
         Selector::Node(_) | Selector::BusOf(_) | Selector::Sentinel(_)
@@ -295,69 +300,72 @@ fn vacuity(opens: Selector, accepts: Selector, name: &str, both_ways: bool) -> O
         ));
     }
     let reason = match (kind_of(opens), kind_of(accepts)) {
-        (Kind::Clients, Kind::Clients) => "there are no connections between clients",
-        (Kind::Sentinels | Kind::Nodes, Kind::Clients) if !both_ways => {
+        (HostKind::Clients, HostKind::Clients) => "there are no connections between clients",
+        (HostKind::Sentinels | HostKind::Nodes, HostKind::Clients) if !both_ways => {
             "clients accept no connections: expected them as \"from\", the side that opens connections"
         }
-        (Kind::Nodes, Kind::Sentinels) if !both_ways => {
+        (HostKind::Nodes, HostKind::Sentinels) if !both_ways => {
             "nodes open no connections to Sentinels: expected the Sentinels as \"from\""
         }
         (
-            Kind::Clients | Kind::Sentinels | Kind::Nodes,
-            Kind::Clients | Kind::Sentinels | Kind::Nodes,
+            HostKind::Clients | HostKind::Sentinels | HostKind::Nodes,
+            HostKind::Clients | HostKind::Sentinels | HostKind::Nodes,
         ) => return None,
     };
     Some(reason.to_owned())
 }
 
-/// What hosts are, as far as it matters who opens connections to whom.
-enum Kind {
+/// The kinds of host that determine which side can open a connection.
+enum HostKind {
     Clients,
     Sentinels,
     Nodes,
 }
 
-fn kind_of(hosts: Selector) -> Kind {
+fn kind_of(hosts: Selector) -> HostKind {
     match hosts {
-        Selector::Clients | Selector::Group(_) => Kind::Clients,
-        Selector::Sentinels | Selector::Sentinel(_) => Kind::Sentinels,
+        Selector::Clients | Selector::Group(_) => HostKind::Clients,
+        Selector::Sentinels | Selector::Sentinel(_) => HostKind::Sentinels,
         Selector::All
         | Selector::Nodes
         | Selector::Node(_)
         | Selector::Bus
-        | Selector::BusOf(_) => Kind::Nodes,
+        | Selector::BusOf(_) => HostKind::Nodes,
     }
 }
 
-/// What the Sentinels are called, together and each, if there are any.
-fn sentinels(scenario: &Scenario) -> Vec<String> {
+/// Returns the name of the set of Sentinels and then the name of each, if there are any.
+fn sentinels(scenario: &ScenarioFile) -> Vec<String> {
     let Some(written) = &scenario.sentinel else {
         return Vec::new();
     };
-    let count = written.count.unwrap_or(USUAL).min(u8::MAX.into());
-    let each = (0..count).map(|place| format!("{SENTINEL}/{place}"));
+    let count = written
+        .count
+        .unwrap_or(DEFAULT_SENTINELS)
+        .min(u8::MAX.into());
+    let each = (0..count).map(|index| format!("{SENTINEL}/{index}"));
     std::iter::once(SENTINEL.to_owned()).chain(each).collect()
 }
 
-/// The behaviour of that name, alias or combination.
+/// Resolves a behaviour's name, alias or combination.
 pub fn behaviour(path: impl Into<String>, name: &BehaviourName) -> Result<&'static Behaviour> {
-    behaviour_named(&name.0).map_err(|problem| Problem::new(path, problem))
+    behaviour_named(&name.0).map_err(|problem| FieldError::new(path, problem))
 }
 
-/// What a name, or each of a list, stands for.
-fn each<T>(
+/// Resolves a name, or each name of a list.
+fn resolve_each<T>(
     path: &str,
-    written: &Start,
-    meaning: impl Fn(String, &str) -> Result<T>,
+    written: &NameList,
+    resolve: impl Fn(String, &str) -> Result<T>,
 ) -> Result<Vec<T>> {
     match written {
-        Start::One(name) => Ok(vec![meaning(path.to_owned(), name)?]),
-        Start::Several(several) if several.is_empty() => Err(Problem::new(
+        NameList::One(name) => Ok(vec![resolve(path.to_owned(), name)?]),
+        NameList::Several(node_list) if node_list.is_empty() => Err(FieldError::new(
             path,
             "an empty list: expected at least one node",
         )),
-        Start::Several(several) => (several.iter().enumerate())
-            .map(|(index, name)| meaning(format!("{path}[{index}]"), name))
+        NameList::Several(node_list) => (node_list.iter().enumerate())
+            .map(|(index, name)| resolve(format!("{path}[{index}]"), name))
             .collect(),
     }
 }

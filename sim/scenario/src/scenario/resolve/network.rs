@@ -1,38 +1,34 @@
-//! The network: profiles, and which paths have which.
+//! Validation of the network: latency and loss profiles, paths and TCP timers.
 
-use super::names::Names;
-use super::{Problem, Result, check};
-use crate::scenario::either::{Latency, Shape};
-use crate::scenario::format::{Network, Tcp};
+use super::names::NameTable;
+use super::{FieldError, Result, check};
+use crate::scenario::format::{NetworkSection, Tcp};
 use crate::scenario::plan::{NetworkPlan, PathPlan, Selector};
+use crate::scenario::string_or_object::{Latency, Shape};
 use rebound_engine::{Distribution, Duration, Odds};
 use rebound_net::{PathProfile, TcpTimers};
 
-/// Paths of a scenario at most.
-const MOST_PATHS: usize = 1_000;
+const MAX_PATHS: usize = 1_000;
 
-/// The delay where nothing is said: hosts of one availability zone, whose round trips take 0.2
-/// to 0.5 ms.
-const USUAL: Shape = Shape::LogNormal {
+/// The latency within one availability zone, where round trips take 0.2 to 0.5 ms.
+const DEFAULT_LATENCY: Shape = Shape::LogNormal {
     median: Duration::micros(120),
     p99: Duration::micros(400),
 };
 
-/// Whether a path's delay is the one that it has where nothing is said.
-pub(in crate::scenario) fn is_usual(latency: &Distribution) -> bool {
-    shape("network.latency", &USUAL).is_ok_and(|usual| usual == *latency)
+pub(in crate::scenario) fn is_default_latency(latency: &Distribution) -> bool {
+    shape("network.latency", &DEFAULT_LATENCY).is_ok_and(|default| default == *latency)
 }
 
-/// The network.
-pub fn network(written: &Network, names: &Names<'_>) -> Result<NetworkPlan> {
-    let usual = PathProfile {
+pub fn network(written: &NetworkSection, names: &NameTable<'_>) -> Result<NetworkPlan> {
+    let default = PathProfile {
         latency: match &written.latency {
             Some(latency) => distribution("network.latency", latency)?,
-            None => shape("network.latency", &USUAL)?,
+            None => shape("network.latency", &DEFAULT_LATENCY)?,
         },
         loss: odds("network.loss_ppm", written.loss_ppm)?,
     };
-    let mut profiles = vec![usual];
+    let mut profiles = vec![default];
     let mut paths = vec![PathPlan {
         from: Selector::All,
         to: Selector::All,
@@ -59,10 +55,10 @@ pub fn network(written: &Network, names: &Names<'_>) -> Result<NetworkPlan> {
             forward,
             backward,
         }));
-        if paths.len() > MOST_PATHS + 1 {
+        if paths.len() > MAX_PATHS + 1 {
             let message =
-                format!("more than {MOST_PATHS} paths, of which each pair of names makes one");
-            return Err(Problem::new("network.paths", message));
+                format!("more than {MAX_PATHS} paths, of which each pair of names makes one");
+            return Err(FieldError::new("network.paths", message));
         }
     }
     Ok(NetworkPlan {
@@ -72,7 +68,7 @@ pub fn network(written: &Network, names: &Names<'_>) -> Result<NetworkPlan> {
     })
 }
 
-/// The place of a profile that departs from the one at `base`.
+/// Returns the index of the profile at `base` with these overrides, adding it if it is new.
 fn profile(
     profiles: &mut Vec<PathProfile>,
     base: usize,
@@ -110,7 +106,7 @@ pub(super) fn distribution(path: &str, latency: &Latency) -> Result<Distribution
 }
 
 fn shape(path: &str, shape: &Shape) -> Result<Distribution> {
-    let problem = |message| Problem::new(path, message);
+    let problem = |message| FieldError::new(path, message);
     let distribution = match shape {
         Shape::Uniform { low, high } => {
             check::ordered(format!("{path}.uniform"), *low, *high)?;
@@ -132,26 +128,26 @@ fn shape(path: &str, shape: &Shape) -> Result<Distribution> {
     Ok(distribution)
 }
 
-/// Bytes of the cluster bus's shortest packets (`clusterMsg`), which are all about as long.
+/// The size in bytes of the shortest cluster bus message (`clusterMsg`). Most are about as long.
 const BUS_PACKET: u32 = 2_256;
-/// Bytes of the headers of IP and TCP, with timestamps.
+/// The size in bytes of the IP and TCP headers, with timestamps.
 const HEADERS: u32 = 52;
 
 fn tcp(written: &Tcp) -> Result<TcpTimers> {
-    let usual = TcpTimers::default();
+    let default = TcpTimers::default();
     let tcp = TcpTimers {
-        rto_min: written.rto_min.unwrap_or(usual.rto_min),
-        syn_timeout: written.syn_timeout.unwrap_or(usual.syn_timeout),
-        syn_retries: written.syn_retries.unwrap_or(usual.syn_retries),
+        rto_min: written.rto_min.unwrap_or(default.rto_min),
+        syn_timeout: written.syn_timeout.unwrap_or(default.syn_timeout),
+        syn_retries: written.syn_retries.unwrap_or(default.syn_retries),
         syn_linear_timeouts: written
             .syn_linear_timeouts
-            .unwrap_or(usual.syn_linear_timeouts),
-        retries_limit: written.retries_limit.unwrap_or(usual.retries_limit),
+            .unwrap_or(default.syn_linear_timeouts),
+        retries_limit: written.retries_limit.unwrap_or(default.retries_limit),
         delayed_ack: match written.mtu {
             Some(mtu) if mtu >= BUS_PACKET + HEADERS => TcpTimers::DELAYED_ACK,
             Some(_) | None => Duration::ZERO,
         },
-        ..usual
+        ..default
     };
     check::positive("network.tcp.rto_min", tcp.rto_min)?;
     check::positive("network.tcp.syn_timeout", tcp.syn_timeout)?;

@@ -1,17 +1,17 @@
-//! The servers: who replicates whom, and with what configuration.
+//! Validation of the nodes: replication topology, behaviours and configuration.
 
-use super::{Problem, Result, check, names};
-use crate::scenario::either::{BehaviourName, ConfigOverrides};
-use crate::scenario::format::{Node, Scenario};
+use super::{FieldError, Result, check, names};
+use crate::scenario::format::{NodeSection, ScenarioFile};
 use crate::scenario::plan::NodePlan;
+use crate::scenario::string_or_object::{BehaviourName, ConfigOverrides};
 use rebound_server::text::no_such;
 use rebound_server::valkey::{AddressBook, Behaviour, ClientGuard, Config, NodeId, Parameter};
 
-/// The port at which names are asked for.
-pub(crate) const NAMED_PORT: u16 = 6379;
+/// The port of every DNS name.
+pub(crate) const DNS_NAME_PORT: u16 = 6379;
 
-/// The nodes and their addresses.
-pub fn nodes(scenario: &Scenario) -> Result<(Vec<NodePlan>, AddressBook)> {
+/// Resolves the nodes and their addresses.
+pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
     let written = &scenario.nodes;
     let shared = config("config", &Config::default(), scenario.config.as_ref())?;
     let mut nodes = Vec::with_capacity(written.len());
@@ -23,20 +23,20 @@ pub fn nodes(scenario: &Scenario) -> Result<(Vec<NodePlan>, AddressBook)> {
             name: node.name.clone(),
             replica_of: primary_of(&path, node, written)?,
             behaviour: match &node.behaviour {
-                Some(name) => Some(of_a_node(format!("{path}.behaviour"), name)?),
+                Some(name) => Some(node_behaviour(format!("{path}.behaviour"), name)?),
                 None => None,
             },
             config: config(&format!("{path}.config"), &shared, node.config.as_ref())?,
         });
     }
-    no_cycles(&nodes)?;
+    check_no_cycles(&nodes)?;
     let mut primaries = (nodes.iter().enumerate()).filter(|(_, node)| node.replica_of.is_none());
     if let (Some((_, first)), Some((index, second)), false) = (
         primaries.next(),
         primaries.next(),
         scenario.allow_several_primaries || scenario.cluster.is_some(),
     ) {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             format!("nodes[{index}]"),
             format!(
                 "\"{}\" and \"{}\" are both primaries at the start: expected \"replica_of\", or \"allow_several_primaries\": true",
@@ -50,22 +50,23 @@ pub fn nodes(scenario: &Scenario) -> Result<(Vec<NodePlan>, AddressBook)> {
     Ok((nodes, addresses))
 }
 
-/// Where each name leads at the start. Their addresses follow the nodes'.
+/// Returns the initial targets of each DNS name, and adds its address after those of the nodes.
 pub fn named(
-    scenario: &Scenario,
-    names: &names::Names<'_>,
+    scenario: &ScenarioFile,
+    names: &names::NameTable<'_>,
     addresses: &mut AddressBook,
 ) -> Result<Vec<Vec<NodeId>>> {
     (scenario.names.iter().enumerate())
         .map(|(index, named)| {
             let path = format!("names[{index}]");
-            (addresses.intern(&named.name, NAMED_PORT)).map_err(|why| Problem::new(&path, why))?;
-            names.several(&format!("{path}.leads_to"), &named.leads_to)
+            (addresses.intern(&named.name, DNS_NAME_PORT))
+                .map_err(|why| FieldError::new(&path, why))?;
+            names.node_list(&format!("{path}.leads_to"), &named.leads_to)
         })
         .collect()
 }
 
-fn primary_of(path: &str, node: &Node, all: &[Node]) -> Result<Option<NodeId>> {
+fn primary_of(path: &str, node: &NodeSection, all: &[NodeSection]) -> Result<Option<NodeId>> {
     let Some(wanted) = &node.replica_of else {
         return Ok(None);
     };
@@ -75,13 +76,16 @@ fn primary_of(path: &str, node: &Node, all: &[Node]) -> Result<Option<NodeId>> {
         Some(index) => Ok(Some(NodeId(index))),
         None => {
             let names: Vec<&str> = all.iter().map(|node| node.name.as_str()).collect();
-            Err(Problem::new(path, no_such("node", "nodes", wanted, &names)))
+            Err(FieldError::new(
+                path,
+                no_such("node", "nodes", wanted, &names),
+            ))
         }
     }
 }
 
-/// Every replica has, by way of others perhaps, a primary.
-fn no_cycles(nodes: &[NodePlan]) -> Result<()> {
+/// Requires every replication chain to end at a primary.
+fn check_no_cycles(nodes: &[NodePlan]) -> Result<()> {
     for (index, node) in nodes.iter().enumerate() {
         let mut chain = vec![node.name.as_str()];
         let mut next = node.replica_of;
@@ -91,7 +95,7 @@ fn no_cycles(nodes: &[NodePlan]) -> Result<()> {
             };
             chain.push(&above.name);
             if chain.len() > nodes.len() + 1 || above.name == node.name {
-                return Err(Problem::new(
+                return Err(FieldError::new(
                     format!("nodes[{index}].replica_of"),
                     format!(
                         "replicas in a cycle: {} (expected a primary at the end)",
@@ -105,7 +109,7 @@ fn no_cycles(nodes: &[NodePlan]) -> Result<()> {
     Ok(())
 }
 
-/// A configuration, from what it departs from.
+/// Applies `changes` to `base` and validates the result.
 fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Result<Config> {
     let Some(ConfigOverrides(changes)) = changes else {
         return Ok(base.clone());
@@ -145,12 +149,12 @@ fn config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) -> Resul
     Ok(config)
 }
 
-/// What one node follows. A rule of clients cannot be bound to it.
-fn of_a_node(path: String, name: &BehaviourName) -> Result<&'static Behaviour> {
+/// Resolves one node's behaviour, which cannot include a client-side remedy.
+fn node_behaviour(path: String, name: &BehaviourName) -> Result<&'static Behaviour> {
     let behaviour = names::behaviour(&path, name)?;
     match behaviour.client_guard {
         ClientGuard::AsLibrary => Ok(behaviour),
-        ClientGuard::Everywhere => Err(Problem::new(
+        ClientGuard::Everywhere => Err(FieldError::new(
             path,
             "\"bounce-guard\" is a client rule: expected it in the scenario's behaviour, or in \
              a client's policy",

@@ -1,46 +1,46 @@
-//! Whose process, or machine, something happens to: a node's or a Sentinel's.
+//! The target of a process or machine fault: a node or a Sentinel.
 
 use super::Result;
-use super::names::Names;
-use crate::scenario::plan::{Action, SentinelAction, WhichSentinel};
+use super::names::NameTable;
+use crate::scenario::plan::{Action, SentinelAction, SentinelTarget};
 use rebound_engine::Duration;
 use rebound_server::valkey::NodeId;
 
-/// What the Sentinel is called that was elected last.
+/// The name of the most recently elected Sentinel.
 const LEADER: &str = "sentinel/leader";
 
-/// A process.
 #[derive(Copy, Clone)]
-pub(super) enum Process {
+pub(super) enum ProcessTarget {
     Node(NodeId),
-    Sentinel(WhichSentinel),
+    Sentinel(SentinelTarget),
 }
 
-impl Process {
-    /// That of this name.
-    pub(super) fn named(path: String, name: &str, names: &Names<'_>) -> Result<Process> {
+impl ProcessTarget {
+    pub(super) fn named(path: String, name: &str, names: &NameTable<'_>) -> Result<ProcessTarget> {
         let which = if names.has_sentinels() && name == LEADER {
-            Some(WhichSentinel::Leader)
+            Some(SentinelTarget::Leader)
         } else {
-            names.sentinel(name).map(WhichSentinel::This)
+            names.sentinel(name).map(SentinelTarget::This)
         };
         match which {
-            Some(sentinel) => Ok(Process::Sentinel(sentinel)),
-            None => names.node(path, name).map(Process::Node),
+            Some(sentinel) => Ok(ProcessTarget::Sentinel(sentinel)),
+            None => names.node(path, name).map(ProcessTarget::Node),
         }
     }
 
     pub(super) fn pause(self, lasts: Duration) -> Action {
         match self {
-            Process::Node(node) => Action::Pause(node, lasts),
-            Process::Sentinel(sentinel) => Action::Sentinel(sentinel, SentinelAction::Pause(lasts)),
+            ProcessTarget::Node(node) => Action::Pause(node, lasts),
+            ProcessTarget::Sentinel(sentinel) => {
+                Action::Sentinel(sentinel, SentinelAction::Pause(lasts))
+            }
         }
     }
 
     pub(super) fn crash(self, restart_after: Option<Duration>) -> Action {
         match self {
-            Process::Node(node) => Action::Crash(node, restart_after),
-            Process::Sentinel(sentinel) => {
+            ProcessTarget::Node(node) => Action::Crash(node, restart_after),
+            ProcessTarget::Sentinel(sentinel) => {
                 Action::Sentinel(sentinel, SentinelAction::Crash(restart_after))
             }
         }
@@ -48,8 +48,8 @@ impl Process {
 
     pub(super) fn host_down(self, lasts: Duration) -> Action {
         match self {
-            Process::Node(node) => Action::HostDown(node, lasts),
-            Process::Sentinel(sentinel) => {
+            ProcessTarget::Node(node) => Action::HostDown(node, lasts),
+            ProcessTarget::Sentinel(sentinel) => {
                 Action::Sentinel(sentinel, SentinelAction::HostDown(lasts))
             }
         }
@@ -57,8 +57,10 @@ impl Process {
 
     pub(super) fn restart(self) -> Action {
         match self {
-            Process::Node(node) => Action::Restart(node),
-            Process::Sentinel(sentinel) => Action::Sentinel(sentinel, SentinelAction::Restart),
+            ProcessTarget::Node(node) => Action::Restart(node),
+            ProcessTarget::Sentinel(sentinel) => {
+                Action::Sentinel(sentinel, SentinelAction::Restart)
+            }
         }
     }
 }

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::names::Names;
-use super::{Problem, Result, check};
-use crate::scenario::format::{Scenario, ServerConfig, When};
+use super::names::NameTable;
+use super::{FieldError, Result, check};
+use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
 use crate::scenario::plan::{Action, Trigger};
 use crate::scenario::real::{Condition, RealPlan, ServerSetting};
 use rebound_engine::Duration;
@@ -149,7 +149,7 @@ fn values(value: &Value) -> Option<Vec<String>> {
 fn settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
     let mut settings = Vec::new();
     for (key, value) in written {
-        let problem = |message: &str| Problem::new(format!("{path}.{key}"), message);
+        let problem = |message: &str| FieldError::new(format!("{path}.{key}"), message);
         let name = key.to_ascii_lowercase();
         // The server unquotes and splits a line, so only a plain name is sure to mean itself.
         let word = name.strip_prefix("sentinel ").unwrap_or(&name);
@@ -171,7 +171,7 @@ fn settings(path: &str, written: &ServerConfig) -> Result<Vec<ServerSetting>> {
 }
 
 /// Checks every `server_config` of a scenario.
-pub(super) fn plan(scenario: &Scenario) -> Result<RealPlan> {
+pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealPlan> {
     let shared = settings("server_config", &scenario.server_config)?;
     let mut plan = RealPlan::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
@@ -187,7 +187,7 @@ pub(super) fn plan(scenario: &Scenario) -> Result<RealPlan> {
     Ok(plan)
 }
 
-fn process(path: String, name: &str, names: &Names<'_>) -> Result<Party> {
+fn process(path: String, name: &str, names: &NameTable<'_>) -> Result<Party> {
     match names.sentinel(name) {
         Some(sentinel) => Ok(Party::Sentinel(sentinel)),
         None => names.node(path, name).map(Party::Node),
@@ -197,8 +197,8 @@ fn process(path: String, name: &str, names: &Names<'_>) -> Result<Party> {
 /// Resolves a trigger that only real servers fire. Returns `None` for any other trigger.
 pub(super) fn trigger(
     path: &str,
-    when: &When,
-    names: &Names<'_>,
+    when: &TriggerSpec,
+    names: &NameTable<'_>,
     plan: &mut RealPlan,
 ) -> Result<Option<Trigger>> {
     let kinds = [
@@ -223,13 +223,13 @@ pub(super) fn trigger(
         when.says.is_some(),
     ];
     if given.next().is_some() || others.contains(&true) {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             path,
             format!("expected \"node\" and \"{field}\" alone"),
         ));
     }
     if text.is_empty() {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             format!("{path}.{field}"),
             "expected some text to look for",
         ));
@@ -244,7 +244,7 @@ pub(super) fn clock_jump(
     path: &str,
     node: &str,
     [forward, back]: [Option<Duration>; 2],
-    names: &Names<'_>,
+    names: &NameTable<'_>,
 ) -> Result<Action> {
     const WEEK: Duration = Duration::secs(7 * 86_400);
     let (field, by, sign) = match (forward, back) {
@@ -252,12 +252,12 @@ pub(super) fn clock_jump(
         (None, Some(by)) => ("back", by, -1),
         (None, None) | (Some(_), Some(_)) => {
             let message = "expected exactly one of \"forward\" and \"back\", such as \"30s\"";
-            return Err(Problem::new(path, message));
+            return Err(FieldError::new(path, message));
         }
     };
     check::positive(format!("{path}.{field}"), by)?;
     if by > WEEK {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             format!("{path}.{field}"),
             "expected a week at most",
         ));

@@ -1,86 +1,91 @@
-//! The timeline and the faults: what happens, surely or perhaps, and when.
+//! Validation of timeline steps and random faults.
 
 use super::commands::{check_mode, open_transaction};
-use super::names::Names;
-use super::process::Process;
-use super::{Problem, Result, check, real, sentinel};
+use super::names::NameTable;
+use super::process::ProcessTarget;
+use super::{FieldError, Result, check, real, sentinel};
 use crate::scenario::RealPlan;
-use crate::scenario::either::Ends;
 use crate::scenario::format::{
-    Act, Between, FailoverPhase, HandoverMessage, Heading, Item, May, MayHappen, RoleName, When,
+    ActionSpec, FailoverPhase, HandoverMessage, PathDirection, PathOutage, RandomFault,
+    RandomFaults, RoleName, StepSpec, TriggerSpec,
 };
 use crate::scenario::plan::{
-    Action, FaultSpec, Faults, Occasion, PathFault, Paths, SentinelAction, SentinelPlan,
-    TimelineItem, Trigger, TriggerMessage, WhichSentinel,
+    Action, FaultSpec, Faults, PathFault, Paths, SentinelAction, SentinelPlan, SentinelTarget,
+    StepTiming, TimelineItem, Trigger, TriggerMessage,
 };
+use crate::scenario::string_or_object::Ends;
 use rebound_engine::{Duration, Limits, Odds, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{SentinelCommand, SentinelId, Way};
 use rebound_server::valkey::codec;
 use rebound_server::valkey::{AddressBook, Command, FailoverState};
 
-/// Items of the timeline, and faults, at most.
-const MOST_ITEMS: usize = 1_000;
-/// Commands of one item at most.
-const MOST_COMMANDS: usize = 100;
+/// The maximum number of steps, and of faults.
+const MAX_ITEMS: usize = 1_000;
+/// The maximum number of commands in one step.
+const MAX_COMMANDS: usize = 100;
 
-/// What actions can refer to.
-pub struct Known<'k> {
-    pub names: &'k Names<'k>,
+/// The parts of the plan that actions refer to.
+pub struct Context<'k> {
+    pub names: &'k NameTable<'k>,
     pub addresses: &'k mut AddressBook,
     pub sentinel: Option<&'k SentinelPlan>,
     pub limits: &'k Limits,
     pub real: &'k mut RealPlan,
 }
 
-/// What always happens.
-pub fn timeline(written: &[Item], known: &mut Known<'_>) -> Result<Vec<TimelineItem>> {
-    not_too_many("timeline", written.len())?;
+pub fn timeline(written: &[StepSpec], context: &mut Context<'_>) -> Result<Vec<TimelineItem>> {
+    check_count("timeline", written.len())?;
     (written.iter().enumerate())
-        .map(|(index, item)| timeline_item(&format!("timeline[{index}]"), item, known))
+        .map(|(index, item)| timeline_item(&format!("timeline[{index}]"), item, context))
         .collect()
 }
 
-fn timeline_item(path: &str, item: &Item, known: &mut Known<'_>) -> Result<TimelineItem> {
+fn timeline_item(path: &str, item: &StepSpec, context: &mut Context<'_>) -> Result<TimelineItem> {
     let after = item.after.unwrap_or(Duration::ZERO);
     check::not_longer_than_a_run(format!("{path}.after"), after)?;
-    let action = action(&format!("{path}.do"), &item.action, Length::Own, known)?;
-    let (occasion, field, earliest) = match (&item.at, &item.when) {
+    let action = action(
+        &format!("{path}.do"),
+        &item.action,
+        DurationSource::Own,
+        context,
+    )?;
+    let (timing, field, earliest) = match (&item.at, &item.when) {
         (Some(at), None) => {
             if item.not_before.is_some() {
                 let message = "\"not_before\" goes with \"when\", not with \"at\"";
-                return Err(Problem::new(format!("{path}.not_before"), message));
+                return Err(FieldError::new(format!("{path}.not_before"), message));
             }
             let at = Time::ZERO + *at;
-            (Occasion::At(at), "at", at)
+            (StepTiming::At(at), "at", at)
         }
         (None, Some(when)) => {
             let path = format!("{path}.when");
-            let trigger = real::trigger(&path, when, known.names, known.real)?
-                .map_or_else(|| trigger(&path, when, known.names), Ok)?;
+            let trigger = real::trigger(&path, when, context.names, context.real)?
+                .map_or_else(|| trigger(&path, when, context.names), Ok)?;
             let not_before = Time::ZERO + item.not_before.unwrap_or(Duration::ZERO);
-            let occasion = Occasion::When {
+            let timing = StepTiming::When {
                 trigger,
                 not_before,
             };
-            (occasion, "not_before", not_before)
+            (timing, "not_before", not_before)
         }
         (None, None) => {
             let message = "neither \"at\" nor \"when\": expected one of them";
-            return Err(Problem::new(path, message));
+            return Err(FieldError::new(path, message));
         }
         (Some(_), Some(_)) => {
             let message = "both \"at\" and \"when\": expected one of them";
-            return Err(Problem::new(path, message));
+            return Err(FieldError::new(path, message));
         }
     };
     let earliest = earliest + after;
-    let limits = known.limits;
-    in_time(&format!("{path}.{field}"), earliest, &item.action, limits)?;
-    if let (Occasion::At(_), Some(lasts)) = (occasion, length(&action)) {
+    let limits = context.limits;
+    check_start(&format!("{path}.{field}"), earliest, &item.action, limits)?;
+    if let (StepTiming::At(_), Some(lasts)) = (timing, length(&action)) {
         let end = earliest + lasts;
         if end > limits.heal_at {
-            return Err(Problem::new(
+            return Err(FieldError::new(
                 format!("{path}.do"),
                 format!(
                     "lasts until {end}, but everything heals at phases.faults_until ({})",
@@ -90,15 +95,15 @@ fn timeline_item(path: &str, item: &Item, known: &mut Known<'_>) -> Result<Timel
         }
     }
     Ok(TimelineItem {
-        occasion,
+        occasion: timing,
         after,
         action,
         may_fail: item.may_fail,
     })
 }
 
-/// What begins at `at` begins while such things may.
-fn in_time(path: &str, at: Time, act: &Act, limits: &Limits) -> Result<()> {
+/// Requires a fault to start before `faults_until`, and any other action before `load_until`.
+fn check_start(path: &str, at: Time, act: &ActionSpec, limits: &Limits) -> Result<()> {
     let (last, phase, reason) = if is_fault(act) {
         (limits.heal_at, "faults_until", "when everything heals")
     } else {
@@ -111,32 +116,33 @@ fn in_time(path: &str, at: Time, act: &Act, limits: &Limits) -> Result<()> {
     if at < last {
         return Ok(());
     }
-    Err(Problem::new(
+    Err(FieldError::new(
         path,
         format!("{at} is not before phases.{phase} ({last}), {reason}"),
     ))
 }
 
-fn is_fault(act: &Act) -> bool {
+fn is_fault(act: &ActionSpec) -> bool {
     match act {
-        Act::Command { .. } | Act::Point { .. } | Act::Sentinel { .. } | Act::Restart { .. } => {
-            false
-        }
-        Act::Cut(_)
-        | Act::Clog(_)
-        | Act::Spike { .. }
-        | Act::Loss { .. }
-        | Act::Reset { .. }
-        | Act::Pause { .. }
-        | Act::Refuse { .. }
-        | Act::Slow { .. }
-        | Act::Crash { .. }
-        | Act::JumpClock { .. }
-        | Act::HostDown { .. } => true,
+        ActionSpec::Command { .. }
+        | ActionSpec::Point { .. }
+        | ActionSpec::Sentinel { .. }
+        | ActionSpec::Restart { .. } => false,
+        ActionSpec::Cut(_)
+        | ActionSpec::Clog(_)
+        | ActionSpec::Spike { .. }
+        | ActionSpec::Loss { .. }
+        | ActionSpec::Reset { .. }
+        | ActionSpec::Pause { .. }
+        | ActionSpec::Refuse { .. }
+        | ActionSpec::Slow { .. }
+        | ActionSpec::Crash { .. }
+        | ActionSpec::JumpClock { .. }
+        | ActionSpec::HostDown { .. } => true,
     }
 }
 
-/// How long an action lasts.
+/// Returns an action's duration, if it has one.
 fn length(action: &Action) -> Option<Duration> {
     match action {
         Action::Paths(_, _, lasts)
@@ -145,7 +151,7 @@ fn length(action: &Action) -> Option<Duration> {
         | Action::Slow(_, _, lasts)
         | Action::HostDown(_, lasts) => Some(*lasts),
         Action::Crash(_, restart_after) => *restart_after,
-        Action::Sentinel(_, done) => match done {
+        Action::Sentinel(_, action) => match action {
             SentinelAction::Pause(lasts) | SentinelAction::HostDown(lasts) => Some(*lasts),
             SentinelAction::Crash(restart_after) => *restart_after,
             SentinelAction::Commands(_) | SentinelAction::Restart => None,
@@ -158,11 +164,10 @@ fn length(action: &Action) -> Option<Duration> {
     }
 }
 
-/// What may happen.
-pub fn faults(written: &MayHappen, known: &mut Known<'_>) -> Result<Faults> {
-    not_too_many("faults.may", written.may.len())?;
+pub fn faults(written: &RandomFaults, context: &mut Context<'_>) -> Result<Faults> {
+    check_count("faults.may", written.may.len())?;
     let specs = (written.may.iter().enumerate())
-        .map(|(index, may)| fault(&format!("faults.may[{index}]"), may, known))
+        .map(|(index, may)| fault(&format!("faults.may[{index}]"), may, context))
         .collect::<Result<Vec<_>>>()?;
     let all = u32::try_from(specs.len()).unwrap_or(u32::MAX);
     Ok(Faults {
@@ -171,16 +176,16 @@ pub fn faults(written: &MayHappen, known: &mut Known<'_>) -> Result<Faults> {
     })
 }
 
-fn fault(path: &str, may: &May, known: &mut Known<'_>) -> Result<FaultSpec> {
+fn fault(path: &str, may: &RandomFault, context: &mut Context<'_>) -> Result<FaultSpec> {
     let chance = may.chance_ppm.unwrap_or(1_000_000);
     check::between(format!("{path}.chance_ppm"), chance.into(), 0, 1_000_000)?;
     let (first, last) = may.between;
     check::ordered(format!("{path}.between"), first, last)?;
-    in_time(
+    check_start(
         &format!("{path}.between"),
         Time::ZERO + last,
         &may.action,
-        known.limits,
+        context.limits,
     )?;
     let at_lasts = format!("{path}.lasts");
     if let Some((low, high)) = may.lasts {
@@ -191,15 +196,15 @@ fn fault(path: &str, may: &May, known: &mut Known<'_>) -> Result<FaultSpec> {
         Some((low, high)) => ((low, high), true),
         None => ((Duration::ZERO, Duration::ZERO), false),
     };
-    let length_of = if given {
-        Length::Drawn(lasts.1)
+    let source = if given {
+        DurationSource::Drawn(lasts.1)
     } else {
-        Length::Missing
+        DurationSource::Missing
     };
-    let action = action(&format!("{path}.do"), &may.action, length_of, known)?;
+    let action = action(&format!("{path}.do"), &may.action, source, context)?;
     if given && length(&action).is_none() {
         let message = "this action has no duration: expected no \"lasts\"";
-        return Err(Problem::new(at_lasts, message));
+        return Err(FieldError::new(at_lasts, message));
     }
     Ok(FaultSpec {
         odds: Odds::per_million(chance),
@@ -209,27 +214,29 @@ fn fault(path: &str, may: &May, known: &mut Known<'_>) -> Result<FaultSpec> {
     })
 }
 
-/// Who says how long an action lasts.
+/// The source of an action's duration.
 #[derive(Copy, Clone)]
-enum Length {
-    /// The action itself.
+enum DurationSource {
+    /// The action's own field, in a timeline step.
     Own,
-    /// The fault that it belongs to; at most so long.
+    /// The enclosing fault's `lasts`, with this upper bound.
     Drawn(Duration),
-    /// The fault should say it and does not.
+    /// The enclosing fault, which lacks `lasts`.
     Missing,
 }
 
-impl Length {
-    /// The length of an action that must have one.
+impl DurationSource {
+    /// Returns the duration of an action that requires one.
     fn of(self, path: &str, own: Option<Duration>) -> Result<Duration> {
-        match self.perhaps(path, "lasts", own)? {
+        match self.optional(path, "lasts", own)? {
             Some(lasts) => Ok(lasts),
-            None => Err(Problem::new(
+            None => Err(FieldError::new(
                 path,
                 match self {
-                    Length::Own => "missing field \"lasts\": expected how long, such as \"2s\"",
-                    Length::Drawn(_) | Length::Missing => {
+                    DurationSource::Own => {
+                        "missing field \"lasts\": expected how long, such as \"2s\""
+                    }
+                    DurationSource::Drawn(_) | DurationSource::Missing => {
                         "missing field \"lasts\" next to \"do\": expected two durations, such as [\"10ms\", \"800ms\"]"
                     }
                 },
@@ -237,17 +244,17 @@ impl Length {
         }
     }
 
-    /// The length of an action that may be without.
-    fn perhaps(self, path: &str, field: &str, own: Option<Duration>) -> Result<Option<Duration>> {
+    /// Returns the duration of an action for which it is optional.
+    fn optional(self, path: &str, field: &str, own: Option<Duration>) -> Result<Option<Duration>> {
         let at = format!("{path}.{field}");
         match (self, own) {
-            (Length::Own, Some(lasts)) => {
+            (DurationSource::Own, Some(lasts)) => {
                 check::positive(at, lasts)?;
                 Ok(Some(lasts))
             }
-            (Length::Own | Length::Missing, None) => Ok(None),
-            (Length::Drawn(longest), None) => Ok(Some(longest)),
-            (Length::Drawn(_) | Length::Missing, Some(_)) => Err(Problem::new(
+            (DurationSource::Own | DurationSource::Missing, None) => Ok(None),
+            (DurationSource::Drawn(longest), None) => Ok(Some(longest)),
+            (DurationSource::Drawn(_) | DurationSource::Missing, Some(_)) => Err(FieldError::new(
                 at,
                 "a fault has its own duration: expected \"lasts\" next to \"do\"",
             )),
@@ -255,59 +262,66 @@ impl Length {
     }
 }
 
-fn action(path: &str, act: &Act, length: Length, known: &mut Known<'_>) -> Result<Action> {
-    let names = known.names;
+fn action(
+    path: &str,
+    act: &ActionSpec,
+    length: DurationSource,
+    context: &mut Context<'_>,
+) -> Result<Action> {
+    let names = context.names;
     let node = |kind: &str, name: &str| names.node(format!("{path}.{kind}.node"), name);
     let process =
-        |kind: &str, name: &str| Process::named(format!("{path}.{kind}.node"), name, names);
+        |kind: &str, name: &str| ProcessTarget::named(format!("{path}.{kind}.node"), name, names);
     let at = |kind: &str| format!("{path}.{kind}");
     Ok(match act {
-        Act::Command { node: name, run } => {
+        ActionSpec::Command { node: name, run } => {
             let path = at("command.run");
             let many = run.len();
-            if many == 0 || many > MOST_COMMANDS {
-                let message = format!("{many} commands: expected 1 to {MOST_COMMANDS}");
-                return Err(Problem::new(path, message));
+            if many == 0 || many > MAX_COMMANDS {
+                let message = format!("{many} commands: expected 1 to {MAX_COMMANDS}");
+                return Err(FieldError::new(path, message));
             }
-            match (process("command", name)?, known.sentinel) {
-                (Process::Sentinel(sentinel), Some(plan)) => {
-                    let said = (run.iter().enumerate())
+            match (process("command", name)?, context.sentinel) {
+                (ProcessTarget::Sentinel(sentinel), Some(plan)) => {
+                    let commands = (run.iter().enumerate())
                         .map(|(n, text)| sentinel::command(&format!("{path}[{n}]"), text, plan));
-                    let said = SentinelAction::Commands(said.collect::<Result<_>>()?);
-                    Action::Sentinel(sentinel, said)
+                    let commands = SentinelAction::Commands(commands.collect::<Result<_>>()?);
+                    Action::Sentinel(sentinel, commands)
                 }
-                (Process::Node(node), _) => Action::Operator(node, commands(&path, run, known)?),
-                (Process::Sentinel(_), None) => return Err(no_sentinel(path)),
+                (ProcessTarget::Node(node), _) => {
+                    Action::Operator(node, commands(&path, run, context)?)
+                }
+                (ProcessTarget::Sentinel(_), None) => return Err(no_sentinel(path)),
             }
         }
-        Act::Point { name, to } => Action::Point(
-            names.led(at("point.name"), name)?,
-            names.several(&at("point.to"), to)?,
+        ActionSpec::Point { name, to } => Action::Point(
+            names.dns_name(at("point.name"), name)?,
+            names.node_list(&at("point.to"), to)?,
         ),
-        Act::Sentinel { failover } => {
-            let Some(sentinel) = known.sentinel else {
+        ActionSpec::Sentinel { failover } => {
+            let Some(sentinel) = context.sentinel else {
                 return Err(no_sentinel(at("sentinel")));
             };
             if *failover == Way::Coordinated {
-                sentinel::coordinated(&at("sentinel.failover"), sentinel)?;
+                sentinel::check_coordinated(&at("sentinel.failover"), sentinel)?;
             }
-            let said = SentinelCommand::Failover(*failover);
+            let commands = SentinelCommand::Failover(*failover);
             Action::Sentinel(
-                WhichSentinel::This(SentinelId(0)),
-                SentinelAction::Commands(vec![said]),
+                SentinelTarget::This(SentinelId(0)),
+                SentinelAction::Commands(vec![commands]),
             )
         }
-        Act::Cut(between) => Action::Paths(
+        ActionSpec::Cut(between) => Action::Paths(
             between_paths(&at("cut"), between, names)?,
             PathFault::Cut(between.direction.map(direction)),
             length.of(&at("cut"), between.lasts)?,
         ),
-        Act::Clog(between) => Action::Paths(
+        ActionSpec::Clog(between) => Action::Paths(
             between_paths(&at("clog"), between, names)?,
             PathFault::Clog(between.direction.map(direction)),
             length.of(&at("clog"), between.lasts)?,
         ),
-        Act::Spike {
+        ActionSpec::Spike {
             from,
             to,
             both_ways,
@@ -322,7 +336,7 @@ fn action(path: &str, act: &Act, length: Length, known: &mut Known<'_>) -> Resul
                 length.of(&at("spike"), *lasts)?,
             )
         }
-        Act::Loss {
+        ActionSpec::Loss {
             from,
             to,
             both_ways,
@@ -338,18 +352,18 @@ fn action(path: &str, act: &Act, length: Length, known: &mut Known<'_>) -> Resul
                 length.of(&at("loss"), *lasts)?,
             )
         }
-        Act::Reset {
+        ActionSpec::Reset {
             from,
             to,
             both_ways,
         } => Action::Reset(paths(&at("reset"), from, to, *both_ways, names)?),
-        Act::Pause { node: name, lasts } => {
+        ActionSpec::Pause { node: name, lasts } => {
             process("pause", name)?.pause(length.of(&at("pause"), *lasts)?)
         }
-        Act::Refuse { node: name, lasts } => {
+        ActionSpec::Refuse { node: name, lasts } => {
             Action::Refuse(node("refuse", name)?, length.of(&at("refuse"), *lasts)?)
         }
-        Act::Slow {
+        ActionSpec::Slow {
             node: name,
             factor,
             lasts,
@@ -358,18 +372,18 @@ fn action(path: &str, act: &Act, length: Length, known: &mut Known<'_>) -> Resul
             let node = node("slow", name)?;
             Action::Slow(node, *factor, length.of(&at("slow"), *lasts)?)
         }
-        Act::Crash {
+        ActionSpec::Crash {
             node: name,
             restart_after,
         } => {
             let process = process("crash", name)?;
-            process.crash(length.perhaps(&at("crash"), "restart_after", *restart_after)?)
+            process.crash(length.optional(&at("crash"), "restart_after", *restart_after)?)
         }
-        Act::HostDown { node: name, lasts } => {
+        ActionSpec::HostDown { node: name, lasts } => {
             process("host_down", name)?.host_down(length.of(&at("host_down"), *lasts)?)
         }
-        Act::Restart { node: name } => process("restart", name)?.restart(),
-        Act::JumpClock {
+        ActionSpec::Restart { node: name } => process("restart", name)?.restart(),
+        ActionSpec::JumpClock {
             node,
             forward,
             back,
@@ -377,27 +391,27 @@ fn action(path: &str, act: &Act, length: Length, known: &mut Known<'_>) -> Resul
     })
 }
 
-fn no_sentinel(path: String) -> Problem {
-    Problem::new(
+fn no_sentinel(path: String) -> FieldError {
+    FieldError::new(
         path,
         "there is no Sentinel: expected a field \"sentinel\" of the scenario, such as {\"down_after\": \"30s\"}",
     )
 }
 
-/// What an operator types.
-fn commands(path: &str, run: &[String], known: &mut Known<'_>) -> Result<Vec<Command>> {
+/// Parses an operator's commands to a node.
+fn commands(path: &str, run: &[String], context: &mut Context<'_>) -> Result<Vec<Command>> {
     let commands = (run.iter().enumerate())
         .map(|(index, text)| {
-            codec::parse(text, known.addresses)
+            codec::parse(text, context.addresses)
                 .and_then(|command| {
-                    check_mode(command, known.names.has_bus())?;
+                    check_mode(command, context.names.is_cluster())?;
                     Ok(command)
                 })
-                .map_err(|message| Problem::new(format!("{path}[{index}]"), message))
+                .map_err(|message| FieldError::new(format!("{path}[{index}]"), message))
         })
         .collect::<Result<Vec<_>>>()?;
     if let Some(index) = open_transaction(&commands) {
-        return Err(Problem::new(
+        return Err(FieldError::new(
             format!("{path}[{index}]"),
             "MULTI without EXEC: expected \"EXEC\" or \"DISCARD\" after it in the same \"run\"",
         ));
@@ -405,23 +419,29 @@ fn commands(path: &str, run: &[String], known: &mut Known<'_>) -> Result<Vec<Com
     Ok(commands)
 }
 
-fn between_paths(path: &str, between: &Between, names: &Names<'_>) -> Result<Paths> {
+fn between_paths(path: &str, between: &PathOutage, names: &NameTable<'_>) -> Result<Paths> {
     paths(path, &between.from, &between.to, between.both_ways, names)
 }
 
-fn paths(path: &str, from: &Ends, to: &Ends, both_ways: bool, names: &Names<'_>) -> Result<Paths> {
+fn paths(
+    path: &str,
+    from: &Ends,
+    to: &Ends,
+    both_ways: bool,
+    names: &NameTable<'_>,
+) -> Result<Paths> {
     let ends = names.ends(path, from, to, both_ways)?;
     Ok(Paths { ends, both_ways })
 }
 
-fn direction(heading: Heading) -> Direction {
+fn direction(heading: PathDirection) -> Direction {
     match heading {
-        Heading::Forward => Direction::Forward,
-        Heading::Backward => Direction::Backward,
+        PathDirection::Forward => Direction::Forward,
+        PathDirection::Backward => Direction::Backward,
     }
 }
 
-fn trigger(path: &str, when: &When, names: &Names<'_>) -> Result<Trigger> {
+fn trigger(path: &str, when: &TriggerSpec, names: &NameTable<'_>) -> Result<Trigger> {
     if let Some(event) = &when.says {
         return sentinel::says(path, when, event, names);
     }
@@ -447,7 +467,7 @@ fn trigger(path: &str, when: &When, names: &Names<'_>) -> Result<Trigger> {
     .flatten();
     match (found.next(), found.next()) {
         (Some(trigger), None) => Ok(trigger),
-        (None, _) | (Some(_), Some(_)) => Err(Problem::new(
+        (None, _) | (Some(_), Some(_)) => Err(FieldError::new(
             path,
             "expected \"node\" and exactly one of \"failover_state\", \"becomes\", \"sends\", \"receives\", \"says\", \"logs\", \"writes\", \"wrote\"",
         )),
@@ -462,6 +482,6 @@ fn message(written: HandoverMessage) -> TriggerMessage {
     }
 }
 
-fn not_too_many(path: &str, count: usize) -> Result<()> {
-    check::between(path, count as u64, 0, MOST_ITEMS as u64)
+fn check_count(path: &str, count: usize) -> Result<()> {
+    check::between(path, count as u64, 0, MAX_ITEMS as u64)
 }

@@ -1,4 +1,4 @@
-//! Scenarios of clusters: slots, names of the bus, commands, and their mistakes.
+//! Tests of cluster scenarios: slots, the names of the bus, commands and errors.
 
 use serde_json::{Value, json};
 
@@ -35,7 +35,7 @@ fn slots(plan: &Plan) -> Vec<Vec<(u16, u16)>> {
 }
 
 #[test]
-fn slots_are_shared_out_as_valkey_cli_does() {
+fn slots_are_divided_as_by_valkey_cli() {
     let plan = parse_value(&base()).expect("right");
     assert_eq!(
         slots(&plan),
@@ -59,7 +59,7 @@ fn slots_are_shared_out_as_valkey_cli_does() {
 }
 
 #[test]
-fn slots_can_be_said() {
+fn slots_can_be_assigned_explicitly() {
     let nodes = json!([
         {"name": "a", "slots": ["7000", "0-99"]},
         {"name": "b", "slots": ["100-6999", "7001-16383"]},
@@ -75,7 +75,7 @@ fn slots_can_be_said() {
 }
 
 #[test]
-fn a_change_of_a_field_leaves_the_others_as_the_preset_has_them() {
+fn an_override_keeps_the_other_fields_of_the_preset() {
     let changes = json!({
         "preset": "go-redis-cluster",
         "command_timeout": null,
@@ -102,7 +102,7 @@ fn a_change_of_a_field_leaves_the_others_as_the_preset_has_them() {
 }
 
 #[test]
-fn a_mistake_in_a_change_of_the_cluster_is_named_with_its_place() {
+fn an_invalid_override_is_reported_with_its_path() {
     for (cluster, path, part) in [
         (
             json!({"on_movd": "never"}),
@@ -126,7 +126,7 @@ fn a_mistake_in_a_change_of_the_cluster_is_named_with_its_place() {
 }
 
 #[test]
-fn clients_of_a_cluster_know_one() {
+fn the_default_policy_in_a_cluster_is_cluster_aware() {
     let plan = parse_value(&base()).expect("right");
     assert!(plan.groups[0].policy.cluster.is_some());
     let plan = plan_with("/clients/0/policy", json!("jedis-cluster"));
@@ -169,7 +169,7 @@ fn hosts_of_the_bus_have_names() {
 }
 
 #[test]
-fn operators_of_clusters_have_commands() {
+fn cluster_commands_are_parsed() {
     let run = json!([
         "CLUSTER FAILOVER",
         "cluster failover force",
@@ -264,7 +264,7 @@ fn slots_that_contradict_each_other() {
 }
 
 #[test]
-fn what_a_cluster_does_not_have() {
+fn a_cluster_rejects_standalone_features() {
     let run =
         |command: &str| json!([{"at": "1s", "do": {"command": {"node": "a", "run": [command]}}}]);
     for (command, part) in [
@@ -378,7 +378,7 @@ fn clients_that_do_not_fit_a_cluster() {
 }
 
 #[test]
-fn what_standalone_servers_do_not_have() {
+fn standalone_servers_reject_cluster_features() {
     let standalone = |pointer: &str, value: Value, path: &str, part: &str| {
         let mut document = super::base();
         set(&mut document, pointer, value);
@@ -414,7 +414,7 @@ fn what_standalone_servers_do_not_have() {
     }
 }
 
-/// A contradiction inside a policy is the scenario's mistake, not the program's.
+/// A contradictory policy is a scenario error and must not panic.
 #[test]
 fn a_policy_that_contradicts_itself_is_a_mistake() {
     let mut document = super::base();

@@ -1,7 +1,7 @@
-//! Mistakes in a scenario: each gives one message, which says where, what, and what instead.
+//! Tests of scenario errors. Each gives one message with the path, the value and the alternative.
 //!
-//! A line of a table is `where | value | path in the message | parts of the message`, with
-//! parts set apart by ` & `. `/list/-` adds to a list.
+//! The columns of a table are the JSON pointer, the value, the path in the message, and the parts
+//! of the message separated by ` & `. The pointer `/list/-` appends to a list.
 
 use serde_json::{Value, json};
 
@@ -268,7 +268,7 @@ fn beside_sentinel(sentinel: Value, pointer: &str, value: Value) -> String {
 }
 
 #[test]
-fn what_contradicts_sentinel() {
+fn invalid_sentinel_settings_are_rejected() {
     let coordinated = json!({"at": "1s", "do": {"sentinel": {"failover": "coordinated"}}});
     let error = beside_sentinel(json!({"version": "8.0"}), "/timeline/-", coordinated);
     assert!(
@@ -311,7 +311,7 @@ fn what_contradicts_sentinel() {
 }
 
 #[test]
-fn what_is_said_to_sentinels() {
+fn sentinel_commands_are_validated() {
     let say = |node: &str, text: &str| {
         let item = json!({"at": "1s", "do": {"command": {"node": node, "run": [text]}}});
         beside_sentinel(json!({"version": "8.0"}), "/timeline/-", item)

@@ -1,4 +1,4 @@
-//! Whole scenarios: the shipped ones, the smallest one, and every kind of mistake.
+//! Tests of whole scenarios: the shipped ones, a minimal one, and invalid ones.
 
 mod cluster;
 mod mistakes;
@@ -31,7 +31,7 @@ fn shipped() -> Vec<PathBuf> {
     files
 }
 
-/// The smallest document in which everything that a mistake below refers to exists.
+/// Returns the smallest document that defines every name that the tests refer to.
 fn base() -> Value {
     json!({
         "name": "test",
@@ -62,7 +62,7 @@ fn parse_value(document: &Value) -> Result<Plan, ScenarioError> {
 }
 
 #[test]
-fn every_shipped_scenario_is_right() {
+fn every_shipped_scenario_loads() {
     let files = shipped();
     assert!(!files.is_empty());
     for file in files {

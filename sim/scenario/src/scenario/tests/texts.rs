@@ -1,4 +1,4 @@
-//! Texts and files that are no scenario. `fuzz/` gives the reader many more.
+//! Tests of texts and files that are not scenarios. `fuzz/` covers many more.
 
 use serde_json::json;
 
@@ -6,7 +6,7 @@ use super::{base, parse_value, set};
 use crate::scenario::{load, parse, schema};
 
 #[test]
-fn texts_that_are_no_scenario() {
+fn invalid_texts_are_rejected() {
     for (text, parts) in [
         ("", &["test.json: is empty"][..]),
         ("  \n", &["is empty"]),

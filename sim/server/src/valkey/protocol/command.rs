@@ -10,8 +10,8 @@ use crate::valkey::{Addr, Epoch, HashSlot, NodeId, Offset, ReplId, Script, SlotR
 
 /// A command with its arguments.
 ///
-/// Keys and channels are numbers; a key's kind (string, counter, list,
-/// stream) is what was last written.
+/// Keys and channels are numbers. A key's type (string, counter, list or stream) is that of its
+/// last write.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Command {
     /// `GET key`
@@ -30,9 +30,9 @@ pub enum Command {
     BlPop {
         /// The list.
         key: u32,
-        /// How long to wait.
+        /// The timeout in milliseconds.
         timeout_ms: u32,
-        /// Marks the element's removal.
+        /// The ID of the element's removal.
         write: WriteId,
     },
     /// `MULTI`
@@ -53,9 +53,9 @@ pub enum Command {
     Role,
     /// `WAIT replicas timeout`; zero milliseconds means no limit.
     Wait {
-        /// Acknowledgements wanted.
+        /// The number of acknowledgements to wait for.
         replicas: u8,
-        /// How long to wait.
+        /// The timeout in milliseconds.
         timeout_ms: u32,
     },
     /// `CLIENT CAPA redirect`
@@ -64,7 +64,7 @@ pub enum Command {
     ClientPause(PauseKind, u32),
     /// `CLIENT UNPAUSE`
     ClientUnpause,
-    /// `CLIENT KILL TYPE type`, which spares the connection that says it (`SKIPME yes`).
+    /// `CLIENT KILL TYPE type`, which spares the sender's connection (`SKIPME yes`).
     ClientKill(ClientType),
     /// `CONFIG REWRITE`
     ConfigRewrite,
@@ -83,7 +83,7 @@ pub enum Command {
     },
     /// `FAILOVER ABORT`
     FailoverAbort,
-    /// A `FAILOVER` whose arguments cannot be parsed, with the error it is answered by.
+    /// A `FAILOVER` whose arguments cannot be parsed, with the resulting error.
     FailoverMalformed(ErrorKind),
     /// `REPLICAOF host port`, or `REPLICAOF NO ONE`.
     ReplicaOf(Option<Addr>),
@@ -97,11 +97,11 @@ pub enum Command {
     ReplConfAck(Offset),
     /// `PSYNC replid offset [FAILOVER]`; without a replid it is `PSYNC ? -1`.
     Psync {
-        /// The history that the sender knows.
+        /// The sender's replication ID.
         replid: Option<ReplId>,
-        /// The first byte that it lacks.
+        /// The offset of the first byte that the sender lacks.
         offset: Offset,
-        /// Whether the receiver is to promote itself.
+        /// `FAILOVER`: the receiver must promote itself.
         failover: bool,
         /// The sender's epoch, with the remedy `epoch-redirect`.
         epoch: Option<Epoch>,
@@ -114,7 +114,7 @@ pub enum Command {
     ClusterFailover(ClusterFailover),
     /// `CLUSTER SETSLOT slot …`
     ClusterSetSlot(HashSlot, SetSlot),
-    /// `EVAL script 1 key` and its like, on one key.
+    /// `EVAL script 1 key`, `EVAL_RO`, `FCALL` or `FCALL_RO`, on one key.
     Script(Script, u32),
     /// `RPUSH key element`
     RPush(u32, WriteId),
@@ -127,10 +127,10 @@ pub enum Command {
     XReadBlock {
         /// The stream.
         key: u32,
-        /// How long to wait.
+        /// The timeout in milliseconds.
         timeout_ms: u32,
     },
-    /// `PFCOUNT key`; keys of its kind are never written.
+    /// `PFCOUNT key`. No command of the model writes a HyperLogLog.
     PfCount(u32),
     /// `OBJECT ENCODING key`
     ObjectEncoding(u32),
@@ -138,7 +138,7 @@ pub enum Command {
     PExpire(u32, u32),
     /// `DBSIZE`
     DbSize,
-    /// `SCAN 0`, in one step however many keys there are.
+    /// `SCAN 0`, which returns every key in one step.
     Scan,
     /// `KEYS *`
     Keys,
@@ -150,13 +150,13 @@ pub enum Command {
     Unwatch,
     /// `RESET`
     Reset,
-    /// `CLIENT UNBLOCK id reason`; a connection's id is its number with the server.
+    /// `CLIENT UNBLOCK id reason`. The ID is the server's number for the connection.
     ClientUnblock(u32, UnblockReason),
     /// `CLIENT CAPA` with names that no server knows.
     ClientCapaUnknown,
     /// `CLIENT CAPA` without a name.
     ClientCapaBare,
-    /// `AUTH password`, with the right one.
+    /// `AUTH password`, with the correct password.
     Auth,
     /// `REPLCONF capa eof capa psync2 capa dual-channel`
     ReplConfCapaDualChannel,
@@ -184,7 +184,8 @@ pub enum Command {
     Hello(HelloId),
     /// `SENTINEL …`, to a Sentinel.
     Sentinel(Query),
-    /// A real client's command. A [`Module`](crate::valkey::Module) has its words and carries it out.
+    /// An external client's command, whose arguments a [`Module`](crate::valkey::Module) stores and
+    /// executes.
     Module(CommandKind, CallId),
 }
 
@@ -260,36 +261,33 @@ hashed!(enum Command {
     Module(kind, call),
 });
 
-/// What a command is, whatever its arguments are called: its kind, its keys and its write.
+/// The kind, keys and write of a command, in a form common to all variants.
 #[derive(Copy, Clone, Debug)]
-struct Parts {
+struct CommandParts {
     kind: CommandKind,
-    /// Its first key, and how many more follow it.
+    /// The first key, and the number of consecutive keys after it.
     keys: Option<(u32, u8)>,
     write: Option<WriteId>,
 }
 
-impl Parts {
-    /// Of a command without a key.
-    const fn of(kind: CommandKind) -> Parts {
-        Parts {
+impl CommandParts {
+    const fn of(kind: CommandKind) -> CommandParts {
+        CommandParts {
             kind,
             keys: None,
             write: None,
         }
     }
 
-    /// Of a command on one key.
-    const fn on(kind: CommandKind, key: u32) -> Parts {
-        Parts {
+    const fn on(kind: CommandKind, key: u32) -> CommandParts {
+        CommandParts {
             keys: Some((key, 0)),
-            ..Parts::of(kind)
+            ..CommandParts::of(kind)
         }
     }
 
-    /// The command carries this write.
-    const fn writing(self, write: WriteId) -> Parts {
-        Parts {
+    const fn writing(self, write: WriteId) -> CommandParts {
+        CommandParts {
             write: Some(write),
             ..self
         }
@@ -297,104 +295,109 @@ impl Parts {
 }
 
 impl Command {
-    /// The one place that says which kind, keys and write a command has.
     #[inline(always)]
-    const fn parts(self) -> Parts {
+    const fn parts(self) -> CommandParts {
         use CommandKind as Kind;
         match self {
-            Command::Get(key) => Parts::on(Kind::Get, key),
-            Command::MGet(key, more) => Parts {
+            Command::Get(key) => CommandParts::on(Kind::Get, key),
+            Command::MGet(key, more) => CommandParts {
                 keys: Some((key, more)),
-                ..Parts::of(Kind::MGet)
+                ..CommandParts::of(Kind::MGet)
             },
-            Command::Set(key, write) => Parts::on(Kind::Set, key).writing(write),
-            Command::Incr(key, write) => Parts::on(Kind::Incr, key).writing(write),
-            Command::Del(key, write) => Parts::on(Kind::Del, key).writing(write),
-            Command::LPush(key, write) => Parts::on(Kind::LPush, key).writing(write),
-            Command::BlPop { key, write, .. } => Parts::on(Kind::BlPop, key).writing(write),
-            Command::Multi => Parts::of(Kind::Multi),
-            Command::Exec => Parts::of(Kind::Exec),
-            Command::Discard => Parts::of(Kind::Discard),
-            Command::Subscribe(_) => Parts::of(Kind::Subscribe),
-            Command::Publish(_) | Command::Hello(_) => Parts::of(Kind::Publish),
-            Command::Sentinel(_) => Parts::of(Kind::Sentinel),
-            Command::Ping => Parts::of(Kind::Ping),
-            Command::Info => Parts::of(Kind::Info),
-            Command::Role => Parts::of(Kind::Role),
-            Command::Wait { .. } => Parts::of(Kind::Wait),
+            Command::Set(key, write) => CommandParts::on(Kind::Set, key).writing(write),
+            Command::Incr(key, write) => CommandParts::on(Kind::Incr, key).writing(write),
+            Command::Del(key, write) => CommandParts::on(Kind::Del, key).writing(write),
+            Command::LPush(key, write) => CommandParts::on(Kind::LPush, key).writing(write),
+            Command::BlPop { key, write, .. } => CommandParts::on(Kind::BlPop, key).writing(write),
+            Command::Multi => CommandParts::of(Kind::Multi),
+            Command::Exec => CommandParts::of(Kind::Exec),
+            Command::Discard => CommandParts::of(Kind::Discard),
+            Command::Subscribe(_) => CommandParts::of(Kind::Subscribe),
+            Command::Publish(_) | Command::Hello(_) => CommandParts::of(Kind::Publish),
+            Command::Sentinel(_) => CommandParts::of(Kind::Sentinel),
+            Command::Ping => CommandParts::of(Kind::Ping),
+            Command::Info => CommandParts::of(Kind::Info),
+            Command::Role => CommandParts::of(Kind::Role),
+            Command::Wait { .. } => CommandParts::of(Kind::Wait),
             Command::ClientCapa | Command::ClientCapaUnknown | Command::ClientCapaBare => {
-                Parts::of(Kind::ClientCapa)
+                CommandParts::of(Kind::ClientCapa)
             }
-            Command::ClientPause(..) => Parts::of(Kind::ClientPause),
-            Command::ClientUnpause => Parts::of(Kind::ClientUnpause),
-            Command::ClientKill(_) => Parts::of(Kind::ClientKill),
-            Command::ConfigRewrite => Parts::of(Kind::ConfigRewrite),
-            Command::ConfigSet(_) => Parts::of(Kind::ConfigSet),
-            Command::ReadOnly => Parts::of(Kind::ReadOnly),
-            Command::ReadWrite => Parts::of(Kind::ReadWrite),
+            Command::ClientPause(..) => CommandParts::of(Kind::ClientPause),
+            Command::ClientUnpause => CommandParts::of(Kind::ClientUnpause),
+            Command::ClientKill(_) => CommandParts::of(Kind::ClientKill),
+            Command::ConfigRewrite => CommandParts::of(Kind::ConfigRewrite),
+            Command::ConfigSet(_) => CommandParts::of(Kind::ConfigSet),
+            Command::ReadOnly => CommandParts::of(Kind::ReadOnly),
+            Command::ReadWrite => CommandParts::of(Kind::ReadWrite),
             Command::Failover { .. } | Command::FailoverAbort | Command::FailoverMalformed(_) => {
-                Parts::of(Kind::Failover)
+                CommandParts::of(Kind::Failover)
             }
-            Command::ReplicaOf(_) => Parts::of(Kind::ReplicaOf),
+            Command::ReplicaOf(_) => CommandParts::of(Kind::ReplicaOf),
             Command::ReplConfAddress(_)
             | Command::ReplConfCapa
             | Command::ReplConfCapaDualChannel
             | Command::ReplConfVersion
-            | Command::ReplConfAck(_) => Parts::of(Kind::ReplConf),
-            Command::Psync { .. } => Parts::of(Kind::Psync),
-            Command::Asking => Parts::of(Kind::Asking),
-            Command::ClusterSlots => Parts::of(Kind::ClusterSlots),
-            Command::Shutdown(_) | Command::ShutdownAbort => Parts::of(Kind::Shutdown),
-            Command::ClusterNodes => Parts::of(Kind::ClusterNodes),
-            Command::ClusterShards => Parts::of(Kind::ClusterShards),
-            Command::ClusterFailover(_) => Parts::of(Kind::ClusterFailover),
-            Command::ClusterSetSlot(..) => Parts::of(Kind::ClusterSetSlot),
-            Command::ClusterMigrateSlots(..) => Parts::of(Kind::ClusterMigrateSlots),
-            Command::ClusterCancelSlotMigrations => Parts::of(Kind::ClusterCancelSlotMigrations),
-            Command::ClusterBumpEpoch => Parts::of(Kind::ClusterBumpEpoch),
-            Command::ClusterPeer(Relation::Meet, _) => Parts::of(Kind::ClusterMeet),
-            Command::ClusterPeer(Relation::Forget, _) => Parts::of(Kind::ClusterForget),
-            Command::ClusterPeer(Relation::Replicate, _) => Parts::of(Kind::ClusterReplicate),
-            Command::ClusterSyncSlots(_) => Parts::of(Kind::ClusterSyncSlots),
-            Command::Script(script, key) => Parts {
+            | Command::ReplConfAck(_) => CommandParts::of(Kind::ReplConf),
+            Command::Psync { .. } => CommandParts::of(Kind::Psync),
+            Command::Asking => CommandParts::of(Kind::Asking),
+            Command::ClusterSlots => CommandParts::of(Kind::ClusterSlots),
+            Command::Shutdown(_) | Command::ShutdownAbort => CommandParts::of(Kind::Shutdown),
+            Command::ClusterNodes => CommandParts::of(Kind::ClusterNodes),
+            Command::ClusterShards => CommandParts::of(Kind::ClusterShards),
+            Command::ClusterFailover(_) => CommandParts::of(Kind::ClusterFailover),
+            Command::ClusterSetSlot(..) => CommandParts::of(Kind::ClusterSetSlot),
+            Command::ClusterMigrateSlots(..) => CommandParts::of(Kind::ClusterMigrateSlots),
+            Command::ClusterCancelSlotMigrations => {
+                CommandParts::of(Kind::ClusterCancelSlotMigrations)
+            }
+            Command::ClusterBumpEpoch => CommandParts::of(Kind::ClusterBumpEpoch),
+            Command::ClusterPeer(Relation::Meet, _) => CommandParts::of(Kind::ClusterMeet),
+            Command::ClusterPeer(Relation::Forget, _) => CommandParts::of(Kind::ClusterForget),
+            Command::ClusterPeer(Relation::Replicate, _) => {
+                CommandParts::of(Kind::ClusterReplicate)
+            }
+            Command::ClusterSyncSlots(_) => CommandParts::of(Kind::ClusterSyncSlots),
+            Command::Script(script, key) => CommandParts {
                 write: script.write(),
-                ..Parts::on(script.command(), key)
+                ..CommandParts::on(script.command(), key)
             },
-            Command::RPush(key, write) => Parts::on(Kind::RPush, key).writing(write),
-            Command::XAdd(key, write) => Parts::on(Kind::XAdd, key).writing(write),
-            Command::XRead(key) | Command::XReadBlock { key, .. } => Parts::on(Kind::XRead, key),
-            Command::PfCount(key) => Parts::on(Kind::PfCount, key),
-            Command::ObjectEncoding(key) => Parts::on(Kind::ObjectEncoding, key),
-            // Nobody asks later what became of it.
-            Command::PExpire(key, _) => Parts::on(Kind::PExpire, key),
-            Command::DbSize => Parts::of(Kind::DbSize),
-            Command::Scan => Parts::of(Kind::Scan),
-            Command::Keys => Parts::of(Kind::Keys),
-            Command::FlushAll(write) => Parts::of(Kind::FlushAll).writing(write),
-            Command::Watch(key) => Parts::on(Kind::Watch, key),
-            Command::Unwatch => Parts::of(Kind::Unwatch),
-            Command::Reset => Parts::of(Kind::Reset),
-            Command::ClientUnblock(..) => Parts::of(Kind::ClientUnblock),
-            Command::Auth => Parts::of(Kind::Auth),
+            Command::RPush(key, write) => CommandParts::on(Kind::RPush, key).writing(write),
+            Command::XAdd(key, write) => CommandParts::on(Kind::XAdd, key).writing(write),
+            Command::XRead(key) | Command::XReadBlock { key, .. } => {
+                CommandParts::on(Kind::XRead, key)
+            }
+            Command::PfCount(key) => CommandParts::on(Kind::PfCount, key),
+            Command::ObjectEncoding(key) => CommandParts::on(Kind::ObjectEncoding, key),
+            // No check tracks an expiry, so it has no write ID.
+            Command::PExpire(key, _) => CommandParts::on(Kind::PExpire, key),
+            Command::DbSize => CommandParts::of(Kind::DbSize),
+            Command::Scan => CommandParts::of(Kind::Scan),
+            Command::Keys => CommandParts::of(Kind::Keys),
+            Command::FlushAll(write) => CommandParts::of(Kind::FlushAll).writing(write),
+            Command::Watch(key) => CommandParts::on(Kind::Watch, key),
+            Command::Unwatch => CommandParts::of(Kind::Unwatch),
+            Command::Reset => CommandParts::of(Kind::Reset),
+            Command::ClientUnblock(..) => CommandParts::of(Kind::ClientUnblock),
+            Command::Auth => CommandParts::of(Kind::Auth),
             // The module knows its keys.
-            Command::Module(kind, _) => Parts::of(kind),
+            Command::Module(kind, _) => CommandParts::of(kind),
         }
     }
 
-    /// The command without its arguments.
+    /// Returns the command's row in the command table.
     #[inline(always)]
     pub const fn kind(self) -> CommandKind {
         self.parts().kind
     }
 
-    /// The keys that the command is about, if it is about any.
+    /// Returns the keys that the command accesses, if there are any.
     #[inline]
     pub fn keys(self) -> Option<std::ops::RangeInclusive<u32>> {
         let (first, more) = self.parts().keys?;
         Some(first..=first.saturating_add(u32::from(more)))
     }
 
-    /// The key that the command reads or writes; the first of an `MGET`.
+    /// Returns the first key that the command accesses.
     #[inline]
     pub const fn key(self) -> Option<u32> {
         match self.parts().keys {
@@ -403,7 +406,7 @@ impl Command {
         }
     }
 
-    /// Which request of a real client it is, if it is one.
+    /// Returns the request's ID, if the command comes from an external client.
     pub const fn call(self) -> Option<CallId> {
         if let Command::Module(_, call) = self {
             Some(call)
@@ -412,13 +415,13 @@ impl Command {
         }
     }
 
-    /// The write that the command carries.
+    /// Returns the ID of the command's write, if it has one.
     pub const fn write(self) -> Option<WriteId> {
         self.parts().write
     }
 }
 
-/// What a command is, as in the servers' command table (8.0.1, src/commands/*.json).
+/// The flags of a command in Valkey's command table (8.0.1, src/commands/*.json).
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Flags(u8);
 
@@ -439,32 +442,32 @@ impl Flags {
     pub const NO_MULTI: Flags = Flags(64);
     /// Allowed to a RESP2 subscriber.
     pub(crate) const PUBSUB: Flags = Flags(128);
-    /// None.
+    /// No flags.
     pub const NONE: Flags = Flags(0);
 
-    /// Both's flags.
+    /// Returns the union.
     pub const fn with(self, other: Flags) -> Flags {
         Flags(self.0 | other.0)
     }
 
-    /// The flags that both have.
+    /// Returns the intersection.
     pub const fn and(self, other: Flags) -> Flags {
         Flags(self.0 & other.0)
     }
 
-    /// These flags less `other`'s.
+    /// Returns the difference.
     pub const fn without(self, other: Flags) -> Flags {
         Flags(self.0 & !other.0)
     }
 
-    /// Whether one of `other`'s flags is set.
+    /// Returns `true` if any flag of `other` is set.
     #[inline]
     pub const fn any(self, other: Flags) -> bool {
         self.0 & other.0 != 0
     }
 }
 
-/// What a command does to its key when it is carried out.
+/// The effect of a command on its key.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Writes {
     /// It writes no value.
@@ -487,12 +490,12 @@ struct CommandSpec {
     writes: Writes,
 }
 
-/// Makes [`CommandKind`] and the rows of its table, so that no command is without a row.
+/// Defines [`CommandKind`] together with its table, so that every command has a row.
 macro_rules! command_table {
     ($($(#[$doc:meta])* $kind:ident $name:literal [$($flag:ident)*] $writes:ident;)*) => {
         /// A command without its arguments.
         ///
-        /// A trace's hash holds its number: a new command belongs at the end.
+        /// The trace hash contains the discriminant, so append new commands.
         #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(u8)]
         #[allow(missing_docs)] // the commands' own names
@@ -501,11 +504,11 @@ macro_rules! command_table {
         }
 
         impl CommandKind {
-            /// Every command, in the order of their numbers.
+            /// Every command, in the order of the discriminants.
             pub const ALL: &[CommandKind] = &[$(CommandKind::$kind,)*];
         }
 
-        /// A row for each command, by its number.
+        /// Indexed by discriminant.
         const TABLE: [CommandSpec; CommandKind::ALL.len()] = [
             $(CommandSpec {
                 name: $name,
@@ -517,7 +520,7 @@ macro_rules! command_table {
 }
 
 command_table! {
-    // Command      Name as an operator types it       Flags                        What it writes
+    // Command      Name as an operator types it       Flags                        Effect on the key
     Get             "GET"                              [READ]                       Nothing;
     MGet            "MGET"                             [READ]                       Nothing;
     Set             "SET"                              [WRITE]                      Sets;
@@ -526,8 +529,8 @@ command_table! {
     LPush           "LPUSH"                            [WRITE]                      Otherwise;
     BlPop           "BLPOP"                            [WRITE BLOCKING]             Otherwise;
     Multi           "MULTI"                            [STALE LOADING NO_MULTI]     Nothing;
-    /// It has the flags of what is queued beside its own. What a client's transaction writes, it
-    /// sets.
+    /// It also takes on the flags of the queued commands. A workload's transactions write only with
+    /// `SET`.
     Exec            "EXEC"                             [STALE LOADING]              Sets;
     Discard         "DISCARD"                          [STALE LOADING]              Nothing;
     Subscribe       "SUBSCRIBE"                        [STALE LOADING PUBSUB]       Nothing;
@@ -594,7 +597,7 @@ command_table! {
     ClusterReplicate "CLUSTER REPLICATE"               [STALE]                      Nothing;
     /// Only Sentinels know it.
     Sentinel        "SENTINEL"                         []                           Nothing;
-    // Only real clients say the following.
+    // Only external clients send the following.
     Unknown         "an unknown command"               []                           Nothing;
     Hello           "HELLO"                            [STALE LOADING]              Nothing;
     Client          "CLIENT"                           [STALE LOADING]              Nothing;
@@ -635,41 +638,41 @@ impl CommandKind {
         &TABLE[self as usize]
     }
 
-    /// The command's name as an operator types it.
+    /// Returns the name as an operator types it.
     pub const fn name(self) -> &'static str {
         self.spec().name
     }
 
-    /// The flags of the servers' command table.
+    /// Returns the flags in Valkey's command table.
     #[inline]
     pub const fn flags(self) -> Flags {
         self.spec().flags
     }
 
-    /// Whether it waits for an element of a list, for as long as that takes.
+    /// Returns `true` if the command blocks until a list has an element.
     #[inline]
     pub const fn is_blocking_pop(self) -> bool {
         self.flags().any(Flags::BLOCKING) && self.flags().any(Flags::WRITE)
     }
 
-    /// What it does to its key.
+    /// Returns the command's effect on its key.
     pub const fn writes(self) -> Writes {
         self.spec().writes
     }
 }
 
-/// A request of a real client, numbered over the whole run.
+/// The ID of an external client's request, unique within a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(pub u32);
 
 hashed!(struct CallId(number));
 
-/// How a server is to shut down.
+/// The options of `SHUTDOWN`.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Shutdown {
-    /// `NOSAVE`: the data are not saved.
+    /// `NOSAVE`: do not save the dataset.
     pub nosave: bool,
-    /// `NOW`: replicas are not waited for.
+    /// `NOW`: do not wait for replicas.
     pub now: bool,
     /// `FAILOVER`: a replica takes over, in a cluster (9.0).
     pub failover: bool,
@@ -677,10 +680,10 @@ pub struct Shutdown {
 
 hashed!(struct Shutdown { nosave, now, failover });
 
-/// How `CLIENT UNBLOCK` ends a blocking command.
+/// The mode of `CLIENT UNBLOCK`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum UnblockReason {
-    /// `TIMEOUT`, or nothing: as if its time were up.
+    /// `TIMEOUT`, the default: the blocked command replies as if it had timed out.
     Timeout,
     /// `ERROR`
     Error,
@@ -693,14 +696,14 @@ hashed!(
     }
 );
 
-/// How a replica of a cluster takes over.
+/// The mode of `CLUSTER FAILOVER`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ClusterFailover {
-    /// Together with its primary, by a vote.
+    /// The default: a hand-over with the primary, and an election.
     Agreed,
-    /// `FORCE`: without its primary, by a vote.
+    /// `FORCE`: an election without the primary's cooperation.
     Force,
-    /// `TAKEOVER`: without its primary and without a vote.
+    /// `TAKEOVER`: neither the primary's cooperation nor an election.
     Takeover,
 }
 
@@ -712,16 +715,16 @@ hashed!(
     }
 );
 
-/// What `CLUSTER SETSLOT` says of a slot.
+/// The subcommand of `CLUSTER SETSLOT`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum SetSlot {
-    /// `MIGRATING node`: on its owner.
+    /// `MIGRATING node`, sent to the slot's owner.
     Migrating(NodeId),
-    /// `IMPORTING node`: on the node that it goes to.
+    /// `IMPORTING node`, sent to the target of a migration.
     Importing(NodeId),
-    /// `NODE node`: whose it is from now on.
+    /// `NODE node`: assigns the slot.
     Node(NodeId),
-    /// `STABLE`: neither.
+    /// `STABLE`: clears the migrating and importing states.
     Stable,
 }
 
@@ -734,14 +737,14 @@ hashed!(
     }
 );
 
-/// What another node is to be to one of a cluster.
+/// A `CLUSTER` subcommand whose argument is another node.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Relation {
-    /// One of the cluster: `MEET`, with its address.
+    /// `MEET`: adds the node to the cluster.
     Meet,
-    /// None any more: `FORGET`.
+    /// `FORGET`: removes the node from the node table.
     Forget,
-    /// Its primary: `REPLICATE`.
+    /// `REPLICATE`: makes the node the receiver's primary.
     Replicate,
 }
 
@@ -753,7 +756,7 @@ hashed!(
     }
 );
 
-/// `CLIENT PAUSE`'s two kinds.
+/// The mode of `CLIENT PAUSE`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum PauseKind {
     /// Commands that write or may replicate.
@@ -763,7 +766,7 @@ pub enum PauseKind {
 }
 
 impl PauseKind {
-    /// What `CLIENT PAUSE` calls it.
+    /// Returns the keyword in `CLIENT PAUSE`.
     pub const fn name(self) -> &'static str {
         match self {
             PauseKind::Write => "WRITE",
@@ -779,20 +782,20 @@ hashed!(
     }
 );
 
-/// What an accepted connection is to `CLIENT KILL` (8.0.1, networking.c `getClientType`). The
-/// connection that a node has opened to its primary is none of these.
+/// The type of an accepted connection, for `CLIENT KILL` (8.0.1, networking.c `getClientType`). A
+/// node's connection to its primary is none of these.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ClientType {
-    /// None of the others.
+    /// An ordinary client.
     Normal,
-    /// A subscriber's.
+    /// A subscriber.
     PubSub,
-    /// A replica's.
+    /// A replica.
     Replica,
 }
 
 impl ClientType {
-    /// What `CLIENT KILL TYPE` calls it.
+    /// Returns the keyword in `CLIENT KILL TYPE`.
     pub const fn name(self) -> &'static str {
         match self {
             ClientType::Normal => "normal",
@@ -825,7 +828,7 @@ mod tests {
     }
 
     #[test]
-    fn what_carries_a_write_is_said_to_write() {
+    fn commands_with_a_write_id_are_writes_in_the_table() {
         let write = WriteId(7);
         let pop = Command::BlPop {
             key: 1,
@@ -859,9 +862,9 @@ mod tests {
         assert_eq!(names.len(), CommandKind::ALL.len());
     }
 
-    /// What writes is held back by a pause of writes; `EXEC` by what is queued.
+    /// A write pause must hold back every write. `EXEC` is held by the flags of its queue.
     #[test]
-    fn what_writes_has_a_flag_that_says_so() {
+    fn every_write_has_a_write_flag() {
         let held = Flags::WRITE.with(Flags::MAY_REPLICATE);
         for kind in CommandKind::ALL
             .iter()

@@ -1,4 +1,4 @@
-//! A server's configuration, with the names and defaults of `valkey.conf`.
+//! A server's configuration, and the table of the `valkey.conf` keys that `CONFIG SET` accepts.
 
 use rebound_engine::{Duration, hashed};
 use schemars::JsonSchema;
@@ -6,18 +6,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::valkey::load_time::{self, LoadTime};
 
-/// A server's configuration. Names and defaults are Valkey's (8.0.1, config.c), as far as the
-/// model knows them; the last group is what a real machine decides.
+/// A server's configuration. Names and defaults are Valkey's (8.0.1, config.c), except for the last
+/// group, which describes the machine.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
 pub struct Config {
-    /// `hz`: ticks of `serverCron` a second.
+    /// `hz`: ticks of `serverCron` per second.
     pub hz: u32,
     /// `repl-ping-replica-period`, in runs of `replicationCron`.
     pub repl_ping_replica_period: u32,
     /// `repl-timeout`.
     pub repl_timeout: Duration,
-    /// `repl-diskless-sync-delay`: how long a full resynchronization waits for more replicas.
+    /// `repl-diskless-sync-delay`: the time for which a full resync waits for more replicas.
     pub repl_diskless_sync_delay: Duration,
     /// `repl-backlog-size`, in bytes.
     pub repl_backlog_size: u64,
@@ -25,8 +25,8 @@ pub struct Config {
     pub replica_serve_stale_data: bool,
     /// `replica-read-only`.
     pub replica_read_only: bool,
-    /// `replica-priority`: of replicas, Sentinel promotes the one with the lowest, and never one that
-    /// has zero.
+    /// `replica-priority`: Sentinel promotes the replica with the lowest value, and never one with
+    /// zero.
     pub replica_priority: u32,
     /// `min-replicas-to-write`.
     pub min_replicas_to_write: u32,
@@ -34,69 +34,69 @@ pub struct Config {
     pub min_replicas_max_lag: Duration,
     /// `cluster-node-timeout`.
     pub cluster_node_timeout: Duration,
-    /// `cluster-manual-failover-timeout`: when a manual failover is given up. Before 8.1, which
-    /// brought the option, it is always five seconds.
+    /// `cluster-manual-failover-timeout`: the time after which a manual failover is abandoned.
+    /// Before 8.1 it is fixed at five seconds.
     pub cluster_manual_failover_timeout: Duration,
-    /// `cluster-replica-validity-factor`: how many node time-outs a replica may have been without
-    /// its primary to stand for election; zero for any.
+    /// `cluster-replica-validity-factor`: the number of node timeouts for which a replica may have
+    /// been disconnected from its primary and still start an election. Zero means no limit.
     pub cluster_replica_validity_factor: u32,
-    /// `cluster-replica-no-failover`: whether the node never stands for election on its own.
+    /// `cluster-replica-no-failover`: the node never starts an election by itself.
     pub cluster_replica_no_failover: bool,
-    /// `cluster-allow-replica-migration`: whether a replica may move to a primary without any, and
-    /// a node without slots follow who has them.
+    /// `cluster-allow-replica-migration`: a replica may migrate to an orphaned primary, and a node
+    /// that loses its slots replicates their new owner.
     pub cluster_allow_replica_migration: bool,
-    /// `cluster-migration-barrier`: how many replicas a primary keeps when one moves to another.
+    /// `cluster-migration-barrier`: the number of replicas that a primary must keep when one
+    /// migrates away.
     pub cluster_migration_barrier: u32,
-    /// `cluster-require-full-coverage`: whether the cluster is down when a slot is not served.
+    /// `cluster-require-full-coverage`: the cluster is down while any slot is not served.
     pub cluster_require_full_coverage: bool,
     /// `cluster-allow-reads-when-down`.
     pub cluster_allow_reads_when_down: bool,
-    /// Whether `requirepass` is set. Clients and operators know the password; a node that
-    /// connects to another says it if its own `primaryauth` is set.
+    /// Sets `requirepass`. Clients and operators know the password. Another node sends it only if
+    /// it has `primaryauth`.
     pub requirepass: bool,
-    /// Whether `primaryauth` is set, to the password that every node asks for.
+    /// Sets `primaryauth` to the password that all nodes share.
     pub primaryauth: bool,
     /// `dual-channel-replication-enabled`.
     pub dual_channel_replication_enabled: bool,
-    /// `timeout`: how long a connection may be idle; zero means no limit.
+    /// `timeout`: the idle time after which a connection is closed. Zero means no limit.
     pub timeout: Duration,
     /// `maxclients`.
     pub maxclients: u32,
-    /// How long `SHUTDOWN` waits for replicas that lack something.
+    /// `shutdown-timeout`: the time for which `SHUTDOWN` waits for lagging replicas.
     pub shutdown_timeout: Duration,
-    /// How long a command occupies the server.
+    /// The time to execute one command.
     pub service_time: Duration,
-    /// How long a turn of the event loop takes in addition to its commands.
+    /// The time of one iteration of the event loop, excluding its commands.
     pub turn_time: Duration,
-    /// How long it takes to write and send a snapshot of the data.
+    /// The time to write and send a snapshot.
     #[serde(deserialize_with = "load_time::read")]
     #[schemars(with = "LoadTime")]
     pub snapshot_save: Duration,
-    /// How long it takes a replica to load one. From 50 ms on it answers `-LOADING` meanwhile.
+    /// The time that a replica takes to load a snapshot. If it is 50 ms or more, the replica
+    /// answers `-LOADING` meanwhile.
     #[serde(deserialize_with = "load_time::read")]
     #[schemars(with = "LoadTime")]
     pub snapshot_load: Duration,
-    /// How long a restarted server takes before it accepts connections.
+    /// The time from a restart until the server accepts connections.
     pub boot: Duration,
-    /// How long a restarted server then takes to load its data, if it still has any. From 50 ms on
-    /// it answers `-LOADING` meanwhile.
+    /// The time that a restarted server then takes to load its dataset, if it has one. If it is 50
+    /// ms or more, the server answers `-LOADING` meanwhile.
     #[serde(deserialize_with = "load_time::read")]
     #[schemars(with = "LoadTime")]
     pub dataset_load: Duration,
-    /// Whether a restarted server still has its data and replication id (an RDB file). Whatever
-    /// this says, it comes back as what its configuration file says: what it was at the run's
-    /// start, or at its last `CONFIG REWRITE`.
+    /// The dataset and replication ID that survive a restart, as in an RDB file. The role always
+    /// comes from the configuration file: that of the run's start or of the last `CONFIG REWRITE`.
     pub persistence: Persistence,
 }
 
-/// What a server finds when it starts again.
+/// The data that survive a restart.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Persistence {
     /// Nothing.
     None,
-    /// The data and replication id as of the last full resynchronization (or of the run's
-    /// start).
+    /// The dataset and replication ID as of the last full resync, or of the run's start.
     LastSync,
     /// Everything up to the crash.
     Everything,
@@ -318,19 +318,19 @@ impl Parameter {
 /// A parameter and its new value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Setting {
-    /// What is changed.
+    /// The parameter.
     pub parameter: Parameter,
-    /// To what, in the unit in which it is written; 1 for `yes`.
+    /// In the unit of `valkey.conf`; 1 for `yes`.
     value: u32,
 }
 
 hashed!(struct Setting { parameter, value });
 
 impl Setting {
-    /// Reads a value as `CONFIG SET` does.
+    /// Parses a value as `CONFIG SET` does.
     ///
     /// # Errors
-    /// What is expected instead.
+    /// A description of the valid values.
     pub fn read(parameter: Parameter, text: &str) -> Result<Setting, String> {
         let syntax = parameter.syntax();
         let number = |text: &str, unit: u32| {
@@ -422,7 +422,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_server_would_refuse_is_refused() {
+    fn invalid_values_are_rejected() {
         for (parameter, text, expected) in [
             (Parameter::Hz, "0", "a number from 1 to 500"),
             (Parameter::ReplicaReadOnly, "1", "yes or no"),

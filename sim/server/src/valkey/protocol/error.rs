@@ -2,7 +2,7 @@
 
 use rebound_engine::hashed;
 
-/// Makes [`ErrorKind`] from its variants and their texts.
+/// Defines [`ErrorKind`] from its variants and their texts.
 macro_rules! errors {
     ($($(#[$doc:meta])* $kind:ident = $text:literal,)*) => {
         /// An error reply. Its text is the real one, verbatim.
@@ -16,7 +16,7 @@ macro_rules! errors {
             /// Every error that the model knows.
             pub const ALL: &[ErrorKind] = &[$(ErrorKind::$kind,)*];
 
-            /// The reply as the server writes it.
+            /// Returns the reply as Valkey writes it, with its `-`.
             pub const fn text(self) -> &'static str {
                 match self {
                     $(ErrorKind::$kind => $text,)*
@@ -29,23 +29,23 @@ macro_rules! errors {
 errors! {
     /// A write reached a replica.
     ReadOnly = "-READONLY You can't write against a read only replica.",
-    /// A transaction was discarded because EXEC itself met `-READONLY`.
+    /// `EXEC` itself was rejected with `-READONLY`, which discards the transaction.
     ExecAbortReadOnly = "-EXECABORT Transaction discarded because of: READONLY You can't write against a read only replica.",
     /// A transaction was discarded because a queued command had failed.
     ExecAbort = "-EXECABORT Transaction discarded because of previous errors.",
-    /// A transaction was discarded because EXEC met `-MASTERDOWN`.
+    /// `EXEC` was rejected with `-MASTERDOWN`.
     ExecAbortMasterDown = "-EXECABORT Transaction discarded because of: MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
-    /// A transaction was discarded because EXEC met `-LOADING`.
+    /// `EXEC` was rejected with `-LOADING`.
     ExecAbortLoading = "-EXECABORT Transaction discarded because of: LOADING Valkey is loading the dataset in memory",
-    /// A transaction was discarded because EXEC met `-NOREPLICAS`.
+    /// `EXEC` was rejected with `-NOREPLICAS`.
     ExecAbortNoReplicas = "-EXECABORT Transaction discarded because of: NOREPLICAS Not enough good replicas to write.",
     /// The primary is down and stale data may not be served.
     MasterDown = "-MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
-    /// The data are being loaded (8.0).
+    /// The dataset is being loaded (8.0).
     Loading = "-LOADING Valkey is loading the dataset in memory",
     /// Too few replicas for a write.
     NoReplicas = "-NOREPLICAS Not enough good replicas to write.",
-    /// A blocked client was thrown out because the node's role changed.
+    /// A blocked client was unblocked because the node's role changed.
     Unblocked = "-UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)",
     /// A subscriber asked for something else (RESP2).
     SubscriberContext = "-ERR Can't execute this command: only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context",
@@ -99,11 +99,11 @@ errors! {
     CrossSlot = "-CROSSSLOT Keys in request don't hash to the same slot",
     /// Cluster: keys of one command are half moved.
     TryAgain = "-TRYAGAIN Multiple keys request during rehashing of slot",
-    /// Cluster: nobody serves the slot.
+    /// Cluster: the slot is unassigned.
     ClusterDownUnbound = "-CLUSTERDOWN Hash slot not served",
     /// Cluster: the node considers the cluster down.
     ClusterDown = "-CLUSTERDOWN The cluster is down",
-    /// Cluster: the same, where only reads are served then.
+    /// Cluster: a write while the cluster is down and `cluster-allow-reads-when-down` is set.
     ClusterDownReadOnly = "-CLUSTERDOWN The cluster is down and only accepts read commands",
     /// CLUSTER FAILOVER: the node is a primary.
     ClusterFailoverOnPrimary = "-ERR You should send CLUSTER FAILOVER to a replica",
@@ -117,7 +117,7 @@ errors! {
     ReplicaOfInCluster = "-ERR REPLICAOF not allowed in cluster mode.",
     /// CLUSTER SETSLOT: the node is a replica.
     SetSlotOnReplica = "-ERR Please use SETSLOT only with masters.",
-    /// CLUSTER SETSLOT MIGRATING: the slot is another's. (The real text ends with its number.)
+    /// CLUSTER SETSLOT MIGRATING: another node owns the slot. (The real text ends with its number.)
     SetSlotNotOwner = "-ERR I'm not the owner of hash slot",
     /// CLUSTER SETSLOT IMPORTING: the slot is the node's. (The real text ends with its number.)
     SetSlotOwner = "-ERR I'm already the owner of hash slot",
@@ -129,21 +129,21 @@ errors! {
     PsyncFailoverLinkDown = "-ERR PSYNC FAILOVER can't be accepted while my link with my master is down.",
     /// A script without a shebang wrote on a replica (up to 9.0).
     ScriptReadOnly = "-READONLY You can't write against a read only replica. script: 1f8f4cfba6f3375f8c4ec02b9de4361a5dea5c64, on @user_script:1.",
-    /// The same, without the script's sha1 (9.1).
+    /// [`ScriptReadOnly`](Self::ScriptReadOnly) without the script's SHA1 (9.1).
     ScriptReadOnlyUnnamed = "-READONLY You can't write against a read only replica. script: on @user_script:1.",
     /// A script without a shebang wrote where there are too few replicas (up to 9.0).
     ScriptNoReplicas = "-NOREPLICAS Not enough good replicas to write. script: 1f8f4cfba6f3375f8c4ec02b9de4361a5dea5c64, on @user_script:1.",
-    /// The same, without the script's sha1 (9.1).
+    /// [`ScriptNoReplicas`](Self::ScriptNoReplicas) without the script's SHA1 (9.1).
     ScriptNoReplicasUnnamed = "-NOREPLICAS Not enough good replicas to write. script: on @user_script:1.",
     /// WATCH inside MULTI (9.0).
     WatchInTransaction = "-ERR Command 'watch' not allowed inside a transaction",
     /// PSYNC inside MULTI (9.0).
     PsyncInTransaction = "-ERR Command 'psync' not allowed inside a transaction",
-    /// A blocked client was let go by CLIENT UNBLOCK.
+    /// A client was unblocked by `CLIENT UNBLOCK … ERROR`.
     UnblockedByClient = "-UNBLOCKED client unblocked via CLIENT UNBLOCK",
     /// CLIENT CAPA without a name.
     CapaArity = "-ERR wrong number of arguments for 'client|capa' command",
-    /// The connection has not said AUTH.
+    /// The connection has not sent `AUTH`.
     NoAuth = "-NOAUTH Authentication required.",
     /// AUTH where no password is set.
     AuthWithoutPassword = "-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
@@ -153,9 +153,9 @@ errors! {
     WatchInsideMulti = "-ERR WATCH inside MULTI is not allowed",
     /// MULTI inside MULTI (9.0).
     MultiInTransaction = "-ERR Command 'multi' not allowed inside a transaction",
-    /// The data are being loaded (up to 7.2).
+    /// The dataset is being loaded (up to 7.2).
     LoadingRedis = "-LOADING Redis is loading the dataset in memory",
-    /// A transaction was discarded because EXEC met that.
+    /// `EXEC` was rejected with `-LOADING` (up to 7.2).
     ExecAbortLoadingRedis = "-EXECABORT Transaction discarded because of: LOADING Redis is loading the dataset in memory",
     /// SHUTDOWN ABORT without a shutdown.
     NoShutdown = "-ERR No shutdown in progress.",
@@ -163,15 +163,15 @@ errors! {
     ShutdownFailed = "-ERR Errors trying to SHUTDOWN. Check logs.",
     /// `PFCOUNT` of a string that is no HyperLogLog.
     NotHyperLogLog = "-WRONGTYPE Key is not a valid HyperLogLog string value.",
-    /// A script wrote on a replica (6.2): the error has lost its first word.
+    /// A script wrote on a replica (6.2), where the error code is `ERR` instead of `READONLY`.
     ScriptRaisedReadOnly = "-ERR Error running script (call to f_1f8f4cfba6f3375f8c4ec02b9de4361a5dea5c64): @user_script:1: @user_script: 1: -READONLY You can't write against a read only replica.",
     /// A script wrote where there are too few replicas (6.2).
     ScriptRaisedNoReplicas = "-ERR Error running script (call to f_1f8f4cfba6f3375f8c4ec02b9de4361a5dea5c64): @user_script:1: @user_script: 1: -NOREPLICAS Not enough good replicas to write.",
     /// A script wrote on a cluster's replica, which has the key's slot from its primary (up to 9.0).
     ScriptNonLocal = "-ERR Script attempted to access a non local key in a cluster node script: 1f8f4cfba6f3375f8c4ec02b9de4361a5dea5c64, on @user_script:1.",
-    /// The same, without the script's sha1 (9.1).
+    /// [`ScriptNonLocal`](Self::ScriptNonLocal) without the script's SHA1 (9.1).
     ScriptNonLocalUnnamed = "-ERR Attempted to access a non local key in a cluster node script: on @user_script:1.",
-    /// The same (6.2).
+    /// [`ScriptNonLocal`](Self::ScriptNonLocal) in the wording of 6.2.
     ScriptRaisedNonLocal = "-ERR Error running script (call to f_1f8f4cfba6f3375f8c4ec02b9de4361a5dea5c64): @user_script:1: @user_script: 1: Lua script attempted to access a non local key in a cluster node",
     /// A script begins with a shebang (6.2).
     ScriptShebang = "-ERR Error compiling script (new function): user_script:1: unexpected symbol near '#'",
@@ -187,31 +187,32 @@ errors! {
     UnknownShards = "-ERR Unknown subcommand or wrong number of arguments for 'SHARDS'. Try CLUSTER HELP.",
     /// A subscriber asked for something else (6.2).
     SubscriberContextUnsharded = "-ERR Can't execute this command: only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context",
-    /// `PSYNC` in a transaction, where only 6.2 lets it in (6.2.14, replication.c:759).
+    /// `PSYNC` in a transaction, which only 6.2 queues (6.2.14, replication.c:759).
     PsyncPendingOutput = "-ERR SYNC and PSYNC are invalid with pending output",
     /// `CLUSTER MIGRATESLOTS` before it existed.
     UnknownMigrateSlots = "-ERR unknown subcommand 'MIGRATESLOTS'. Try CLUSTER HELP.",
     /// `CLUSTER MIGRATESLOTS` on a replica, or towards one.
     MigrateSlotsOnReplica = "-ERR Slot migration can only be used on primary nodes.",
-    /// The same while `CLUSTER SETSLOT … IMPORTING` holds.
+    /// `CLUSTER MIGRATESLOTS` while a slot is `IMPORTING`.
     MigrateSlotsImporting = "-ERR Slots are being manually imported",
-    /// The same while `CLUSTER SETSLOT … MIGRATING` holds.
+    /// `CLUSTER MIGRATESLOTS` while a slot is `MIGRATING`.
     MigrateSlotsMigrating = "-ERR Slots are being manually migrated",
-    /// The same of a slot that nobody has. (The real text has its number.)
+    /// `CLUSTER MIGRATESLOTS` of an unassigned slot. (The real text has its number.)
     MigrateSlotsUnserved = "-ERR Slot has no node served.",
-    /// The same of slots that several have.
+    /// `CLUSTER MIGRATESLOTS` of slots in several shards.
     MigrateSlotsOfSeveral = "-ERR Requested slots span multiple shards",
-    /// The same of slots that another has.
+    /// `CLUSTER MIGRATESLOTS` of another node's slots.
     MigrateSlotsNotOwner = "-ERR Slots are not served by this node.",
-    /// The same of a slot that is on its way. (The real text has its number.)
+    /// `CLUSTER MIGRATESLOTS` of a slot that is already migrating. (The real text has its number.)
     MigrateSlotsAlready = "-ERR I am already migrating slot",
-    /// The same towards the node itself.
+    /// `CLUSTER MIGRATESLOTS` to the node itself.
     MigrateSlotsToMyself = "-ERR Target node can not be this node.",
     /// `CLUSTER CANCELSLOTMIGRATIONS` without one.
     NoSlotMigration = "-ERR No migrations ongoing",
     /// `CLUSTER SYNCSLOTS ESTABLISH` of a slot that comes from elsewhere already.
     SyncSlotsAlready = "-ERR Slot is already being imported on the target by a different migration",
-    /// `CLUSTER SYNCSLOTS ESTABLISH` by a node that the target does not take for the slots' owner.
+    /// `CLUSTER SYNCSLOTS ESTABLISH` from a node that the target does not consider the slots'
+    /// owner.
     SyncSlotsOwner = "-ERR Target node does not agree about current slot ownership",
     /// CLUSTER FORGET, CLUSTER REPLICATE: the node is not in the table. (The real text ends with its
     /// id.)
@@ -230,7 +231,7 @@ errors! {
     UnknownMigrateSlotsOrArity = "-ERR Unknown subcommand or wrong number of arguments for 'MIGRATESLOTS'. Try CLUSTER HELP.",
     /// `CLUSTER CANCELSLOTMIGRATIONS` before it existed.
     UnknownCancel = "-ERR unknown subcommand 'CANCELSLOTMIGRATIONS'. Try CLUSTER HELP.",
-    /// The same (6.2).
+    /// `CLUSTER CANCELSLOTMIGRATIONS` (6.2).
     UnknownCancelOrArity = "-ERR Unknown subcommand or wrong number of arguments for 'CANCELSLOTMIGRATIONS'. Try CLUSTER HELP.",
     /// A command that Sentinel does not know, or that a server without Sentinel does not.
     UnknownCommand = "-ERR unknown command",
@@ -253,7 +254,7 @@ impl ErrorKind {
             .max_by_key(|kind| kind.text().len())
     }
 
-    /// The error as `execCommandAbort` wraps it, for those that a rejected EXEC can meet.
+    /// Returns the error as `execCommandAbort` wraps it when it rejects `EXEC`.
     pub(crate) fn wrapped_in_execabort(self) -> ErrorKind {
         if self == ErrorKind::ReadOnly {
             ErrorKind::ExecAbortReadOnly
@@ -270,12 +271,12 @@ impl ErrorKind {
         }
     }
 
-    /// Whether it begins with `LOADING`.
+    /// Returns `true` if the code is `LOADING`.
     pub const fn is_loading(self) -> bool {
         matches!(self, ErrorKind::Loading | ErrorKind::LoadingRedis)
     }
 
-    /// Whether it begins with `CLUSTERDOWN`: the node serves nobody the slot, or nobody anything.
+    /// Returns `true` if the code is `CLUSTERDOWN`: the slot is unassigned, or the cluster is down.
     pub const fn is_cluster_down(self) -> bool {
         matches!(
             self,
@@ -283,7 +284,7 @@ impl ErrorKind {
         )
     }
 
-    /// The error's first word, by which reports count: `READONLY`, `UNBLOCKED`, `ERR` …
+    /// Returns the first word, by which reports count errors: `READONLY`, `UNBLOCKED`, `ERR` …
     pub fn code(self) -> &'static str {
         let text = &self.text()[1..];
         text.split(' ').next().unwrap_or(text)

@@ -1,5 +1,5 @@
-//! What travels between clients and servers, and between servers. Small and `Copy`, so that a message
-//! costs no allocation.
+//! The messages between clients and servers, and between servers. They are small and `Copy`, so
+//! that sending one does not allocate.
 
 use std::fmt;
 
@@ -11,15 +11,14 @@ use crate::valkey::{
 };
 use rebound_engine::hashed;
 
-/// A write that an application asked for, numbered over the whole run, so that it can be found
-/// again on every node. [`WriteId::NONE`] marks what nobody asked for.
+/// The ID of an application's write, unique within a run, by which checks trace it across nodes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WriteId(pub u32);
 
 hashed!(struct WriteId(number));
 
 impl WriteId {
-    /// No application's write.
+    /// The ID of a write that no application issued, such as an operator's.
     pub const NONE: WriteId = WriteId(u32::MAX);
 
     /// Returns the value that this write stores on a real server: its number, so that a read
@@ -33,44 +32,44 @@ impl WriteId {
     }
 }
 
-/// The sender's own mark on a request, which comes back with the reply: the number of the command
-/// for which a client's application waits, or whatever tells the sender's other requests apart.
-/// (RESP has no such mark: replies come in order. The mark is what a library's queue of waiting
-/// commands does.)
+/// A correlation ID that the sender puts on a request and gets back with the reply. It is the
+/// number of an application's command, or else identifies an internal request.
+///
+/// RESP has no such ID, because replies arrive in order. The tag stands for a client library's
+/// queue of pending commands.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Tag(u32);
 
 hashed!(struct Tag(word));
 
 impl Tag {
-    /// Set in the marks of requests that belong to no application's command.
+    /// Set for internal requests, which belong to no application's command.
     const OWN: u32 = 1 << 31;
 
-    /// Set in the marks of requests that go ahead of a command.
+    /// Set for a request that precedes a command.
     const AHEAD: u32 = 1 << 30;
 
-    /// The mark on what a subscription brings, which nobody has asked for.
+    /// The tag of a message that a subscription pushes.
     pub const PUSHED: Tag = Tag(u32::MAX);
 
-    /// The mark on the requests of an application's command, by its number with its client.
+    /// Returns the tag of an application's command, given its number within its client.
     #[inline]
     pub const fn command(number: u32) -> Tag {
         Tag(number & (Tag::AHEAD - 1))
     }
 
-    /// The mark on what goes ahead of a command and has a reply of its own: `ASKING`.
+    /// Returns the tag of the `ASKING` that precedes a command and has a reply of its own.
     pub const fn ahead_of(number: u32) -> Tag {
         Tag(Tag::command(number).0 | Tag::AHEAD)
     }
 
-    /// The mark on a request of the sender's own.
+    /// Returns the tag of an internal request.
     #[inline]
     pub const fn own(mark: u32) -> Tag {
         Tag(mark | Tag::OWN)
     }
 
-    /// The number of the command for which the request is sent, if an application has asked for
-    /// one.
+    /// Returns the number of the application's command that the request belongs to or precedes.
     #[inline]
     pub const fn number(self) -> Option<u32> {
         if self.0 < Tag::OWN {
@@ -80,8 +79,8 @@ impl Tag {
         }
     }
 
-    /// The number of the command of which the request is a part, so that its reply is an answer
-    /// to the command.
+    /// Returns the number of the application's command that the reply answers. Unlike
+    /// [`number`](Self::number), this excludes `ASKING`.
     #[inline]
     pub const fn part_of(self) -> Option<u32> {
         if self.0 < Tag::AHEAD {
@@ -91,33 +90,33 @@ impl Tag {
         }
     }
 
-    /// The whole of it.
+    /// Returns the raw bits.
     #[inline]
     pub const fn word(self) -> u32 {
         self.0
     }
 }
 
-/// A request.
+/// A command with its tag.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Request {
-    /// The sender's mark.
+    /// The tag, which the reply echoes.
     pub tag: Tag,
-    /// What is asked.
+    /// The command.
     pub command: Command,
 }
 
 hashed!(struct Request { tag, command });
 
-/// What a node believes of itself, carried with a redirect so that a finding can say why. No
-/// client looks at it.
+/// A node's own view of its role, failover and link. A redirect carries it so that a finding can
+/// explain the redirect; clients ignore it.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Belief {
-    /// Its role.
+    /// The role.
     pub role: Role,
-    /// Its part in a failover.
+    /// The state of a `FAILOVER` on this node.
     pub failover: FailoverState,
-    /// Its link to its primary.
+    /// The link to the primary.
     pub link: LinkState,
 }
 
@@ -155,7 +154,7 @@ hashed!(
 );
 
 impl Role {
-    /// In a word.
+    /// Returns `primary` or `replica`.
     pub const fn name(self) -> &'static str {
         match self {
             Role::Primary => "primary",
@@ -185,7 +184,7 @@ hashed!(
 );
 
 impl FailoverState {
-    /// As `INFO` prints it.
+    /// Returns the name in `INFO`.
     pub const fn name(self) -> &'static str {
         match self {
             FailoverState::NoFailover => "no-failover",
@@ -195,15 +194,16 @@ impl FailoverState {
     }
 }
 
-/// The link to the primary: `master_link_status`, a little finer.
+/// The state of the link to the primary: `master_link_status`, with a third value for a full
+/// resync.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LinkState {
     /// The node is a primary.
     #[default]
     None,
-    /// Not connected, or still shaking hands.
+    /// Disconnected, or in the handshake.
     Down,
-    /// A full resynchronization is in progress.
+    /// A full resync is in progress.
     Sync,
     /// Connected.
     Up,
@@ -219,7 +219,7 @@ hashed!(
 );
 
 impl LinkState {
-    /// In a word; nothing for a primary, which has no link.
+    /// Returns the name in stories, or `None` for a primary.
     pub const fn name(self) -> Option<&'static str> {
         match self {
             LinkState::None => None,
@@ -244,7 +244,7 @@ pub enum Reply {
     Nil,
     /// An integer.
     Int(u32),
-    /// A string, known by the write that set it.
+    /// A string, identified by the write that set it.
     Value(WriteId),
     /// An array of this many elements (`EXEC`, `BLPOP`).
     Array(u16),
@@ -252,7 +252,7 @@ pub enum Reply {
     Elements(Elements),
     /// A subscription's confirmation.
     Subscribed,
-    /// A published message reaches a subscriber; the reply to nothing.
+    /// A message pushed to a subscriber, which answers no request.
     Published(MessageId),
     /// An error.
     Error(ErrorKind),
@@ -261,7 +261,7 @@ pub enum Reply {
     Redirect(Redirect),
     /// `INFO replication` or `ROLE`.
     Info {
-        /// Role, failover state, link.
+        /// The role, failover state and link state.
         belief: Belief,
         /// The primary, if it is a replica.
         primary: Option<Addr>,
@@ -270,12 +270,12 @@ pub enum Reply {
         /// `master_link_down_since_seconds`: zero if the link is up, or was a moment ago; -1 if it
         /// never was.
         link_down_seconds: i16,
-        /// What seldom changes.
+        /// The fields of `INFO` that seldom change.
         particulars: ParticularsId,
     },
     /// `+CONTINUE replid`, with the remedy `epoch-redirect` also the primary's epoch.
     Continue {
-        /// The stream's replication id.
+        /// The replication ID.
         replid: ReplId,
         /// The primary's epoch.
         epoch: Option<Epoch>,
@@ -284,31 +284,31 @@ pub enum Reply {
     FullResync {
         /// The primary's epoch.
         epoch: Option<Epoch>,
-        /// The stream's replication id.
+        /// The replication ID.
         replid: ReplId,
         /// The offset at which the snapshot was taken.
         offset: Offset,
     },
-    /// An empty line: "still here" while a full resynchronization is prepared.
+    /// The empty line that keeps a replica's link alive while a full resync is prepared.
     NewLine,
-    /// `CLUSTER SLOTS`: whose each slot is.
+    /// The slot map of `CLUSTER SLOTS`.
     Topology(TopologyId),
     /// `+RESET`.
     Reset,
     /// `+BUMPED epoch` or `+STILL epoch`: the node's epoch after `CLUSTER BUMPEPOCH`.
     ConfigEpoch {
-        /// Whether it is new.
+        /// `true` for `+BUMPED`.
         bumped: bool,
-        /// `configEpoch`, which no run raises far.
+        /// The `configEpoch`. No run raises it beyond 32 bits.
         epoch: u32,
     },
-    /// `OBJECT ENCODING`: how a value is stored.
+    /// The reply to `OBJECT ENCODING`.
     Encoding(Encoding),
-    /// `+DUALCHANNELSYNC`: a full resynchronization, over a connection of its own.
+    /// `+DUALCHANNELSYNC`: a full resync over a second connection.
     DualChannelSync,
-    /// What a Sentinel answers, or publishes.
+    /// A Sentinel's reply or event.
     Sentinel(Answer),
-    /// What a [`Module`](crate::valkey::Module) has answered to a request, and keeps.
+    /// The reply to an external client's request, which a [`Module`](crate::valkey::Module) stores.
     Module(CallId),
 }
 
@@ -339,7 +339,7 @@ hashed!(enum Reply {
 });
 
 impl Reply {
-    /// Whether it sends a client on to another node: `REDIRECT`, `MOVED` or `ASK`.
+    /// Returns `true` for `-REDIRECT`, `-MOVED` and `-ASK`.
     pub const fn is_redirect(&self) -> bool {
         matches!(self, Reply::Redirect(_))
     }
@@ -401,8 +401,8 @@ impl Reply {
     }
 }
 
-/// How a value is stored. Strings are numbers, as those of the real clients were that the model
-/// is compared with.
+/// A value's encoding. Every string is an integer, as in the recordings of real clients with which
+/// the model is compared.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Encoding {
     /// A string that is a number.
@@ -422,7 +422,7 @@ hashed!(
 );
 
 impl Encoding {
-    /// As the server names it.
+    /// Returns the name in `OBJECT ENCODING`.
     pub const fn name(self) -> &'static str {
         match self {
             Encoding::Int => "int",
@@ -432,13 +432,13 @@ impl Encoding {
     }
 }
 
-/// What a node answers to `CLUSTER SLOTS`; the driver keeps the table.
+/// The ID of a `CLUSTER SLOTS` reply, whose table the driver stores.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct TopologyId(pub u32);
 
 hashed!(struct TopologyId(number));
 
-/// A packet of the cluster bus; the driver keeps what it says.
+/// The ID of a cluster bus packet, whose contents the driver stores.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PacketId(pub u32);
 
@@ -447,36 +447,36 @@ hashed!(struct PacketId(number));
 /// A message of the cluster bus (`clusterMsg`).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct BusMessage {
-    /// What it is for.
+    /// The message type.
     pub kind: BusKind,
-    /// What it says.
+    /// The contents.
     pub packet: PacketId,
-    /// A checksum of what it says, which stands for it in a trace's hash.
+    /// A checksum that stands for the contents in the trace hash.
     pub sum: u32,
 }
 
 hashed!(struct BusMessage { kind, packet, sum });
 
-/// What a message of the cluster bus is for (`CLUSTERMSG_TYPE_…`, 8.0.1, cluster_legacy.h).
+/// The type of a cluster bus message (`CLUSTERMSG_TYPE_…`, 8.0.1, cluster_legacy.h).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum BusKind {
-    /// Asks for a sign of life, and gossips.
+    /// A heartbeat with gossip.
     Ping,
-    /// Gives it.
+    /// The reply to a heartbeat.
     Pong,
-    /// A node is failed, says a majority.
+    /// Announces that a majority considers a node failed.
     Fail,
     /// A replica asks for votes.
     FailoverAuthRequest,
     /// A vote.
     FailoverAuthAck,
-    /// None (9.2).
+    /// A refused vote (9.2).
     FailoverAuthNack,
-    /// Somebody else claims those slots with a higher epoch.
+    /// Tells a node that another owns its slots with a higher epoch.
     Update,
     /// A replica asks its primary to begin a manual failover.
     MfStart,
-    /// A PING to one that does not know the sender, and is to.
+    /// A `PING` that makes the receiver add the unknown sender to its node table.
     Meet,
 }
 
@@ -495,7 +495,7 @@ hashed!(
 );
 
 impl BusKind {
-    /// As the specification of the bus names it.
+    /// Returns the name in the cluster specification.
     pub const fn name(self) -> &'static str {
         match self {
             BusKind::Ping => "PING",
@@ -514,9 +514,9 @@ impl BusKind {
 /// Values that a reply carries, in the driver's [`ElementLog`](crate::valkey::ElementLog).
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Elements {
-    /// The place of the first.
+    /// The index of the first value.
     pub first: u32,
-    /// How many.
+    /// The number of values.
     pub count: u16,
 }
 
@@ -526,24 +526,24 @@ hashed!(struct Elements { first, count });
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 #[repr(u32)] // A tag of its own is read faster than one in a niche.
 pub enum Message {
-    /// Towards the acceptor (and, on a replication link, from the replica).
+    /// A request to the accepting side. On a replication link it comes from the replica.
     Request(Request),
-    /// Towards the initiator.
+    /// A reply to the connecting side.
     Reply {
-        /// The request's mark.
+        /// The request's tag.
         tag: Tag,
         /// The reply.
         reply: Reply,
     },
     /// Replication stream, from a primary to its replica.
     Stream(StreamEntry),
-    /// The whole of the data, from a primary to its replica.
+    /// The whole dataset, from a primary to its replica.
     Snapshot(SnapshotId),
-    /// On the cluster bus.
+    /// A cluster bus message.
     Bus(BusMessage),
     /// Bytes between two real servers. The driver keeps them.
     Bytes {
-        /// How many.
+        /// The number of bytes.
         len: u32,
         /// Their checksum, which stands for them in the trace hash.
         sum: u32,
@@ -560,7 +560,7 @@ hashed!(enum Message {
 });
 
 impl Message {
-    /// A request of the sender's own, which no application has asked for.
+    /// Wraps an internal request.
     pub(crate) const fn own(command: Command) -> Message {
         Message::Request(Request {
             tag: Tag::own(0),
@@ -568,8 +568,8 @@ impl Message {
         })
     }
 
-    /// The number, with its client, of the command for which this is sent or with which it is
-    /// answered; absent for all that no application has asked for.
+    /// Returns the number, within its client, of the application's command that this message
+    /// belongs to.
     pub const fn number(&self) -> Option<u32> {
         match self {
             Message::Request(Request { tag, .. }) | Message::Reply { tag, .. } => tag.number(),

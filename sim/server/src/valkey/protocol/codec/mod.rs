@@ -1,7 +1,7 @@
 //! The parser and printer of commands.
 //!
 //! [`parse`] reads an operator's command from a scenario, and [`parse_recorded`] a client's command
-//! from a recording. [`print()`] splits a command into [`Token`]s, from which [`encode`] builds the
+//! from a recording. [`print()`] splits a command into [`CommandToken`]s, from which [`encode`] builds the
 //! request for a real server and the views build a line of a trace.
 
 use std::collections::BTreeMap;
@@ -95,7 +95,7 @@ const USAGE: &[(&str, &str, &str)] = &[
 /// A sentence for the user, if any other command is malformed or unknown.
 pub fn parse(text: &str, addresses: &mut AddressBook) -> Result<Command, String> {
     let symbols = None;
-    Parser { addresses, symbols }.parse(text)
+    CommandParser { addresses, symbols }.parse(text)
 }
 
 /// Parses a command from a recording, and numbers its key, channel and write in `symbols`. Beyond
@@ -110,7 +110,7 @@ pub fn parse_recorded(
     symbols: &mut SymbolTable,
 ) -> Result<Command, String> {
     let symbols = Some(symbols);
-    Parser { addresses, symbols }.parse(text)
+    CommandParser { addresses, symbols }.parse(text)
 }
 
 /// The numbers given to the keys, channels and writes of a recording.
@@ -120,13 +120,13 @@ pub struct SymbolTable {
     writes: u32,
 }
 
-struct Parser<'a> {
+struct CommandParser<'a> {
     addresses: &'a mut AddressBook,
     /// Present for a recording.
     symbols: Option<&'a mut SymbolTable>,
 }
 
-impl Parser<'_> {
+impl CommandParser<'_> {
     fn parse(&mut self, text: &str) -> Result<Command, String> {
         let words: Vec<&str> = text.split_ascii_whitespace().collect();
         let (name, arguments) = match words.as_slice() {
@@ -528,7 +528,7 @@ fn seconds_as_ms(text: &str) -> Result<u32, String> {
 /// A part of a printed command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Token<'a> {
+pub enum CommandToken<'a> {
     /// One or more literal arguments, separated by spaces.
     Keywords(&'a str),
     /// A numeric argument.
@@ -587,16 +587,18 @@ pub fn encode(
 ) -> Result<Vec<String>, EncodeError> {
     let mut words = Vec::new();
     print(command, |token| match token {
-        Token::Keywords(text) => words.extend(text.split(' ').map(str::to_owned)),
-        Token::Number(number) | Token::Channel(number) => words.push(number.to_string()),
-        Token::Key(number) => words.push(key(number)),
-        Token::Address(addr) => {
+        CommandToken::Keywords(text) => words.extend(text.split(' ').map(str::to_owned)),
+        CommandToken::Number(number) | CommandToken::Channel(number) => {
+            words.push(number.to_string())
+        }
+        CommandToken::Key(number) => words.push(key(number)),
+        CommandToken::Address(addr) => {
             let (host, port) = address(addr);
             words.extend([host, port.to_string()]);
         }
-        Token::Node(node) => words.push(cluster_id(node)),
-        Token::Value(write) => words.push(write.payload()),
-        Token::Filler(text) => words.push(text.to_owned()),
+        CommandToken::Node(node) => words.push(cluster_id(node)),
+        CommandToken::Value(write) => words.push(write.payload()),
+        CommandToken::Filler(text) => words.push(text.to_owned()),
     })?;
     Ok(words)
 }
@@ -605,10 +607,10 @@ pub fn encode(
 ///
 /// # Errors
 /// If a client cannot send the command to a real server. No token is emitted then.
-pub fn print(command: Command, mut emit: impl FnMut(Token<'_>)) -> Result<(), EncodeError> {
-    use Token::{Address, Channel, Filler, Key, Keywords, Node, Number, Value};
+pub fn print(command: Command, mut emit: impl FnMut(CommandToken<'_>)) -> Result<(), EncodeError> {
+    use CommandToken::{Address, Channel, Filler, Key, Keywords, Node, Number, Value};
     let name = Keywords(command.kind().name());
-    let mut out = |tokens: &[Token<'_>]| tokens.iter().copied().for_each(&mut emit);
+    let mut out = |tokens: &[CommandToken<'_>]| tokens.iter().copied().for_each(&mut emit);
     match command {
         Command::Get(key)
         | Command::Incr(key, _)

@@ -1,4 +1,4 @@
-//! When two findings are the same.
+//! The signature by which findings of different runs are matched.
 
 use std::fmt;
 
@@ -7,35 +7,35 @@ use serde::{Deserialize, Serialize};
 
 use super::{CheckId, Finding, RunReport};
 
-/// What must be alike in two runs that show the same: the check, its cause, and how the command was
-/// sent about. How often it was, and whose command it is, does not matter.
+/// The identity of a finding across runs: its check, cause and redirect pattern. It ignores the
+/// client and the length of the chain.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Same {
+#[serde(rename = "Same", deny_unknown_fields)]
+pub struct FindingSignature {
     /// The check.
     pub check: CheckId,
     /// Its cause.
     pub cause: String,
-    /// The nodes that redirected the command up to the first that did so again, by letters in order of
-    /// appearance, such as `A B A`; missing if the finding has no redirects.
+    /// The redirect pattern, such as `A B A`: the nodes that redirected the command, lettered in
+    /// order of appearance, up to the first repetition. Missing if the finding has no redirects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hops: Option<String>,
 }
 
-impl Same {
-    /// What a finding has in common with those that are the same.
-    pub fn of(finding: &Finding) -> Same {
-        Same {
+impl FindingSignature {
+    /// Returns the signature of `finding`.
+    pub fn of(finding: &Finding) -> FindingSignature {
+        FindingSignature {
             check: finding.check,
             cause: finding.cause.clone(),
             hops: hops(finding),
         }
     }
 
-    /// The first of a run's findings that is the same.
+    /// Returns the first finding in `report` with this signature.
     pub fn find<'r>(&self, report: &'r RunReport) -> Option<&'r Finding> {
         let mut findings = report.findings.iter();
-        findings.find(|finding| Same::of(finding) == *self)
+        findings.find(|finding| FindingSignature::of(finding) == *self)
     }
 }
 
@@ -48,7 +48,7 @@ fn hops(finding: &Finding) -> Option<String> {
             nodes.push(&hop.what.node);
             nodes.len() - 1
         });
-        // 16 nodes at most.
+        // There are at most 16 nodes, so the letters suffice.
         letters.push(char::from(b'A' + place as u8).to_string());
         if known.is_some() {
             break;
@@ -57,7 +57,7 @@ fn hops(finding: &Finding) -> Option<String> {
     (!letters.is_empty()).then(|| letters.join(" "))
 }
 
-impl fmt::Display for Same {
+impl fmt::Display for FindingSignature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} by {}", self.check.name(), self.cause)?;
         match &self.hops {

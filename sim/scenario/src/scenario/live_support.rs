@@ -1,51 +1,51 @@
-//! Which parts of a scenario can be carried out on real servers, and why the others cannot.
+//! The limits of live runs: the parts of a scenario that cannot run on real servers in real time.
 
 use super::plan::{
-    Action, NodePlan, Occasion, PathFault, Paths, Plan, Selector, SentinelAction, Trigger,
+    Action, NodePlan, PathFault, Paths, Plan, Selector, SentinelAction, StepTiming, Trigger,
 };
 use super::request::request;
-use super::resolve::is_usual;
+use super::resolve::is_default_latency;
 use rebound_engine::{Distribution, Duration, Odds, Unnamed};
 use rebound_net::{HostId, TcpTimers};
 use rebound_server::valkey::{Config, HASH_SLOTS, Parameter, Persistence};
 
-/// A part of a scenario that cannot be driven on real servers.
+/// A part of a scenario that prevents a live run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Drivability {
-    /// Where it stands in the scenario, such as `timeline[2]`.
+pub struct LiveObstacle {
+    /// The path in the scenario, such as `timeline[2]`.
     pub place: String,
-    /// Why it cannot be.
+    /// The reason, as a clause for an error message.
     pub why: String,
 }
 
-/// What chance decides of the scenario, and not of servers and networks: real runs follow it, too.
-const OF_THE_SCENARIO: [&str; 8] = [
+/// The random choices of workloads and faults. A live run follows these, whereas real servers and
+/// networks make the others themselves.
+const SCENARIO_CHOICES: [&str; 8] = [
     "arrival", "kind", "key", "think", "gap", "happens", "begins", "lasts",
 ];
 
-/// Who decides on real servers what `choices` does not name: of what happens there, everybody else
-/// does, so a run of the model needs a seed for it.
-pub const AS_DRIVEN: Unnamed = Unnamed::SeededBut(&OF_THE_SCENARIO);
+/// The fallback for choices that `choices` does not name, in a model run that mirrors a live one:
+/// the scenario's own choices take their defaults, and the seed decides the others.
+pub const LIVE_FALLBACK: Unnamed = Unnamed::SeededBut(&SCENARIO_CHOICES);
 
 /// More clients than this would measure the machine that they share with the servers.
-const MOST_CLIENTS: u32 = 200;
-/// More servers than this are not started.
-const MOST_NODES: usize = 8;
+const MAX_CLIENTS: u32 = 200;
+const MAX_NODES: usize = 8;
 
-/// What of a plan cannot be driven on real servers; nothing if all of it can. The behaviour that
-/// the scenario names does not count: real servers have their own.
-pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
+/// Returns everything in `plan` that prevents a live run. The scenario's behaviour is ignored,
+/// since real servers have their own.
+pub fn live_obstacles(plan: &Plan) -> Vec<LiveObstacle> {
     let mut found = Vec::new();
-    let mut cannot = |place: String, why: &str| {
-        found.push(Drivability {
+    let mut refuse = |place: String, why: &str| {
+        found.push(LiveObstacle {
             place,
             why: why.to_owned(),
         });
     };
-    if is_never_whole(plan) {
+    if is_never_healthy(plan) {
         let why = "a live run starts when the cluster is healthy, which never happens with \
                    unassigned slots";
-        cannot("cluster.uncovered".to_owned(), why);
+        refuse("cluster.uncovered".to_owned(), why);
     }
     if let Some(sentinel) = &plan.sentinel {
         let config = &sentinel.config;
@@ -55,40 +55,41 @@ pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
         ] {
             if !is_whole(span, Duration::millis(1)) {
                 let why = "real Sentinels take whole milliseconds";
-                cannot(format!("sentinel.{name}"), why);
+                refuse(format!("sentinel.{name}"), why);
             }
         }
     }
     if !plan.names.is_empty() {
-        cannot("names".to_owned(), "live runs do not support names");
+        refuse("names".to_owned(), "live runs do not support names");
     }
-    if plan.nodes.len() > MOST_NODES {
-        cannot("nodes".to_owned(), "at most 8 servers are supported");
+    if plan.nodes.len() > MAX_NODES {
+        refuse("nodes".to_owned(), "at most 8 servers are supported");
     }
-    if plan.clients() > MOST_CLIENTS {
+    if plan.clients() > MAX_CLIENTS {
         let why =
             "more than 200 clients would measure the machine that they share with the servers";
-        cannot("clients".to_owned(), why);
+        refuse("clients".to_owned(), why);
     }
     if plan.network.tcp != TcpTimers::default() {
-        cannot(
+        refuse(
             "network.tcp".to_owned(),
             "TCP timers belong to the host kernel",
         );
     }
     for (place, profile) in plan.network.profiles.iter().enumerate() {
         if profile.loss != Odds::per_million(0) {
-            cannot("network".to_owned(), "a TCP proxy cannot drop segments");
+            refuse("network".to_owned(), "a TCP proxy cannot drop segments");
         }
-        // The usual delay is that of hosts side by side, and real servers are as near as that.
+        // The default latency models hosts next to each other, which real servers are without a
+        // proxy's help.
         let drawn = !matches!(profile.latency, Distribution::Constant(_));
-        if drawn && !is_usual(&profile.latency) && in_use(plan, place) {
-            let whose = match place {
+        if drawn && !is_default_latency(&profile.latency) && in_use(plan, place) {
+            let field = match place {
                 0 => "network.latency",
                 _ => "network.paths",
             };
             let why = "a proxy adds a fixed delay: expected a constant latency";
-            cannot(whose.to_owned(), why);
+            refuse(field.to_owned(), why);
         }
     }
     for name in plan
@@ -96,44 +97,44 @@ pub fn undrivable(plan: &Plan) -> Vec<Drivability> {
         .iter()
         .flat_map(|choices| choices.choices.keys())
     {
-        if !OF_THE_SCENARIO.contains(&name.what.as_str()) {
+        if !SCENARIO_CHOICES.contains(&name.what.as_str()) {
             let why = "real servers and networks make their own random choices";
-            cannot(format!("choices.\"{name}\""), why);
+            refuse(format!("choices.\"{name}\""), why);
         }
     }
     for (place, node) in plan.nodes.iter().enumerate() {
-        for why in node_cannot(node) {
-            cannot(format!("nodes[{place}]"), &why);
+        for why in node_obstacles(node) {
+            refuse(format!("nodes[{place}]"), &why);
         }
     }
     let timeline = plan.timeline.iter().map(|item| &item.action).enumerate();
     for (place, action) in timeline {
-        if let Some(why) = action_cannot(plan, action) {
-            cannot(format!("timeline[{place}]"), &why);
+        if let Some(why) = action_obstacle(plan, action) {
+            refuse(format!("timeline[{place}]"), &why);
         }
     }
     for (place, item) in plan.timeline.iter().enumerate() {
-        if let Occasion::When {
+        if let StepTiming::When {
             trigger: Trigger::Real(_),
             ..
         } = item.occasion
         {
-            cannot(
+            refuse(
                 format!("timeline[{place}]"),
                 "this trigger fires only in virtual time",
             );
         }
     }
     for (place, spec) in plan.faults.specs.iter().enumerate() {
-        if let Some(why) = action_cannot(plan, &spec.action) {
-            cannot(format!("faults.may[{place}]"), &why);
+        if let Some(why) = action_obstacle(plan, &spec.action) {
+            refuse(format!("faults.may[{place}]"), &why);
         }
     }
     found
 }
 
-/// Whether a cluster lacks slots at the start, and a node requires all of them.
-fn is_never_whole(plan: &Plan) -> bool {
+/// Returns `true` if a cluster starts with unassigned slots and a node requires full coverage.
+fn is_never_healthy(plan: &Plan) -> bool {
     let Some(cluster) = &plan.cluster else {
         return false;
     };
@@ -154,7 +155,7 @@ fn in_use(plan: &Plan, profile: usize) -> bool {
     paths.any(|path| path.forward == profile || path.backward == profile)
 }
 
-fn node_cannot(node: &NodePlan) -> Vec<String> {
+fn node_obstacles(node: &NodePlan) -> Vec<String> {
     let mut found = Vec::new();
     if let Some(behaviour) = node.behaviour {
         found.push(format!(
@@ -202,12 +203,12 @@ fn node_cannot(node: &NodePlan) -> Vec<String> {
     found
 }
 
-/// Why an action cannot be carried out; none if it can.
-fn action_cannot(plan: &Plan, action: &Action) -> Option<String> {
+/// Returns the reason why a live run cannot perform `action`, if there is one.
+fn action_obstacle(plan: &Plan, action: &Action) -> Option<String> {
     match action {
         Action::Operator(_, commands) => commands.iter().find_map(|command| {
-            let said = request(*command, plan.cluster.as_ref(), |_| (String::new(), 0));
-            let why = said.err()?.reason();
+            let encoded = request(*command, plan.cluster.as_ref(), |_| (String::new(), 0));
+            let why = encoded.err()?.reason();
             Some(format!("{}: {why}", command.kind().name()))
         }),
         Action::Point(..) => Some("live runs do not support names".to_owned()),
@@ -219,7 +220,7 @@ fn action_cannot(plan: &Plan, action: &Action) -> Option<String> {
             Some("a TCP proxy cannot drop segments".to_owned())
         }
         Action::Paths(paths, PathFault::Cut(_) | PathFault::Clog(_) | PathFault::Spike(_), _)
-        | Action::Reset(paths) => paths_cannot(plan, paths),
+        | Action::Reset(paths) => paths_obstacle(plan, paths),
         Action::Slow(..) => Some("a real server cannot be made slower".to_owned()),
         Action::JumpClock(..) => Some("servers share this machine's clock".to_owned()),
         Action::HostDown(..) => {
@@ -229,7 +230,7 @@ fn action_cannot(plan: &Plan, action: &Action) -> Option<String> {
     }
 }
 
-fn paths_cannot(plan: &Plan, paths: &Paths) -> Option<String> {
+fn paths_obstacle(plan: &Plan, paths: &Paths) -> Option<String> {
     let real = |end: Selector| {
         let mut hosts = (0..plan.hosts()).map(HostId);
         hosts.any(|host| plan.selects(end, host))
@@ -245,7 +246,7 @@ fn paths_cannot(plan: &Plan, paths: &Paths) -> Option<String> {
 mod tests {
     use super::*;
 
-    /// A new key fails this test until real servers receive it or `node_cannot` refuses it.
+    /// A new key fails this test until real servers receive it or `node_obstacles` refuses it.
     #[test]
     fn every_configuration_key_is_passed_to_real_servers_or_refused() {
         let config = Config::default();

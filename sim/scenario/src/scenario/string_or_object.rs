@@ -1,5 +1,7 @@
-//! Fields that may be a plain string or an object. Written by hand: serde's untagged enums
-//! answer every mistake with "did not match any variant".
+//! Fields of a scenario that have several JSON forms, such as a string or an object.
+//!
+//! They are deserialized by hand, because serde's untagged enums report every mistake as "did not
+//! match any variant".
 
 use std::borrow::Cow;
 use std::fmt;
@@ -9,39 +11,38 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
-use super::policy;
-use rebound_client::Policy;
+use rebound_client::{PRESETS, Policy};
 use rebound_engine::Duration;
 use rebound_server::valkey::{BEHAVIOURS, Config, Defect, Remedy};
 
 /// A distribution of delays: a duration, or an object that names a shape.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Latency {
-    /// Always the same.
+    /// A constant delay.
     Constant(Duration),
-    /// Another shape.
+    /// A random delay.
     Shape(Shape),
 }
 
-/// A shape of a distribution.
+/// The distribution of a random delay.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Shape {
     /// Every duration from `low` to `high`, equally likely.
     Uniform {
-        /// The shortest.
+        /// The minimum.
         low: Duration,
-        /// The longest.
+        /// The maximum.
         high: Duration,
     },
     /// Log-normal: most are near the median, a few far above.
     LogNormal {
-        /// Half of them are shorter.
+        /// The median.
         median: Duration,
-        /// One in a hundred is longer.
+        /// The 99th percentile.
         p99: Duration,
     },
-    /// Measured: points, interpolated linearly.
+    /// Measured quantiles, interpolated linearly.
     Empirical(Vec<Quantile>),
 }
 
@@ -52,16 +53,16 @@ pub enum Shape {
     expecting = "a point, which is an object with `ppm` and `is`"
 )]
 pub struct Quantile {
-    /// This many parts per million …
+    /// The share of delays, in parts per million.
     pub ppm: u32,
-    /// … are no longer than this.
+    /// The duration that this share does not exceed.
     pub is: Duration,
 }
 
 impl<'de> Deserialize<'de> for Latency {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct Reader;
-        impl<'de> Visitor<'de> for Reader {
+        struct LatencyVisitor;
+        impl<'de> Visitor<'de> for LatencyVisitor {
             type Value = Latency;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -78,7 +79,7 @@ impl<'de> Deserialize<'de> for Latency {
                 Shape::deserialize(MapAccessDeserializer::new(map)).map(Latency::Shape)
             }
         }
-        from.deserialize_any(Reader)
+        from.deserialize_any(LatencyVisitor)
     }
 }
 
@@ -95,9 +96,9 @@ impl JsonSchema for Latency {
     }
 }
 
-/// When clients begin: a time, or an interval.
+/// The interval in which clients start. A single time is an empty interval.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Arrival {
+pub struct ArrivalWindow {
     /// The earliest.
     pub from: Duration,
     /// The latest.
@@ -107,38 +108,40 @@ pub struct Arrival {
 /// An interval.
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "an object with `from` and `to`")]
-struct Interval {
+#[serde(rename = "Interval")]
+struct TimeRange {
     /// The earliest.
     from: Duration,
     /// The latest.
     to: Duration,
 }
 
-impl<'de> Deserialize<'de> for Arrival {
+impl<'de> Deserialize<'de> for ArrivalWindow {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct Reader;
-        impl<'de> Visitor<'de> for Reader {
-            type Value = Arrival;
+        struct ArrivalVisitor;
+        impl<'de> Visitor<'de> for ArrivalVisitor {
+            type Value = ArrivalWindow;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a time such as \"100ms\", or an object with \"from\" and \"to\"")
             }
 
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<Arrival, E> {
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<ArrivalWindow, E> {
                 let at = Duration::parse(text).map_err(E::custom)?;
-                Ok(Arrival { from: at, to: at })
+                Ok(ArrivalWindow { from: at, to: at })
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Arrival, A::Error> {
-                let Interval { from, to } = Interval::deserialize(MapAccessDeserializer::new(map))?;
-                Ok(Arrival { from, to })
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ArrivalWindow, A::Error> {
+                let TimeRange { from, to } =
+                    TimeRange::deserialize(MapAccessDeserializer::new(map))?;
+                Ok(ArrivalWindow { from, to })
             }
         }
-        from.deserialize_any(Reader)
+        from.deserialize_any(ArrivalVisitor)
     }
 }
 
-impl JsonSchema for Arrival {
+impl JsonSchema for ArrivalWindow {
     fn schema_name() -> Cow<'static, str> {
         "Arrival".into()
     }
@@ -146,59 +149,58 @@ impl JsonSchema for Arrival {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "description": "A time, or an interval from which each client draws its own.",
-            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<Interval>()]
+            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<TimeRange>()]
         })
     }
 }
 
-/// Where clients start: a node, or several that they take in turn.
+/// One name or a list of names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Start {
-    /// All at one node.
+pub enum NameList {
     One(String),
-    /// Client `i` at node `i` modulo their number.
     Several(Vec<String>),
 }
 
-/// Reads a name or a list of names; it holds what is expected.
-struct Names(&'static str);
+/// Reads a [`NameList`]. The field describes the expected value for error messages.
+struct NameListVisitor(&'static str);
 
-impl<'de> Visitor<'de> for Names {
-    type Value = Start;
+impl<'de> Visitor<'de> for NameListVisitor {
+    type Value = NameList;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.0)
     }
 
-    fn visit_str<E: de::Error>(self, name: &str) -> Result<Start, E> {
-        Ok(Start::One(name.to_owned()))
+    fn visit_str<E: de::Error>(self, name: &str) -> Result<NameList, E> {
+        Ok(NameList::One(name.to_owned()))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Start, A::Error> {
+    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<NameList, A::Error> {
         let mut names = Vec::new();
         while let Some(name) = seq.next_element()? {
             names.push(name);
         }
-        Ok(Start::Several(names))
+        Ok(NameList::Several(names))
     }
 }
 
-impl<'de> Deserialize<'de> for Start {
+impl<'de> Deserialize<'de> for NameList {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        from.deserialize_any(Names("a node's name, or a list of nodes' names"))
+        from.deserialize_any(NameListVisitor("a node's name, or a list of nodes' names"))
     }
 }
 
-/// The hosts at one end of some paths: a name, or several whose hosts are taken together.
+/// The hosts at one end of a set of paths: the union of one or more names.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ends(pub Vec<String>);
 
 impl<'de> Deserialize<'de> for Ends {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let names = from.deserialize_any(Names("a name of hosts, or a list of such names"))?;
+        let names =
+            from.deserialize_any(NameListVisitor("a name of hosts, or a list of such names"))?;
         Ok(Ends(match names {
-            Start::One(name) => vec![name],
-            Start::Several(names) => names,
+            NameList::One(name) => vec![name],
+            NameList::Several(names) => names,
         }))
     }
 }
@@ -219,7 +221,7 @@ impl JsonSchema for Ends {
     }
 }
 
-impl JsonSchema for Start {
+impl JsonSchema for NameList {
     fn schema_name() -> Cow<'static, str> {
         "Start".into()
     }
@@ -235,19 +237,19 @@ impl JsonSchema for Start {
     }
 }
 
-/// A client library: a preset, and what differs from it.
+/// A client policy: a preset with overrides.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PolicyChoice {
     /// The preset's name.
     pub preset: String,
-    /// Fields of [`Policy`] that take the place of the preset's.
+    /// Fields of [`Policy`] that replace the preset's.
     pub overrides: Map<String, Value>,
 }
 
 impl<'de> Deserialize<'de> for PolicyChoice {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct Reader;
-        impl<'de> Visitor<'de> for Reader {
+        struct PolicyVisitor;
+        impl<'de> Visitor<'de> for PolicyVisitor {
             type Value = PolicyChoice;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -278,7 +280,7 @@ impl<'de> Deserialize<'de> for PolicyChoice {
                 Ok(PolicyChoice { preset, overrides })
             }
         }
-        from.deserialize_any(Reader)
+        from.deserialize_any(PolicyVisitor)
     }
 }
 
@@ -288,7 +290,7 @@ impl JsonSchema for PolicyChoice {
     }
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
-        let names = policy::preset_names();
+        let names = PRESETS.iter().map(|preset| preset.name).collect::<Vec<_>>();
         let mut object = Policy::json_schema(generator);
         object.insert("required".to_owned(), serde_json::json!(["preset"]));
         if let Some(Value::Object(properties)) = object.get_mut("properties") {
@@ -311,8 +313,8 @@ pub struct ConfigOverrides(pub Map<String, Value>);
 
 impl<'de> Deserialize<'de> for ConfigOverrides {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct Reader;
-        impl<'de> Visitor<'de> for Reader {
+        struct ConfigVisitor;
+        impl<'de> Visitor<'de> for ConfigVisitor {
             type Value = ConfigOverrides;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -329,7 +331,7 @@ impl<'de> Deserialize<'de> for ConfigOverrides {
                 Ok(ConfigOverrides(fields))
             }
         }
-        from.deserialize_map(Reader)
+        from.deserialize_map(ConfigVisitor)
     }
 }
 
@@ -362,7 +364,8 @@ impl JsonSchema for BehaviourName {
             .iter()
             .flat_map(|b| [b.name].into_iter().chain(b.aliases.iter().copied()))
             .collect();
-        // Which remedies go together is checked when the name is read.
+        // The pattern allows any remedies. Their compatibility is checked when the name is
+        // resolved.
         let pattern = |names: &[&str]| names.join("|").replace('.', "\\.").replace('+', "\\+");
         let remedies = Remedy::ALL.map(Remedy::name);
         let release = r"[0-9]+\.[0-9]+(\.[0-9]+)?";

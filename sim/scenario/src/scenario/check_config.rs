@@ -1,30 +1,30 @@
-//! How a scenario tunes checks or turns them off.
+//! The settings of the checks.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::CheckId;
+use super::check_id::CheckId;
 use rebound_engine::Duration;
 
-/// A scenario's checks: an entry tunes a check, `"enabled"` turns it on or off.
+/// The settings of each check. `"enabled"` turns a check on or off.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
 #[derive(Default)]
 pub struct CheckConfig {
     /// `bounce`
-    pub bounce: Bounce,
+    pub bounce: BounceConfig,
     /// `lost-write`
     pub lost_write: Toggle,
     /// `duplicate-write`
     pub duplicate_write: Toggle,
     /// `two-primaries`
-    pub two_primaries: TwoPrimaries,
+    pub two_primaries: TwoPrimariesConfig,
     /// `no-primary`
-    pub no_primary: NoPrimary,
+    pub no_primary: NoPrimaryConfig,
     /// `stuck-client`
-    pub stuck_client: StuckClient,
+    pub stuck_client: StuckClientConfig,
     /// `lost-message`
-    pub lost_message: LostMessage,
+    pub lost_message: LostMessageConfig,
     /// `undone-migration`
     pub undone_migration: Toggle,
     /// `two-in-one-epoch`
@@ -32,25 +32,25 @@ pub struct CheckConfig {
     /// `unvoted-election`
     pub unvoted_election: Toggle,
     /// `error-surfaced`
-    pub error_surfaced: ErrorSurfaced,
+    pub error_surfaced: ErrorSurfacedConfig,
     /// `connection-storm`
-    pub connection_storm: ConnectionStorm,
+    pub connection_storm: ConnectionStormConfig,
     /// `stale-redirect`
-    pub stale_redirect: StaleRedirect,
+    pub stale_redirect: StaleRedirectConfig,
     /// `thundering-herd`
-    pub thundering_herd: ThunderingHerd,
+    pub thundering_herd: ThunderingHerdConfig,
     /// `early-unblock`
-    pub early_unblock: EarlyUnblock,
+    pub early_unblock: EarlyUnblockConfig,
     /// `stale-read`
-    pub stale_read: StaleRead,
+    pub stale_read: StaleReadConfig,
     /// `linearizability`
-    pub linearizability: Linearizability,
+    pub linearizability: LinearizabilityConfig,
     /// `orphaned-replica`
-    pub orphaned_replica: OrphanedReplica,
+    pub orphaned_replica: OrphanedReplicaConfig,
 }
 
 impl CheckConfig {
-    /// Whether a check is on.
+    /// Returns `true` if `check` is on.
     pub const fn enabled(&self, check: CheckId) -> bool {
         match check {
             CheckId::Bounce => self.bounce.enabled,
@@ -83,11 +83,11 @@ impl CheckConfig {
     }
 }
 
-/// A check with nothing to tune.
+/// The settings of a check without parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Toggle {
-    /// Whether the check is on.
+    /// Turns the check on or off.
     pub enabled: bool,
 }
 
@@ -97,158 +97,166 @@ impl Default for Toggle {
     }
 }
 
-/// `bounce`
+/// The settings of `bounce`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct Bounce {
-    /// Whether the check is on.
+#[serde(rename = "Bounce", expecting = "an object")]
+pub struct BounceConfig {
+    /// Turns the check on or off.
     pub enabled: bool,
-    /// Redirects in a row that one command may meet.
+    /// The maximum number of consecutive redirects of one command.
     pub max_hops: u32,
 }
 
-impl Default for Bounce {
+impl Default for BounceConfig {
     fn default() -> Self {
-        Bounce {
+        BounceConfig {
             enabled: true,
             max_hops: 1,
         }
     }
 }
 
-/// `two-primaries`
+/// The settings of `two-primaries`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct TwoPrimaries {
-    /// Whether the check is on.
+#[serde(rename = "TwoPrimaries", expecting = "an object")]
+pub struct TwoPrimariesConfig {
+    /// Turns the check on or off.
     pub enabled: bool,
-    /// How long two primaries may stand side by side.
+    /// The longest allowed time with two primaries.
     pub allowed_for: Duration,
 }
 
-impl Default for TwoPrimaries {
+impl Default for TwoPrimariesConfig {
     fn default() -> Self {
-        TwoPrimaries {
+        TwoPrimariesConfig {
             enabled: true,
             allowed_for: Duration::ZERO,
         }
     }
 }
 
-/// `no-primary`
+/// The settings of `no-primary`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct NoPrimary {
-    /// Whether the check is on.
+#[serde(rename = "NoPrimary", expecting = "an object")]
+pub struct NoPrimaryConfig {
+    /// Turns the check on or off.
     pub enabled: bool,
-    /// How long there may be no primary.
+    /// The longest allowed time without a primary.
     pub allowed_for: Duration,
 }
 
-impl Default for NoPrimary {
+impl Default for NoPrimaryConfig {
     fn default() -> Self {
-        NoPrimary {
+        NoPrimaryConfig {
             enabled: true,
             allowed_for: Duration::secs(5),
         }
     }
 }
 
-/// `orphaned-replica`
+/// The settings of `orphaned-replica`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
-pub struct OrphanedReplica {
-    /// Whether the check is on.
+#[serde(rename = "OrphanedReplica", expecting = "an object")]
+pub struct OrphanedReplicaConfig {
+    /// Turns the check on or off.
     pub enabled: bool,
-    /// How long a replica may have gone without replicating when the run ends. A replica whose
-    /// primary is running also gets the time of one full resync.
+    /// The longest time that a replica may have gone without replicating when the run ends. A
+    /// replica whose primary is running also gets the time of one full resync.
     pub allowed_for: Duration,
 }
 
-impl Default for OrphanedReplica {
+impl Default for OrphanedReplicaConfig {
     fn default() -> Self {
-        OrphanedReplica {
+        OrphanedReplicaConfig {
             enabled: true,
             allowed_for: Duration::secs(10),
         }
     }
 }
 
-/// `stuck-client`
+/// The settings of `stuck-client`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct StuckClient {
-    /// Whether the check is on.
+#[serde(rename = "StuckClient", expecting = "an object")]
+pub struct StuckClientConfig {
+    /// Turns the check on or off.
     pub enabled: bool,
-    /// How long after the last fault healed (and no earlier than it was issued) a command may
-    /// be unfinished.
+    /// The time within which a command must complete, counted from the healing of the last fault or
+    /// from its issue, whichever is later.
     pub within: Duration,
 }
 
-impl Default for StuckClient {
+impl Default for StuckClientConfig {
     fn default() -> Self {
-        StuckClient {
+        StuckClientConfig {
             enabled: true,
             within: Duration::secs(10),
         }
     }
 }
 
-/// `lost-message`
+/// The settings of `lost-message`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct LostMessage {
-    /// Whether the check is on.
+#[serde(rename = "LostMessage", expecting = "an object")]
+pub struct LostMessageConfig {
+    /// Turns the check on or off.
     pub enabled: bool,
-    /// How long a message may take. What was published this shortly before the end of a
-    /// subscription, or of the run, does not count.
+    /// The longest allowed delivery time. Messages published within this time before the end of a
+    /// subscription or of the run are ignored.
     pub within: Duration,
 }
 
-impl Default for LostMessage {
+impl Default for LostMessageConfig {
     fn default() -> Self {
-        LostMessage {
+        LostMessageConfig {
             enabled: true,
             within: Duration::secs(1),
         }
     }
 }
 
-/// `error-surfaced`
+/// The settings of `error-surfaced`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct ErrorSurfaced {
-    /// Whether the check is on.
+#[serde(rename = "ErrorSurfaced", expecting = "an object")]
+pub struct ErrorSurfacedConfig {
+    /// Turns the check on or off.
     pub enabled: bool,
-    /// Kinds that do not count, by code: `READONLY`, `UNBLOCKED`, `REDIRECT`, `TIMEOUT`, …
+    /// The error codes to ignore: `READONLY`, `UNBLOCKED`, `REDIRECT`, `TIMEOUT`, …
     pub ignore: Vec<String>,
 }
 
-impl Default for ErrorSurfaced {
+impl Default for ErrorSurfacedConfig {
     fn default() -> Self {
-        ErrorSurfaced {
+        ErrorSurfacedConfig {
             enabled: true,
             ignore: Vec::new(),
         }
     }
 }
 
-/// `connection-storm`
+/// The settings of `connection-storm`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct ConnectionStorm {
-    /// Whether the check is on.
+#[serde(rename = "ConnectionStorm", expecting = "an object")]
+pub struct ConnectionStormConfig {
+    /// Turns the check on or off.
     pub enabled: bool,
-    /// Connections that one client or node may open …
+    /// The maximum number of connections that one client or node opens in one window.
     pub max_opened: u32,
-    /// … in any interval this long.
+    /// The length of the sliding window.
     pub within: Duration,
 }
 
-impl Default for ConnectionStorm {
+impl Default for ConnectionStormConfig {
     fn default() -> Self {
-        ConnectionStorm {
+        ConnectionStormConfig {
             enabled: true,
             max_opened: 50,
             within: Duration::secs(1),
@@ -256,33 +264,34 @@ impl Default for ConnectionStorm {
     }
 }
 
-/// `stale-redirect`
+/// The settings of `stale-redirect`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct StaleRedirect {
-    /// Whether the check is on. It is off unless turned on: late arrivals meet such a redirect
-    /// in every version, so it tells remedies apart rather than good from bad.
+#[serde(rename = "StaleRedirect", expecting = "an object")]
+pub struct StaleRedirectConfig {
+    /// Turns the check on or off. Default off: late clients get such a redirect in every version,
+    /// so the check serves to compare remedies.
     pub enabled: bool,
-    /// Redirects of that kind that a run may have.
+    /// The maximum number of stale redirects in a run.
     pub most: u64,
 }
 
-/// `thundering-herd`
+/// The settings of `thundering-herd`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct ThunderingHerd {
-    /// Whether the check is on. It is off unless turned on: what is too much depends on the
-    /// scenario's load.
+#[serde(rename = "ThunderingHerd", expecting = "an object")]
+pub struct ThunderingHerdConfig {
+    /// Turns the check on or off. Default off, because the limit depends on the scenario's load.
     pub enabled: bool,
-    /// Requests that may reach one node …
+    /// The maximum number of requests that reach one node in one window.
     pub max_requests: u32,
-    /// … in any interval this long.
+    /// The length of the sliding window.
     pub within: Duration,
 }
 
-impl Default for ThunderingHerd {
+impl Default for ThunderingHerdConfig {
     fn default() -> Self {
-        ThunderingHerd {
+        ThunderingHerdConfig {
             enabled: false,
             max_requests: 1000,
             within: Duration::millis(10),
@@ -290,31 +299,35 @@ impl Default for ThunderingHerd {
     }
 }
 
-/// `early-unblock`
+/// The settings of `early-unblock`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct EarlyUnblock {
-    /// Whether the check is on. It is off unless turned on: every version that it could flag
-    /// throws blocked clients out at its demotion.
+#[serde(rename = "EarlyUnblock", expecting = "an object")]
+pub struct EarlyUnblockConfig {
+    /// Turns the check on or off. Default off, because every version that it could flag unblocks
+    /// its clients when it is demoted.
     pub enabled: bool,
 }
 
-/// `stale-read`
+/// The settings of `stale-read`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct StaleRead {
-    /// Whether the check is on. It is off unless turned on: it keeps the history of a run.
+#[serde(rename = "StaleRead", expecting = "an object")]
+pub struct StaleReadConfig {
+    /// Turns the check on or off. Default off, because it stores the history of a run.
     pub enabled: bool,
-    /// Whether clients that said `READONLY` count, which read what may be old on purpose.
+    /// Also checks clients that have sent `READONLY`, although they accept stale reads.
     pub readonly_clients: bool,
 }
 
-/// `linearizability`
+/// The settings of `linearizability`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct Linearizability {
-    /// Whether the check is on. It is off unless turned on: it keeps the history of a run.
+#[serde(rename = "Linearizability", expecting = "an object")]
+pub struct LinearizabilityConfig {
+    /// Turns the check on or off. Default off, because it stores the history of a run.
     pub enabled: bool,
-    /// Whether the reads of clients that said `READONLY` count, which may be old on purpose.
+    /// Also checks the reads of clients that have sent `READONLY`, although they accept stale
+    /// reads.
     pub readonly_clients: bool,
 }

@@ -1,11 +1,11 @@
-//! Which checks there are.
+//! The identifiers of the checks.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
-/// A check, by the id that findings and documents use. The most important come first, here and
-/// wherever findings are told.
+/// The identifier of a check in findings and documents. Reports list findings in this order, the
+/// most important first.
 #[derive(
     Copy,
     Clone,
@@ -29,7 +29,7 @@ pub enum CheckId {
     Bounce,
     /// A write was acknowledged and is gone.
     LostWrite,
-    /// A command was carried out twice on the same data.
+    /// A write was executed twice on the same dataset.
     DuplicateWrite,
     /// Two nodes accept writes at one instant.
     TwoPrimaries,
@@ -37,9 +37,9 @@ pub enum CheckId {
     NoPrimary,
     /// A command is unfinished long after the last fault healed.
     StuckClient,
-    /// A subscriber did not hear what was published while it took itself for subscribed.
+    /// A subscriber missed a message that was published while it considered itself subscribed.
     LostMessage,
-    /// Slots that had moved to another shard were taken back.
+    /// A completed slot migration was reverted.
     UndoneMigration,
     /// Two nodes of a cluster have the same config epoch.
     TwoInOneEpoch,
@@ -49,7 +49,7 @@ pub enum CheckId {
     ErrorSurfaced,
     /// A client or a node opens connections too fast.
     ConnectionStorm,
-    /// A client followed a redirect to a node that was no primary.
+    /// A client followed a redirect to a node that was not a primary.
     StaleRedirect,
     /// Too many requests reached a node at once.
     ThunderingHerd,
@@ -57,9 +57,9 @@ pub enum CheckId {
     EarlyUnblock,
     /// A read returned a value that had been overwritten before it was issued.
     StaleRead,
-    /// No order of a key's operations explains what was read.
+    /// The operations on a key are not linearizable.
     Linearizability,
-    /// The run would have run away; it is inconclusive.
+    /// A budget stopped the run, which is therefore inconclusive.
     BudgetExceeded,
     // New checks go last, which keeps the discriminants of the released ones.
     /// A replica does not replicate at the end of the run, although its shard has a primary.
@@ -72,13 +72,29 @@ impl CheckId {
     /// Every check.
     pub const ALL: [CheckId; CheckId::COUNT] = *CheckId::VARIANTS.first_chunk().unwrap();
 
-    /// The check of this name, if there is one.
+    /// Returns the check with this name.
     pub fn named(name: &str) -> Option<CheckId> {
         CheckId::ALL.into_iter().find(|check| check.name() == name)
     }
 
-    /// The id, as in scenarios and reports.
+    /// Returns the name in scenarios and reports.
     pub fn name(self) -> &'static str {
         self.into()
+    }
+
+    /// Returns `true` if the check has no settings and cannot be turned off.
+    pub const fn is_always_on(self) -> bool {
+        matches!(self, CheckId::BudgetExceeded | CheckId::ServerCrash)
+    }
+
+    /// Returns `true` if the check can have findings only on real servers.
+    pub const fn needs_real_servers(self) -> bool {
+        matches!(self, CheckId::ServerCrash)
+    }
+
+    /// Returns `true` if a finding of this check usually causes the run's other findings, so that
+    /// reports show it first.
+    pub const fn is_root_cause(self) -> bool {
+        matches!(self, CheckId::ServerCrash)
     }
 }

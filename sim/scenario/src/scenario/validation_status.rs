@@ -1,19 +1,18 @@
-//! Whether the rules of a run have been compared with real servers.
+//! The versions whose rules have not been validated against real servers.
 
 use super::Plan;
 use rebound_server::valkey::{Base, Behaviour};
 
 impl Plan {
-    /// What no real server has confirmed of a run under this behaviour, in words; none if the rules
-    /// of its versions were compared with servers in this mode. The server model page has it rule by
-    /// rule.
+    /// Names the first version of a run whose rules were never compared with real servers in this
+    /// mode, such as `clusters of 7.2.7`. The server model's page has the status of each rule.
     pub fn not_compared(&self, behaviour: &Behaviour) -> Option<String> {
         if behaviour.binaries().is_some() {
             return None;
         }
         let own = self.nodes.iter().map(|node| node.behaviour);
         let bases = own.map(|own| own.map_or(behaviour.base, |own| own.base));
-        let read_only = |base: &Base| match base {
+        let unvalidated = |base: &Base| match base {
             Base::V9_2 => true,
             Base::V7_2_7 | Base::V8_1_1 => self.cluster.is_some(),
             Base::V6_2_7
@@ -25,7 +24,7 @@ impl Plan {
             | Base::V9_0
             | Base::V9_1 => false,
         };
-        bases.into_iter().find(read_only).map(|base| {
+        bases.into_iter().find(unvalidated).map(|base| {
             let clusters = match self.cluster {
                 Some(_) => "clusters of ",
                 None => "",
@@ -40,22 +39,25 @@ mod tests {
     use crate::scenario::parse;
     use rebound_server::valkey::Behaviour;
 
-    fn told(rest: &str, behaviour: &str) -> Option<String> {
+    fn status(rest: &str, behaviour: &str) -> Option<String> {
         let text = format!(r#"{{"name": "one", "nodes": [{{"name": "a"}}] {rest}}}"#);
         let plan = parse(&text, "one.json").expect("a scenario");
         plan.not_compared(Behaviour::named(behaviour).expect("a behaviour"))
     }
 
     #[test]
-    fn a_version_counts_in_the_mode_in_which_it_was_seen() {
-        assert_eq!(told("", "7.2.7"), None);
-        assert_eq!(told("", "9.1"), None);
-        assert_eq!(told("", "9.2").as_deref(), Some("9.2"));
+    fn validation_depends_on_version_and_mode() {
+        assert_eq!(status("", "7.2.7"), None);
+        assert_eq!(status("", "9.1"), None);
+        assert_eq!(status("", "9.2").as_deref(), Some("9.2"));
         let cluster = r#", "cluster": {}"#;
-        assert_eq!(told(cluster, "9.1"), None);
-        assert_eq!(told(cluster, "6.2"), None);
-        assert_eq!(told(cluster, "7.2.7").as_deref(), Some("clusters of 7.2.7"));
-        assert_eq!(told(r#", "sentinel": {}"#, "9.1"), None);
+        assert_eq!(status(cluster, "9.1"), None);
+        assert_eq!(status(cluster, "6.2"), None);
+        assert_eq!(
+            status(cluster, "7.2.7").as_deref(),
+            Some("clusters of 7.2.7")
+        );
+        assert_eq!(status(r#", "sentinel": {}"#, "9.1"), None);
     }
 
     #[test]

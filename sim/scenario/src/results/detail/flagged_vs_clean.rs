@@ -1,4 +1,4 @@
-//! In which figures flagged and clean runs differ: how each figure is spread over the runs of both kinds.
+//! The distribution of each figure in flagged runs and in clean runs.
 
 use std::collections::BTreeMap;
 
@@ -7,45 +7,46 @@ use serde::{Deserialize, Serialize};
 
 use crate::results::run::Verdict;
 
-/// Binary digits of a value that are kept: it is exact to one per cent.
+/// The significant bits of a stored value, enough for a precision of 1%.
 const DIGITS: u32 = 8;
 
 /// The figures of flagged and of clean runs, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Apart(BTreeMap<String, Groups>);
+pub struct FlaggedVsClean(BTreeMap<String, VerdictGroups>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Groups {
-    flagged: Values,
-    clean: Values,
+struct VerdictGroups {
+    flagged: ValueCounts,
+    clean: ValueCounts,
 }
 
-/// How many runs have which value.
+/// The number of runs with each value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct Values(BTreeMap<u64, u64>);
+struct ValueCounts(BTreeMap<u64, u64>);
 
-/// A figure in flagged runs, and in clean ones.
+/// A comparison of one figure between flagged and clean runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct FigureApart {
-    /// Its name, as in `rebound compare`.
+#[serde(rename = "FigureApart", deny_unknown_fields)]
+pub struct FigureContrast {
+    /// The figure's name, as in `rebound compare`.
     pub figure: String,
-    /// The median of flagged runs, exact to one per cent.
+    /// The median of flagged runs, to within 1%.
     pub flagged_p50: u64,
     /// The median of clean runs.
     pub clean_p50: u64,
-    /// Of all pairs of a flagged and a clean run, how many there are in which the flagged one has more.
+    /// The number of pairs of a flagged and a clean run in which the flagged run has the higher
+    /// value.
     pub more: u64,
-    /// How many there are in which it has less.
+    /// The number of such pairs in which the flagged run has the lower value.
     pub less: u64,
 }
 
-impl Apart {
-    /// Adds a figure of a run. One that could not be judged is of neither kind.
+impl FlaggedVsClean {
+    /// Adds a figure of one run. Inconclusive runs are ignored.
     pub fn add(&mut self, figure: &str, verdict: Verdict, value: u64) {
         if !self.0.contains_key(figure) {
-            self.0.insert(figure.to_owned(), Groups::default());
+            self.0.insert(figure.to_owned(), VerdictGroups::default());
         }
         let groups = self.0.get_mut(figure);
         let values = groups.and_then(|groups| match verdict {
@@ -53,25 +54,25 @@ impl Apart {
             Verdict::Clean => Some(&mut groups.clean),
             Verdict::Inconclusive => None,
         });
-        if let Some(Values(counts)) = values {
+        if let Some(ValueCounts(counts)) = values {
             *counts.entry(rounded(value)).or_default() += 1;
         }
     }
 
-    /// Adds what another has.
-    pub fn merge(&mut self, other: Apart) {
-        for (figure, Groups { flagged, clean }) in other.0 {
+    /// Adds the runs of `other`.
+    pub fn merge(&mut self, other: FlaggedVsClean) {
+        for (figure, VerdictGroups { flagged, clean }) in other.0 {
             let ours = self.0.entry(figure).or_default();
             ours.flagged.merge(flagged);
             ours.clean.merge(clean);
         }
     }
 
-    /// The figures by name; none if all runs were of one kind.
-    pub fn report(&self) -> Vec<FigureApart> {
+    /// Returns the comparisons, sorted by name. It is empty unless there are runs of both verdicts.
+    pub fn report(&self) -> Vec<FigureContrast> {
         let both = self.0.iter().filter_map(|(figure, groups)| {
-            let Groups { flagged, clean } = groups;
-            Some(FigureApart {
+            let VerdictGroups { flagged, clean } = groups;
+            Some(FigureContrast {
                 figure: figure.clone(),
                 flagged_p50: flagged.median()?,
                 clean_p50: clean.median()?,
@@ -83,14 +84,14 @@ impl Apart {
     }
 }
 
-impl Values {
-    fn merge(&mut self, other: Values) {
+impl ValueCounts {
+    fn merge(&mut self, other: ValueCounts) {
         for (value, count) in other.0 {
             *self.0.entry(value).or_default() += count;
         }
     }
 
-    /// The least value that at least half of them do not exceed.
+    /// Returns the lower median.
     fn median(&self) -> Option<u64> {
         let half = self.0.values().sum::<u64>().div_ceil(2);
         let mut below = 0;
@@ -102,8 +103,9 @@ impl Values {
         median.map(|(value, _)| *value)
     }
 
-    /// The pairs with one of `others` in which ours is the greater one.
-    fn above(&self, others: &Values) -> u64 {
+    /// Counts the pairs of a value in `self` and a smaller one in `others` (the Mann-Whitney U,
+    /// without ties).
+    fn above(&self, others: &ValueCounts) -> u64 {
         let mut theirs = others.0.iter().peekable();
         let mut below = 0_u64;
         let mut pairs = 0_u64;
@@ -117,7 +119,7 @@ impl Values {
     }
 }
 
-/// Without what makes no difference, so that there are few values.
+/// Keeps the top [`DIGITS`] bits, which bounds the number of distinct values.
 fn rounded(value: u64) -> u64 {
     let drop = (u64::BITS - value.leading_zeros()).saturating_sub(DIGITS);
     value >> drop << drop
@@ -127,8 +129,8 @@ fn rounded(value: u64) -> u64 {
 mod tests {
     use super::*;
 
-    fn apart(flagged: &[u64], clean: &[u64]) -> Apart {
-        let mut apart = Apart::default();
+    fn apart(flagged: &[u64], clean: &[u64]) -> FlaggedVsClean {
+        let mut apart = FlaggedVsClean::default();
         for (verdict, values) in [(Verdict::Flagged, flagged), (Verdict::Clean, clean)] {
             for value in values {
                 apart.add("x", verdict, *value);
@@ -149,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_make_the_whole_and_values_are_exact_to_one_per_cent() {
+    fn merging_is_exact_and_rounding_is_within_one_percent() {
         let mut sum = apart(&[5], &[1 << 40]);
         sum.merge(apart(&[7, 1], &[3]));
         assert_eq!(sum, apart(&[1, 5, 7], &[3, 1 << 40]));

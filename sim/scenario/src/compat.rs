@@ -1,0 +1,86 @@
+//! The former names of public items.
+
+use std::sync::Arc;
+
+use rebound_server::valkey::Addr;
+use serde_json::{Map, Value};
+
+use crate::results::{RecordedChoices, RunReport};
+use crate::scenario::Plan;
+use crate::scenario::external_clients::{ExternalClient, RecordedClients};
+
+/// The former name of [`crate::scenario::external_clients`].
+pub mod guests {
+    pub use crate::scenario::external_clients::{
+        ClientExit as Departure, ExternalClient as Guest, ExternalClients as Guests,
+        RecordedClients as Visit,
+    };
+    pub use crate::scenario::external_clients::{Effects, RealReply, RealServer};
+}
+
+pub mod request {
+    pub use rebound_server::valkey::codec::EncodeError as NoWords;
+}
+
+pub mod results {
+    pub use crate::results::{
+        BounceConfig as Bounce, CauseGroup as Alike, CauseSummary as SweptCause,
+        ClientCounts as Clients, CommandCounts as Commands,
+        ConnectionStormConfig as ConnectionStorm, DetailTally as Detail,
+        EarlyUnblockConfig as EarlyUnblock, ErrorSurfacedConfig as ErrorSurfaced,
+        FigureContrast as FigureApart, FindingSignature as Same, FlaggedVsClean as Apart,
+        HeatTally as Heat, HopsSummary as SweptHops, LinearizabilityConfig as Linearizability,
+        LostMessageConfig as LostMessage, NoPrimaryConfig as NoPrimary,
+        OrphanedReplicaConfig as OrphanedReplica, RankedSeed as Ranked, SeedTrace as SeedMark,
+        StaleReadConfig as StaleRead, StaleRedirectConfig as StaleRedirect,
+        StuckClientConfig as StuckClient, SweepIdentity as SweepOf,
+        ThunderingHerdConfig as ThunderingHerd, TwoPrimariesConfig as TwoPrimaries,
+        WriteCounts as Writes, describe_outcome as found_words,
+    };
+}
+
+pub mod scenario {
+    pub use crate::scenario::{
+        LIVE_FALLBACK as AS_DRIVEN, LiveObstacle as Drivability, SentinelTarget as WhichSentinel,
+        StepTiming as Occasion, live_obstacles as undrivable, reword_serde_error as phrase,
+    };
+}
+
+impl Plan {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `with_external_clients`")]
+    pub fn with_guests(
+        &self,
+        origin: (usize, Addr),
+        clients: &[ExternalClient],
+        recording: Arc<dyn RecordedClients>,
+    ) -> Plan {
+        self.with_external_clients(origin, clients, recording)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `dns_name_at`")]
+    pub fn led_at(&self, addr: Addr) -> Option<usize> {
+        self.dns_name_at(addr)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `runnable_fields`")]
+    pub fn written_for_runs(&self) -> Map<String, Value> {
+        self.runnable_fields()
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `peak_memory`")]
+    pub fn memory_at_work(&self) -> u64 {
+        self.peak_memory()
+    }
+}
+
+impl RecordedChoices {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `all_unused`")]
+    pub fn fits_nothing(&self, report: &RunReport) -> bool {
+        self.all_unused(report)
+    }
+}
