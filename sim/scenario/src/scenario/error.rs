@@ -95,7 +95,7 @@ pub fn reword_serde_error(serde: &str) -> String {
         .or_else(|| unknown(text, "unknown variant `", "value", "values"))
         .or_else(|| wrong_type(text))
         .or_else(|| single(text, "missing field `", "missing field"))
-        .or_else(|| single(text, "duplicate field `", "second field"))
+        .or_else(|| single(text, "duplicate field `", "duplicate field"))
         .unwrap_or_else(|| text.to_owned());
     cut(&shorten_quotes(&plain(&text)), MAX_MESSAGE)
 }

@@ -194,7 +194,7 @@ pub struct PathSpec {
 #[serde(
     deny_unknown_fields,
     default,
-    expecting = "the way back, which is an object"
+    expecting = "the backward direction, which is an object"
 )]
 pub struct Backward {
     /// One-way delay. Default: the path's.
@@ -298,10 +298,7 @@ pub struct SentinelSection {
 
 /// A timeline step: `do` an action `at` a time or `when` a trigger fires.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(
-    deny_unknown_fields,
-    expecting = "an item of the timeline, which is an object"
-)]
+#[serde(deny_unknown_fields, expecting = "a timeline step, which is an object")]
 #[serde(rename = "Item")]
 pub struct StepSpec {
     /// The time, counted from the run's start.

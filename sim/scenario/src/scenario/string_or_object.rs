@@ -196,8 +196,9 @@ pub struct Ends(pub Vec<String>);
 
 impl<'de> Deserialize<'de> for Ends {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let names =
-            from.deserialize_any(NameListVisitor("a name of hosts, or a list of such names"))?;
+        let names = from.deserialize_any(NameListVisitor(
+            "the name of a host or set of hosts, or a list of names",
+        ))?;
         Ok(Ends(match names {
             NameList::One(name) => vec![name],
             NameList::Several(names) => names,
@@ -212,7 +213,7 @@ impl JsonSchema for Ends {
 
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "description": "A name of hosts, or a list of such names, whose hosts are taken together.",
+            "description": "The name of a host or set of hosts, or a list of names for their union.",
             "anyOf": [
                 {"type": "string"},
                 {"type": "array", "items": {"type": "string"}, "minItems": 1}
@@ -253,7 +254,7 @@ impl<'de> Deserialize<'de> for PolicyChoice {
             type Value = PolicyChoice;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a policy's name such as \"valkey-go\", or an object with \"preset\" and what differs from it")
+                f.write_str("a policy's name such as \"valkey-go\", or an object with \"preset\" and overrides")
             }
 
             fn visit_str<E: de::Error>(self, name: &str) -> Result<PolicyChoice, E> {
@@ -318,7 +319,7 @@ impl<'de> Deserialize<'de> for ConfigOverrides {
             type Value = ConfigOverrides;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("an object with names of valkey.conf, such as {\"hz\": 10}")
+                f.write_str("an object with keys of valkey.conf, such as {\"hz\": 10}")
             }
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ConfigOverrides, A::Error> {

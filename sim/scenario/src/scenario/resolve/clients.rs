@@ -161,7 +161,7 @@ fn resolve_policy(
     check_policy_mode(path, &choice.preset, &policy, cluster.is_some())?;
     if policy.sentinel.is_some() && !names.has_sentinels() {
         let message = format!(
-            "\"{}\" asks Sentinels, but there are none: expected another policy, or \"sentinel\": {{}} in the scenario",
+            "\"{}\" needs Sentinels, but there are none: expected another policy, or \"sentinel\": {{}} in the scenario",
             choice.preset
         );
         return Err(FieldError::new(path, message));

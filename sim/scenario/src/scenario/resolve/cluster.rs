@@ -77,7 +77,8 @@ pub(crate) fn hostnames(
         }
         let endpoint = names.address_of(names.dns_name(&path, hostname)?);
         if node.port.is_some_and(|port| port != DNS_NAME_PORT) {
-            let message = format!("names lead to port {DNS_NAME_PORT}: expected no other \"port\"");
+            let message =
+                format!("names always use port {DNS_NAME_PORT}: expected no other \"port\"");
             return Err(FieldError::new(path, message));
         }
         addresses.announce(NodeId(index as u16), endpoint);
@@ -168,7 +169,7 @@ fn written_slots(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Vec<Vec<
                 if let Some(other) = owners[usize::from(slot)] {
                     return Err(FieldError::new(
                         path,
-                        format!("slot {slot} is already \"{other}\"'s: expected it once"),
+                        format!("slot {slot} already belongs to \"{other}\": expected one owner"),
                     ));
                 }
                 owners[usize::from(slot)] = Some(&node.name);

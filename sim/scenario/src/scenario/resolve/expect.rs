@@ -21,7 +21,7 @@ pub(crate) fn expectations(
         {
             return Err(FieldError::new(
                 format!("{path}.min_max_chain"),
-                format!("some chain of {least} and none above max_chain {max}: no run does both"),
+                format!("{least} exceeds max_chain ({max}): no sweep can satisfy both"),
             ));
         }
         expectations.push(Expectation {

@@ -175,7 +175,7 @@ fn limits(phases: &Phases, budget: &Budget) -> Result<Limits> {
         return Err(FieldError::new(
             "phases",
             format!(
-                "load_until and settle_within make {deadline}: a run has an hour (60m) at most"
+                "load_until and settle_within add up to {deadline}: expected an hour (60m) at most"
             ),
         ));
     }

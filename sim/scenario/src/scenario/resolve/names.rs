@@ -155,7 +155,7 @@ impl<'s> NameTable<'s> {
                 }
                 Some(_) => Err(FieldError::new(
                     path,
-                    "the policy asks no Sentinels: expected a node, or a policy such as \"sentinel-aware\"",
+                    "the policy does not use Sentinel: expected a node, or a policy such as \"sentinel-aware\"",
                 )),
             }
         })

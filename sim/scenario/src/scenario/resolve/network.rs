@@ -57,7 +57,7 @@ pub fn network(written: &NetworkSection, names: &NameTable<'_>) -> Result<Networ
         }));
         if paths.len() > MAX_PATHS + 1 {
             let message =
-                format!("more than {MAX_PATHS} paths, of which each pair of names makes one");
+                format!("more than {MAX_PATHS} paths, counting each pair of names as one");
             return Err(FieldError::new("network.paths", message));
         }
     }

@@ -101,7 +101,7 @@ pub(super) fn command(path: &str, text: &str, sentinels: &SentinelPlan) -> Resul
         }
         ["SENTINEL", "FAILOVER", _, other] if other != "COORDINATED" => refuse(no_such(
             "SENTINEL FAILOVER option",
-            "words",
+            "options",
             other,
             &["COORDINATED"],
         )),
@@ -112,9 +112,7 @@ pub(super) fn command(path: &str, text: &str, sentinels: &SentinelPlan) -> Resul
         ["SENTINEL", "FAILOVER" | "RESET"] => refuse(format!(
             "\"{text}\" without a name: expected \"{MONITORED}\""
         )),
-        ["SENTINEL", other, ..] => {
-            refuse(no_such("command of Sentinel", "commands", other, &KNOWN))
-        }
+        ["SENTINEL", other, ..] => refuse(no_such("Sentinel command", "commands", other, &KNOWN)),
         _ => refuse(format!(
             "\"{text}\" is not a Sentinel command: expected one such as \"SENTINEL FAILOVER \
              {MONITORED}\""
@@ -145,7 +143,7 @@ pub(super) fn says(
         && when.sends.is_none()
         && when.receives.is_none();
     if !alone {
-        let message = "a Sentinel does nothing else: expected \"node\" and \"says\" alone";
+        let message = "\"says\" cannot be combined with another trigger: expected \"node\" and \"says\" alone";
         return Err(FieldError::new(path, message));
     }
     let sentinel = match names.sentinel(&when.node) {
@@ -162,7 +160,7 @@ pub(super) fn says(
         Some(note) => Ok(Trigger::Says(sentinel, note)),
         None => Err(FieldError::new(
             format!("{path}.says"),
-            no_such("event of Sentinel", "events", event, &known),
+            no_such("Sentinel event", "events", event, &known),
         )),
     }
 }

@@ -226,7 +226,7 @@ fn slots_that_contradict_each_other() {
         "/nodes",
         json!([{"name": "a", "slots": ["0-100"]}, {"name": "b", "slots": ["100-16383"]}]),
         "nodes[1].slots[0]",
-        &["slot 100 is already \"a\"'s"],
+        &["slot 100 already belongs to \"a\""],
     );
     rejects(
         "/nodes",

@@ -95,7 +95,7 @@ fn values_of_the_wrong_kind() {
         /config | {"dataset-load": {"size": 5}} | config.dataset-load | missing field "rate"
         /config | {"dataset-load": {"size": 5, "rat": 1}} | config.dataset-load.rat | unknown field "rat" & nearest: "rate"
         /config | {"replica-read-only": 1} | config.replica-read-only | expected true or false
-        /config | [] | config | found a list, expected an object with names of valkey.conf
+        /config | [] | config | found a list, expected an object with keys of valkey.conf
         /network/latency | 5 | network.latency | found integer 5, expected a duration such as
         /network/latency | "5" | network.latency | has no unit & 150us
         /network/latency | {"lognormal": {}} | network.latency.lognormal | nearest: "log_normal"
@@ -165,7 +165,7 @@ fn contradictions() {
         /network/latency | {"empirical": []} | network.latency | at least one point
         /expect/- | {"verdict": "clean", "findings": ["bounce"]} | expect[0].findings[0] | a clean run has no findings
         /expect/- | {"verdict": "flagged", "findings": ["bounce"], "never": ["bounce"]} | expect[0].findings[0] | in "never" as well
-        /expect/- | {"verdict": "flagged", "max_chain": 1, "min_max_chain": 3} | expect[0].min_max_chain | no run does both
+        /expect/- | {"verdict": "flagged", "max_chain": 1, "min_max_chain": 3} | expect[0].min_max_chain | no sweep can satisfy both
         /expect/- | {"verdict": "clean", "behaviours": ["8.0.1", "8.0"]} | expect[0].behaviours[1] | second expectation for "8.0.1"
         /expect/- | {"verdict": {"share": {"least_per_mille": 9, "most_per_mille": 8}}} | expect[0].verdict.share.least_per_mille | expected 0 to 8
         "#,
@@ -251,7 +251,7 @@ fn sentinel_and_transactions() {
         /timeline/- | {"at": "1s", "do": {"cut": {"from": [], "to": "old", "lasts": "1s"}}} | timeline[0].do.cut.from | an empty list: expected at least one name
         /timeline/- | {"at": "1s", "do": {"cut": {"from": ["new", "odl"], "to": "old", "lasts": "1s"}}} | timeline[0].do.cut.from[1] | "odl" & nearest: "old"
         /timeline/- | {"at": "1s", "do": {"cut": {"from": ["old", "old"], "to": "new", "lasts": "1s"}}} | timeline[0].do.cut.from[1] | "old" is in the list already
-        /timeline/- | {"at": "1s", "do": {"cut": {"from": 5, "to": "old", "lasts": "1s"}}} | timeline[0].do.cut.from | found integer 5, expected a name of hosts, or a list of such names
+        /timeline/- | {"at": "1s", "do": {"cut": {"from": 5, "to": "old", "lasts": "1s"}}} | timeline[0].do.cut.from | found integer 5, expected the name of a host or set of hosts, or a list of names
         /timeline/- | {"at": "1s", "do": {"command": {"node": "old", "run": ["PING", "MULTI", "PING"]}}} | timeline[0].do.command.run[1] | MULTI without EXEC
         /timeline/- | {"at": "1s", "do": {"command": {"node": "old", "run": ["CLIENT KILL TYPE norml"]}}} | timeline[0].do.command.run[0] | nearest: "normal"
         "#,
@@ -304,7 +304,10 @@ fn invalid_sentinel_settings_are_rejected() {
     }
     let group = json!({"name": "more", "start": "sentinel/1"});
     let error = beside_sentinel(json!({}), "/clients/-", group);
-    assert!(error.contains("the policy asks no Sentinels"), "{error}");
+    assert!(
+        error.contains("the policy does not use Sentinel"),
+        "{error}"
+    );
     let path = json!({"from": "sentinal", "to": "old"});
     let error = beside_sentinel(json!({}), "/network/paths/-", path);
     assert!(error.contains("nearest: \"sentinel\""), "{error}");

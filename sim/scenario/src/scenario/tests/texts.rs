@@ -25,7 +25,7 @@ fn invalid_texts_are_rejected() {
         ("{}", &["missing field \"name\""]),
         (
             "{\"name\": \"a\", \"name\": \"b\"}",
-            &["second field \"name\""],
+            &["duplicate field \"name\""],
         ),
     ] {
         let message = parse(text, "test.json").expect_err(text).to_string();

@@ -183,7 +183,7 @@ impl CommandParser<'_> {
             ("CLIENT PAUSE", [ms]) => Command::ClientPause(PauseKind::All, milliseconds(ms)?),
             ("CLIENT PAUSE", [ms, kind]) => {
                 let kinds = [PauseKind::Write, PauseKind::All].map(|kind| (kind.name(), kind));
-                let kind = keyword("kind of CLIENT PAUSE", "kinds", kind, &kinds)?;
+                let kind = keyword("CLIENT PAUSE mode", "modes", kind, &kinds)?;
                 Command::ClientPause(kind, milliseconds(ms)?)
             }
             ("CLIENT UNPAUSE", []) => Command::ClientUnpause,
@@ -191,8 +191,8 @@ impl CommandParser<'_> {
             ("CLIENT CAPA", [word]) if is(word, "redirect") => Command::ClientCapa,
             ("CLUSTER FAILOVER", []) => Command::ClusterFailover(ClusterFailover::Agreed),
             ("CLUSTER FAILOVER", [mode]) => {
-                let what = "kind of CLUSTER FAILOVER";
-                Command::ClusterFailover(keyword(what, "kinds", mode, &FAILOVER_MODES)?)
+                let what = "CLUSTER FAILOVER mode";
+                Command::ClusterFailover(keyword(what, "modes", mode, &FAILOVER_MODES)?)
             }
             ("CLUSTER SLOTS", []) => Command::ClusterSlots,
             ("CLUSTER NODES", []) => Command::ClusterNodes,
@@ -333,7 +333,7 @@ impl CommandParser<'_> {
             ("STABLE", _) => return Err("CLUSTER SETSLOT … STABLE takes no node".to_owned()),
             _ => {
                 let known = ["MIGRATING", "IMPORTING", "NODE", "STABLE"];
-                return Err(no_such("kind of CLUSTER SETSLOT", "kinds", state, &known));
+                return Err(no_such("CLUSTER SETSLOT state", "states", state, &known));
             }
         };
         Ok(Command::ClusterSetSlot(hash_slot(slot)?, state))
@@ -358,7 +358,7 @@ impl CommandParser<'_> {
         for (word, expected) in [(range, "SLOTSRANGE"), (node, "NODE")] {
             if !is(word, expected) {
                 let what = "CLUSTER MIGRATESLOTS keyword";
-                return Err(no_such(what, "words", word, &["SLOTSRANGE", "NODE"]));
+                return Err(no_such(what, "keywords", word, &["SLOTSRANGE", "NODE"]));
             }
         }
         let slots = SlotRange {
@@ -392,12 +392,7 @@ fn usage(name: &[&str]) -> String {
             let group = group.to_ascii_uppercase();
             let subcommands = known.filter_map(|name| name.strip_prefix(&group)?.strip_prefix(' '));
             let known: Vec<&str> = subcommands.collect();
-            no_such(
-                &format!("subcommand of {group}"),
-                "subcommands",
-                word,
-                &known,
-            )
+            no_such(&format!("{group} subcommand"), "subcommands", word, &known)
         }
         (None, _) => {
             let known: Vec<&str> = known.filter(|name| !name.contains(' ')).collect();
@@ -421,11 +416,11 @@ fn config_set(name: &str, value: &str) -> Result<Command, String> {
 
 /// Parses `CLIENT KILL TYPE`, the only filter that the model has.
 fn client_kill(filter: &str, kind: &str, rest: &[&str]) -> Result<Command, String> {
-    keyword("filter of CLIENT KILL", "filters", filter, &[("TYPE", ())])?;
+    keyword("CLIENT KILL filter", "filters", filter, &[("TYPE", ())])?;
     let kinds = [ClientType::Normal, ClientType::PubSub, ClientType::Replica];
     let kinds = kinds.map(|kind| (kind.name(), kind));
     let kind = if is(kind, "slave") { "replica" } else { kind };
-    let kill = Command::ClientKill(keyword("type of client", "types", kind, &kinds)?);
+    let kill = Command::ClientKill(keyword("client type", "types", kind, &kinds)?);
     let error = match rest {
         [] => return Ok(kill),
         [word, yes] if is(word, "SKIPME") && is(yes, "yes") => return Ok(kill),

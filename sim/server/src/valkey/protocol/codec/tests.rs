@@ -161,7 +161,7 @@ fn parse_errors_name_the_problem() {
             "CLIENT KILL",
             "expected for example \"CLIENT KILL TYPE normal\"",
         ),
-        ("CLIENT KILL ID 5", "no filter of CLIENT KILL \"ID\""),
+        ("CLIENT KILL ID 5", "no CLIENT KILL filter \"ID\""),
         ("CLIENT KILL TYPE nromal", "nearest: \"normal\""),
         ("CLIENT KILL TYPE normal SKIPME no", "always exists"),
         ("CLIENT KILL TYPE normal twice", "optionally SKIPME yes"),
