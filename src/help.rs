@@ -88,6 +88,13 @@ pub fn arrange(program: Command) -> Command {
             if let Some(notes) = command.get_after_help() {
                 after = format!("{notes}\n\n{after}");
             }
+            let ignored = globals
+                .iter()
+                .filter(|option| !applies(option.get_id().as_str(), &name));
+            let ignored: String = ignored.map(synopsis).collect();
+            if !ignored.is_empty() {
+                after = format!("{after}\n\nAccepted but ignored:{ignored}");
+            }
             command.after_help(after)
         })
 }
@@ -98,13 +105,33 @@ fn describe(option: Arg, command: Option<&str>) -> Arg {
     let option = option
         .hide(command.is_some_and(|command| !applies(&id, command)))
         .display_order(900);
-    let help = match (id.as_str(), command) {
-        ("format", Some("replay")) => "Output format: text, json, mermaid or svg",
-        ("format", _) => "Output format: text or json",
-        ("color", _) => "When to use colour: auto, always or never; auto respects NO_COLOR",
+    let help = match id.as_str() {
+        "format" => "Output format; mermaid and svg are for `replay`",
+        "color" => "When to use colour; auto respects NO_COLOR",
         _ => return option,
     };
+    // Clap's own list of documented values would switch the whole help to its long layout.
+    let help = format!("{help}{}", possible_values(&option));
     option.help(help).hide_possible_values(true)
+}
+
+/// Returns a line break, and a line with the names and values of `option`.
+fn synopsis(option: &Arg) -> String {
+    let short = option.get_short().map(|short| format!("-{short},"));
+    let (short, long) = (
+        short.unwrap_or_default(),
+        option.get_long().unwrap_or_default(),
+    );
+    format!("\n  {short:3} --{long}{}", possible_values(option))
+}
+
+fn possible_values(option: &Arg) -> String {
+    if !option.get_action().takes_values() {
+        return String::new();
+    }
+    let values = option.get_possible_values();
+    let names: Vec<&str> = values.iter().map(|value| value.get_name()).collect();
+    format!(" [possible values: {}]", names.join(", "))
 }
 
 fn command_list(program: &Command) -> String {
@@ -160,9 +187,9 @@ mod tests {
     #[test]
     fn an_option_that_does_not_apply_is_hidden_but_accepted() {
         assert!(help("run").contains("--git-bisect"));
-        assert!(!help("run").contains("mermaid"));
-        assert!(help("replay").contains("mermaid"));
-        assert!(!help("policies").contains("--quiet"));
+        let policies = help("policies");
+        let (options, ignored) = policies.split_once("Accepted but ignored:").unwrap();
+        assert!(!options.contains("--quiet") && ignored.contains("-q, --quiet"));
         for words in [["rebound", "policies", "-q"], ["rebound", "-q", "policies"]] {
             let matches = cli::command().try_get_matches_from(words).expect("valid");
             assert!(matches.get_flag("quiet"));

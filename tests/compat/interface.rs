@@ -55,8 +55,7 @@ fn commands_flags_and_values_remain() {
         for (command, old) in offered(release).commands {
             let new = parse_flags(&release.expect(&format!("{command} --help"), &[0]).stdout);
             for (flag, values) in old {
-                let is_listed = new.get(&flag).is_some_and(|new| new.is_superset(&values));
-                if !is_listed && !accepts(release, &command, &flag, &values) {
+                if !new.get(&flag).is_some_and(|new| new.is_superset(&values)) {
                     breaks.push(format!(
                         "{command} {flag} {values:?} is {:?}",
                         new.get(&flag)
@@ -66,33 +65,6 @@ fn commands_flags_and_values_remain() {
         }
         breaks
     });
-}
-
-/// Returns whether `command` parses `flag` with each of `values`. The help hides global options that
-/// do not apply to a command, and the parser rejects a bad argument before it reaches `--help`.
-fn accepts(release: &Release, command: &str, flag: &str, values: &BTreeSet<String>) -> bool {
-    let parses = |argument: &str| release.run(&format!("{command} {argument} --help")).code == 0;
-    let mut arguments: Vec<String> = values
-        .iter()
-        .map(|value| format!("{flag} {value}"))
-        .collect();
-    if arguments.is_empty() {
-        arguments.push(flag.to_owned());
-    }
-    flag != POSITIONAL && arguments.iter().all(|argument| parses(argument))
-}
-
-#[test]
-fn an_unknown_flag_or_value_is_not_accepted() {
-    for release in Release::all() {
-        assert!(!accepts(&release, "run", "--gone", &BTreeSet::new()));
-        assert!(!accepts(
-            &release,
-            "run",
-            "--color",
-            &["gone".to_owned()].into()
-        ));
-    }
 }
 
 #[test]

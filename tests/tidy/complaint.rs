@@ -1,22 +1,19 @@
-//! What is wrong at a place of the repository.
+//! Violations of a repository rule.
 
 use std::fmt;
 
-/// A promise that is not kept.
+/// A violation of a rule, with its location.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Complaint {
-    /// The file, from the repository's root.
+    /// Relative to the repository's root.
     pub file: String,
-    /// The line, from 1.
+    /// Counted from 1.
     pub line: usize,
-    /// What is there.
     pub found: String,
-    /// What should be there.
     pub expected: String,
 }
 
 impl Complaint {
-    /// A complaint about `file` at `line`.
     pub fn new(
         file: impl Into<String>,
         line: usize,
@@ -44,7 +41,7 @@ impl fmt::Display for Complaint {
     }
 }
 
-/// Fails with every complaint, a line each.
+/// Panics with one line per complaint, if there are any.
 #[track_caller]
 pub fn assert_none(mut complaints: Vec<Complaint>) {
     complaints.sort();

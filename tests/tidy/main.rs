@@ -1,20 +1,15 @@
-//! What CONTRIBUTING.md promises of this repository and a machine can see: how long files and
-//! functions are, that nothing is public without a reader, that documentation points at what is
-//! there. Each module holds one promise, and shows of its own check that it goes red.
+//! Repository rules from CONTRIBUTING.md that clippy and the link checker cannot enforce.
 //!
-//! Tests count like everything else: a test that does not fit on a screen is no easier to read than
-//! a function that does not.
+//! Each module enforces one rule, and tests that its own check can fail.
 
-// Syntax trees and documents are enums of other crates, which grow; this looks at parts of them.
+// `syn` and `pulldown-cmark` have large enums, of which these tests need a few variants.
 #![allow(clippy::wildcard_enum_match_arm)]
 
 mod api;
 mod complaint;
-mod exceptions;
-mod lengths;
-mod links;
+mod cycles;
 mod manifests;
 mod modules;
 mod pages;
-mod public_items;
+mod paths;
 mod repository;

@@ -1,4 +1,4 @@
-//! Every package keeps the workspace's lints, and every dependency has a reason.
+//! Checks that every package inherits the workspace's lints and explains its dependencies.
 
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Package, packages, read};

@@ -1,22 +1,26 @@
-//! A module begins with what it is for, and its name says what it is.
+//! Checks that each module has a descriptive name and header.
 
 use std::collections::BTreeSet;
 
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, sources};
 
-/// Names that say nothing but that somebody did not know where else to put it.
+/// Module names that do not describe their contents.
 const NAMELESS: [&str; 8] = [
     "util", "utils", "helper", "helpers", "common", "misc", "shared", "stuff",
 ];
 
+const QUESTION_WORDS: [&str; 8] = [
+    "What", "Which", "Who", "How", "Where", "When", "Whether", "Why",
+];
+
 #[test]
-fn modules_say_what_they_are_for() {
-    assert_none(prefaces(&sources("rs")));
+fn modules_have_descriptive_headers() {
+    assert_none(headers(&sources("rs")));
 }
 
 #[test]
-fn modules_have_names_that_say_what_they_are() {
+fn modules_have_descriptive_names() {
     assert_none(names(&sources("rs")));
 }
 
@@ -50,10 +54,13 @@ fn undeclared_tests(sources: &[Source]) -> Vec<Complaint> {
     complaints
 }
 
-fn prefaces(sources: &[Source]) -> Vec<Complaint> {
-    let silent = |source: &&Source| {
+fn headers(sources: &[Source]) -> Vec<Complaint> {
+    let unclear = |source: &&Source| {
         let first = source.text.lines().next().unwrap_or_default();
-        first.strip_prefix("//! ").is_none_or(str::is_empty)
+        let word = first
+            .strip_prefix("//! ")
+            .and_then(|text| text.split(' ').next());
+        word.is_none_or(|word| word.is_empty() || QUESTION_WORDS.contains(&word))
     };
     let complaint = |source: &Source| {
         let first = source.text.lines().next().unwrap_or_default();
@@ -61,10 +68,10 @@ fn prefaces(sources: &[Source]) -> Vec<Complaint> {
             &source.path,
             1,
             format!("`{first}`"),
-            "`//!` and what the module is for",
+            "`//!` and a description that does not begin with a question word",
         )
     };
-    sources.iter().filter(silent).map(complaint).collect()
+    sources.iter().filter(unclear).map(complaint).collect()
 }
 
 fn names(sources: &[Source]) -> Vec<Complaint> {
@@ -85,11 +92,17 @@ fn names(sources: &[Source]) -> Vec<Complaint> {
 
 #[test]
 fn a_module_without_a_purpose_is_seen() {
-    for text in ["", "use a;\n//! Late.", "//!", "// No doc comment."] {
-        let found = prefaces(&[Source::sample("a.rs", text)]);
+    for text in [
+        "",
+        "use a;\n//! Late.",
+        "//!",
+        "// No doc comment.",
+        "//! What is kept.",
+    ] {
+        let found = headers(&[Source::sample("a.rs", text)]);
         assert_eq!(found.len(), 1, "{text:?}");
     }
-    assert!(prefaces(&[Source::sample("a.rs", "//! Time.\n")]).is_empty());
+    assert!(headers(&[Source::sample("a.rs", "//! Time.\n")]).is_empty());
 }
 
 #[test]

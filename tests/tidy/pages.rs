@@ -1,4 +1,4 @@
-//! Scenarios and checks have their places in the documentation, and nothing else has.
+//! Checks that the documentation lists exactly the existing scenarios, checks and causes.
 
 use std::collections::BTreeSet;
 
@@ -42,7 +42,7 @@ fn every_cause_is_on_the_page_of_its_check() {
     assert_none(missing.collect());
 }
 
-/// The files of a folder, not of those below it, without what all of them begin and end with.
+/// Returns the stems of the files directly in `folder`.
 fn names<'a>(sources: &'a [Source], folder: &str, extension: &str) -> BTreeSet<&'a str> {
     let name = |source: &'a Source| {
         let name = source.path.strip_prefix(folder)?.strip_suffix(extension)?;
@@ -53,7 +53,7 @@ fn names<'a>(sources: &'a [Source], folder: &str, extension: &str) -> BTreeSet<&
     names
 }
 
-/// Rows of the library page are about scenarios, and every scenario has one.
+/// Compares the rows of the library page with the scenario files.
 fn library(page: &str, files: &BTreeSet<&str>) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     let mut rows = BTreeSet::new();
@@ -84,7 +84,7 @@ fn library(page: &str, files: &BTreeSet<&str>) -> Vec<Complaint> {
     complaints
 }
 
-/// Each check has a page, each page a check, and the overview links to each.
+/// Compares the checks with their pages and with the links in the overview.
 fn check_pages(checks: &BTreeSet<&str>, pages: &BTreeSet<&str>, overview: &str) -> Vec<Complaint> {
     let mut complaints = Vec::new();
     let mut complain = |page: &str, found: &str, expected: &str| {

@@ -1,4 +1,4 @@
-//! The repository's files and packages, as they are in this checkout.
+//! Access to the files and packages of this checkout.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,14 +8,13 @@ use ignore::WalkBuilder;
 /// A text file.
 #[derive(Clone, Debug)]
 pub struct Source {
-    /// Where it is, from the repository's root, with `/` between folders.
+    /// Relative to the repository's root, with `/` between folders.
     pub path: String,
-    /// What it says.
     pub text: String,
 }
 
 impl Source {
-    /// A file that is not on the disk, for trying a check.
+    /// Creates an in-memory file, for testing a check.
     pub fn sample(path: &str, text: &str) -> Source {
         Source {
             path: path.to_owned(),
@@ -27,16 +26,14 @@ impl Source {
 /// A package of the workspace.
 #[derive(Clone, Debug)]
 pub struct Package {
-    /// Its name.
     pub name: String,
-    /// Its folder, from the repository's root; empty for the root itself.
+    /// Relative to the repository's root. Empty for the root package.
     pub folder: String,
-    /// Its manifest.
     pub manifest: toml::Table,
 }
 
 impl Package {
-    /// A path in the package, from the repository's root.
+    /// Converts a path in the package to one relative to the repository's root.
     pub fn path(&self, inside: &str) -> String {
         if self.folder.is_empty() {
             inside.to_owned()
@@ -46,20 +43,19 @@ impl Package {
     }
 }
 
-/// The repository's root.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// What the file at `path` says.
+/// Reads the file at `path`, which is relative to the repository's root.
 pub fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// Every file with this extension that is not ignored, in the order of paths.
+/// Returns the files with this extension that git does not ignore, sorted by path.
 pub fn sources(extension: &str) -> Vec<Source> {
     let mut walk = WalkBuilder::new(root());
-    // Only this repository's own .gitignore counts, so that all see the same files.
+    // Only this repository's .gitignore counts, so that every machine sees the same files.
     walk.parents(false)
         .git_global(false)
         .git_exclude(false)
@@ -85,7 +81,7 @@ fn relative(path: &Path) -> String {
     parts.join("/")
 }
 
-/// Every member of the workspace, the root's own package first.
+/// Returns the members of the workspace, starting with the root package.
 pub fn packages() -> Vec<Package> {
     let workspace = manifest("");
     let members = workspace["workspace"]["members"].as_array();
