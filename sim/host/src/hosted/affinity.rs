@@ -18,15 +18,15 @@ fn runs() -> MutexGuard<'static, BTreeMap<usize, u32>> {
 }
 
 /// Holds a thread on one processor until it is dropped.
-pub(super) struct Pinned {
+pub(super) struct CpuPin {
     thread: Pid,
     processor: usize,
     before: CpuSet,
 }
 
-impl Pinned {
+impl CpuPin {
     /// Pins the calling thread to the processor with the fewest runs, if the system allows it.
-    pub(super) fn to_idlest_processor() -> Option<Pinned> {
+    pub(super) fn to_idlest_processor() -> Option<CpuPin> {
         let before = sched_getaffinity(None).ok()?;
         let mut runs = runs();
         // Among equals, the kernel's own choice accounts for other programs.
@@ -43,7 +43,7 @@ impl Pinned {
         only.set(processor);
         sched_setaffinity(None, &only).ok()?;
         *runs.entry(processor).or_default() += 1;
-        Some(Pinned {
+        Some(CpuPin {
             thread: gettid(),
             processor,
             before,
@@ -51,7 +51,7 @@ impl Pinned {
     }
 }
 
-impl Drop for Pinned {
+impl Drop for CpuPin {
     fn drop(&mut self) {
         runs().entry(self.processor).and_modify(|count| *count -= 1);
         // A failure only costs speed.

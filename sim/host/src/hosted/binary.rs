@@ -12,9 +12,9 @@ use rebound_sim::real::{Launcher, ServerBuild, ServerError, Servers};
 use rebound_sim::scenario::{Plan, cut, shell_word};
 use xxhash_rust::xxh3::Xxh3;
 
+use super::deployment::Deployment;
 use super::directory::{RunDirectory, unwritable};
-use super::fleet::Fleet;
-use crate::kernel::{Boot, Exit, FileId, Files, KernelError, Machine, Output};
+use crate::kernel::{Boot, FileId, Files, KernelError, KernelOutput, Machine, ProcessExit};
 use crate::{Breakpoint, Selection};
 
 /// The wall clock at the start of a run's warm-up: 1 January 2026, 00:00 UTC.
@@ -144,10 +144,10 @@ impl Binary {
         }
         let mut output = String::new();
         for item in &machine.files.output {
-            if let Output::Log(line) = item {
+            if let KernelOutput::Log(line) = item {
                 output += &format!("{line}\n");
-            } else if let Output::Exited {
-                exit: exit @ Exit::Signal(_),
+            } else if let KernelOutput::Exited {
+                exit: exit @ ProcessExit::Signal(_),
                 ..
             } = item
             {
@@ -193,15 +193,15 @@ impl Binary {
 
 /// A [`Selection`] whose programs have been probed.
 #[derive(Clone, Debug)]
-pub(crate) struct Binaries {
+pub(crate) struct ProbedBinaries {
     pub(super) default: Arc<Binary>,
     pub(super) overrides: Vec<(String, Arc<Binary>)>,
     pub(super) logs: Option<PathBuf>,
     breakpoint: Arc<Mutex<Option<Breakpoint>>>,
 }
 
-impl Binaries {
-    pub(crate) fn probe(selection: Selection) -> Result<Binaries, ServerError> {
+impl ProbedBinaries {
+    pub(crate) fn probe(selection: Selection) -> Result<ProbedBinaries, ServerError> {
         let default = Arc::new(Binary::probe(&selection.default)?);
         if !default.fixed_addresses {
             (selection.warn)(
@@ -213,7 +213,7 @@ impl Binaries {
         let overrides = (selection.overrides.into_iter())
             .map(|(name, program)| Ok((name, Arc::new(Binary::probe(&program)?))))
             .collect::<Result<_, ServerError>>()?;
-        Ok(Binaries {
+        Ok(ProbedBinaries {
             default,
             overrides,
             logs: selection.logs,
@@ -237,7 +237,7 @@ impl Binaries {
     }
 }
 
-impl rebound_sim::valkey::Binaries for Binaries {
+impl rebound_sim::valkey::Binaries for ProbedBinaries {
     fn builds(&self) -> Vec<ServerBuild> {
         let overrides = self.overrides.iter().map(|(name, binary)| {
             let mut build = binary.build.clone();
@@ -278,9 +278,9 @@ impl rebound_sim::valkey::Binaries for Binaries {
     }
 }
 
-impl Launcher for Binaries {
+impl Launcher for ProbedBinaries {
     fn prepare(&self, plan: &Arc<Plan>, chooser: &mut Chooser) -> Box<dyn Servers> {
-        Box::new(Fleet::new(self.clone(), plan, chooser))
+        Box::new(Deployment::new(self.clone(), plan, chooser))
     }
 }
 

@@ -17,7 +17,7 @@ use rebound_sim::valkey::{
 };
 
 use super::addresses;
-use super::fleet::Fleet;
+use super::deployment::Deployment;
 use super::server::owner;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer, topology, write_of};
@@ -25,7 +25,7 @@ use crate::resp::{Decoder, encode};
 
 /// A request that awaits its reply.
 #[derive(Copy, Clone, Debug)]
-struct Pending {
+struct PendingRequest {
     request: Request,
     /// For `PUBLISH`, the number that the message carries.
     message: MessageId,
@@ -39,7 +39,7 @@ pub(super) struct ClientConnection {
     slot: ConnSlot,
     decoder: Decoder,
     /// `None` stands for the `AUTH` that Rebound sends for the client.
-    pending: VecDeque<Option<Pending>>,
+    pending: VecDeque<Option<PendingRequest>>,
     /// The writes of the open transaction.
     queued: Vec<ReplOp>,
     /// Delivered bytes that the server has not read.
@@ -110,10 +110,10 @@ fn operation(command: Command) -> Option<ReplOp> {
 fn words(
     plan: &Plan,
     now: Time,
-    Pending {
+    PendingRequest {
         request: asked,
         message,
-    }: Pending,
+    }: PendingRequest,
 ) -> Option<Vec<String>> {
     let mut command = asked.command;
     // The model ends a pop without a timeout when the load ends, so that the run can settle.
@@ -222,7 +222,7 @@ fn verdict(reply: Reply) -> GateVerdict {
 
 /// The decoded replies that a server wrote to its clients during one turn.
 #[derive(Default)]
-pub(super) struct Replies {
+pub(super) struct TurnReplies {
     /// The server's state before and after the turn.
     pub(super) beliefs: [Belief; 2],
     pub(super) notes: Vec<Note>,
@@ -231,7 +231,7 @@ pub(super) struct Replies {
     pub(super) released: u32,
 }
 
-impl Replies {
+impl TurnReplies {
     /// Returns the server's state when it made a reply. A node that was promoted in this turn can
     /// have refused a command only before that.
     fn belief(&self, refused: bool) -> Belief {
@@ -241,7 +241,7 @@ impl Replies {
     }
 }
 
-impl Fleet {
+impl Deployment {
     /// Encodes a client's request that has arrived at a server.
     pub(super) fn client_request(
         &mut self,
@@ -255,7 +255,7 @@ impl Fleet {
         let connection = self.clients.get_mut(&socket)?;
         let process = self.servers[owner(socket)].process.as_mut()?;
         self.messages += u32::from(matches!(request.command, Command::Publish(_)));
-        let pending = Pending {
+        let pending = PendingRequest {
             request,
             message: MessageId(self.messages),
         };
@@ -277,7 +277,7 @@ impl Fleet {
         &mut self,
         socket: FileId,
         bytes: &[u8],
-        replies: &mut Replies,
+        replies: &mut TurnReplies,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
         let Some(mut connection) = self.clients.remove(&socket) else {
@@ -325,7 +325,7 @@ impl Fleet {
         socket: FileId,
         connection: &ClientConnection,
         bytes: &[u8],
-        replies: &mut Replies,
+        replies: &mut TurnReplies,
         context: &mut Context<'_>,
     ) {
         let belief = replies.belief(true);
@@ -369,9 +369,9 @@ impl Fleet {
         &mut self,
         socket: FileId,
         connection: &mut ClientConnection,
-        pending: Pending,
+        pending: PendingRequest,
         frame: &Resp,
-        replies: &mut Replies,
+        replies: &mut TurnReplies,
         context: &mut Context<'_>,
     ) -> Result<Reply, String> {
         let command = pending.request.command;
@@ -430,7 +430,7 @@ impl Fleet {
         node: NodeId,
         peer: HostId,
         op: ReplOp,
-        replies: &mut Replies,
+        replies: &mut TurnReplies,
     ) {
         self.writes.executed(now, op);
         if let (Execution::Again { changed }, Some(write)) =

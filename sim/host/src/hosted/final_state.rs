@@ -10,12 +10,12 @@ use rebound_sim::real::{Context, FinalState, ServerError};
 use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{CommandKind, NodeId, ReplOp, WriteId};
 
-use super::fleet::Fleet;
-use super::server::Query;
+use super::deployment::Deployment;
+use super::server::ObserverQuery;
 use crate::reply::{Resp, write_of};
 
 #[derive(Copy, Clone, Debug, Default)]
-struct Set {
+struct SetCommand {
     /// The number of times that the write has reached a server.
     deliveries: u32,
     /// The time of its first observed execution.
@@ -24,13 +24,13 @@ struct Set {
 
 /// The clients' `SET`s. Each stores its own number, so a key's value identifies the last.
 #[derive(Debug, Default)]
-pub(super) struct Writes {
-    sets: BTreeMap<WriteId, Set>,
+pub(super) struct IssuedWrites {
+    sets: BTreeMap<WriteId, SetCommand>,
     /// For each key, whether nothing but `SET` has been sent for it.
     keys: BTreeMap<u32, bool>,
 }
 
-impl Writes {
+impl IssuedWrites {
     pub(super) fn delivered(&mut self, op: ReplOp) {
         if let ReplOp::Set(key, write) = op {
             self.sets.entry(write).or_default().deliveries += 1;
@@ -68,7 +68,7 @@ impl Writes {
     }
 }
 
-impl Fleet {
+impl Deployment {
     /// Returns each node's final state.
     pub(super) fn inspect(
         &mut self,
@@ -98,7 +98,7 @@ impl Fleet {
             process.replies.clear();
             for number in keys.iter().filter(|_| process.monitor.is_primary()) {
                 let name = key(*number, self.plan.cluster.as_ref());
-                process.observer.send(&["GET", &name], Query::Other);
+                process.observer.send(&["GET", &name], ObserverQuery::Other);
             }
             // A paused server does not answer, and then nothing is known to be lost.
             for _ in 0..keys.len() / 100 + 10 {
@@ -147,12 +147,12 @@ mod tests {
 
     #[test]
     fn an_older_value_proves_that_a_write_is_gone() {
-        let mut writes = Writes::default();
+        let mut writes = IssuedWrites::default();
         for (write, at) in [(1, 10), (2, 20), (3, 20)] {
             writes.delivered(ReplOp::Set(7, WriteId(write)));
             writes.executed(Time(at), ReplOp::Set(7, WriteId(write)));
         }
-        let gone = |writes: &Writes, value: Resp| -> Vec<u32> {
+        let gone = |writes: &IssuedWrites, value: Resp| -> Vec<u32> {
             (1..=3)
                 .filter(|write| writes.refutes(&value, WriteId(*write)))
                 .collect()

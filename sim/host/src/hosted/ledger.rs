@@ -11,10 +11,10 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 use rebound_sim::valkey::{AddressBook, Data, Dropped, Execution, NodeId, ReplOp, Replaced, Role};
 
-use super::status::Status;
+use super::status::NodeStatus;
 
 #[derive(Copy, Clone, Debug)]
-struct Entry {
+struct LedgerEntry {
     /// A node in this history has the write if its offset is at least this.
     offset: u64,
     op: ReplOp,
@@ -22,14 +22,14 @@ struct Entry {
 
 /// A prefix of a history.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-struct Position {
+struct StreamPosition {
     history: usize,
     len: usize,
 }
 
 #[derive(Debug, Default)]
-struct Account {
-    position: Position,
+struct NodeLedger {
+    position: StreamPosition,
     /// The data at `position`, if the node is the one that appends to that history.
     own_data: Option<Data>,
     replid: String,
@@ -42,39 +42,39 @@ struct Account {
 
 /// The replication histories of a run, and each node's position in them.
 #[derive(Debug, Default)]
-pub(super) struct Ledger {
+pub(super) struct WriteLedger {
     /// The first history is empty and stays so.
-    histories: Vec<Vec<Entry>>,
+    histories: Vec<Vec<LedgerEntry>>,
     by_replid: BTreeMap<String, usize>,
-    accounts: Vec<Account>,
+    accounts: Vec<NodeLedger>,
     /// The keys that a node has before any client writes.
     initial_keys: u64,
 }
 
-impl Ledger {
-    pub(super) fn new(nodes: usize, initial_keys: u64) -> Ledger {
-        Ledger {
+impl WriteLedger {
+    pub(super) fn new(nodes: usize, initial_keys: u64) -> WriteLedger {
+        WriteLedger {
             histories: vec![Vec::new()],
             by_replid: BTreeMap::new(),
-            accounts: std::iter::repeat_with(Account::default)
+            accounts: std::iter::repeat_with(NodeLedger::default)
                 .take(nodes)
                 .collect(),
             initial_keys,
         }
     }
 
-    fn account(&mut self, node: NodeId) -> &mut Account {
+    fn account(&mut self, node: NodeId) -> &mut NodeLedger {
         &mut self.accounts[usize::from(node.0)]
     }
 
-    fn locate(&self, replid: &str, offset: u64) -> Option<Position> {
+    fn locate(&self, replid: &str, offset: u64) -> Option<StreamPosition> {
         let history = *self.by_replid.get(replid)?;
         let len = self.histories[history].partition_point(|entry| entry.offset <= offset);
-        Some(Position { history, len })
+        Some(StreamPosition { history, len })
     }
 
     /// Replays a prefix, leaving out the operations that `keep` rejects.
-    fn replay(&self, position: Position, keep: impl Fn(ReplOp) -> bool) -> Data {
+    fn replay(&self, position: StreamPosition, keep: impl Fn(ReplOp) -> bool) -> Data {
         let mut data = Data::default();
         for entry in self.histories[position.history][..position.len]
             .iter()
@@ -118,7 +118,7 @@ impl Ledger {
             .last()
             .map_or(0, |last| last.offset)
             .max(account.offset + 1);
-        history.push(Entry { offset, op });
+        history.push(LedgerEntry { offset, op });
         account.position.len += 1;
         let applied = account
             .own_data
@@ -146,7 +146,7 @@ impl Ledger {
     }
 
     /// Places a node by a status, which must not be of a loading server.
-    pub(super) fn observe(&mut self, at: Time, node: NodeId, status: &Status) {
+    pub(super) fn observe(&mut self, at: Time, node: NodeId, status: &NodeStatus) {
         let account = &self.accounts[usize::from(node.0)];
         let (before, old_offset, restarting) =
             (account.position, account.offset, account.restarting);
@@ -165,7 +165,7 @@ impl Ledger {
             // A node that has been appending still has all of its own writes.
             Some(found) if appends && found.history == before.history => before,
             Some(found) => found,
-            None if emptied => Position::default(),
+            None if emptied => StreamPosition::default(),
             None => before,
         };
         let dropped =
@@ -214,12 +214,12 @@ mod tests {
     const OLD: NodeId = NodeId(0);
     const NEW: NodeId = NodeId(1);
 
-    fn status(role: Role, replid: &str, offset: u64, previous: Option<(&str, u64)>) -> Status {
-        let mut status = Status {
+    fn status(role: Role, replid: &str, offset: u64, previous: Option<(&str, u64)>) -> NodeStatus {
+        let mut status = NodeStatus {
             replid: replid.to_owned(),
             offset,
             keys: 1,
-            ..Status::default()
+            ..NodeStatus::default()
         };
         status.belief.role = role;
         status.previous = previous.map(|(replid, offset)| (replid.to_owned(), offset));
@@ -227,8 +227,8 @@ mod tests {
     }
 
     /// A primary with three writes, at offsets 100, 200 and 300, and its replica.
-    fn replicating() -> Ledger {
-        let mut ledger = Ledger::new(2, 0);
+    fn replicating() -> WriteLedger {
+        let mut ledger = WriteLedger::new(2, 0);
         ledger.observe(Time::ZERO, OLD, &status(Role::Primary, "a", 100, None));
         ledger.observe(Time::ZERO, NEW, &status(Role::Replica, "a", 100, None));
         for write in 1..=3 {
@@ -241,7 +241,7 @@ mod tests {
         ledger
     }
 
-    fn writes(ledger: &mut Ledger, node: NodeId) -> (Vec<u32>, Vec<Dropped>) {
+    fn writes(ledger: &mut WriteLedger, node: NodeId) -> (Vec<u32>, Vec<Dropped>) {
         let (data, dropped) = ledger.close(node, |_| true);
         (
             (1..=3).filter(|write| data.has(WriteId(*write))).collect(),
@@ -281,14 +281,14 @@ mod tests {
 
     #[test]
     fn a_restart_keeps_what_the_disk_has() {
-        let empty = Status {
+        let empty = NodeStatus {
             keys: 0,
             ..status(Role::Primary, "c", 0, None)
         };
         for (restarted, kept) in [
             (status(Role::Primary, "c", 200, Some(("a", 200))), vec![1]),
             (
-                Status {
+                NodeStatus {
                     has_aof: true,
                     ..empty.clone()
                 },

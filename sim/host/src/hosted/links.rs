@@ -16,8 +16,8 @@ use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::addresses;
-use super::fleet::Fleet;
-use super::monitor::SharedIds;
+use super::deployment::Deployment;
+use super::monitor::TraceIds;
 use super::server::owner;
 use crate::kernel::FileId;
 use crate::reply::{Resp, answer};
@@ -27,7 +27,7 @@ const SEGMENT_BYTES: usize = 16 << 10;
 
 /// One end of a connection between servers.
 #[derive(Debug, Default)]
-pub(super) struct Link {
+pub(super) struct PeerLink {
     /// The other end, once the connection has been accepted.
     pub(super) peer: Option<FileId>,
     /// On the initiator's end: the host that dials, and whether it uses Nagle's algorithm.
@@ -47,7 +47,7 @@ pub(super) struct Link {
 }
 
 /// Describes bytes of a replication handshake as the model's message, for stories and triggers.
-fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut SharedIds) -> Option<Message> {
+fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut TraceIds) -> Option<Message> {
     // A replica's pipelined `REPLCONF`s, and a backlog behind `+CONTINUE`, count as the first part.
     let head = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
     let lines: Vec<&str> = head.trim_start().split("\r\n").collect();
@@ -93,7 +93,7 @@ fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut SharedIds) -> Optio
     Some(Message::Reply { tag, reply })
 }
 
-impl Link {
+impl PeerLink {
     /// Advances the handshake by a message in either direction. Returns the message's name if a
     /// step can wait for it.
     fn pass(&mut self, message: Message) -> Option<TriggerMessage> {
@@ -115,7 +115,7 @@ impl Link {
     }
 }
 
-impl Fleet {
+impl Deployment {
     /// Handles a server's `connect`.
     pub(super) fn dial(
         &mut self,
@@ -134,10 +134,10 @@ impl Fleet {
         };
         // Other connections set `TCP_NODELAY` later, or send one message at a time.
         let nagle = on_bus && !nodelay;
-        let link = Link {
+        let link = PeerLink {
             origin: Some((from, nagle)),
             in_handshake: !on_bus && matches!(party, Party::Node(_)),
-            ..Link::default()
+            ..PeerLink::default()
         };
         self.links.insert(socket, link);
         effects.push(Effect::Dial {
@@ -154,9 +154,9 @@ impl Fleet {
         &mut self,
         initiator: FileId,
         host: HostId,
-        open: impl FnOnce(&mut Fleet) -> Option<FileId>,
+        open: impl FnOnce(&mut Deployment) -> Option<FileId>,
     ) -> Option<FileId> {
-        let Link {
+        let PeerLink {
             peer, in_handshake, ..
         } = *self.links.get(&initiator)?;
         if let Some(socket) = peer {
@@ -165,10 +165,10 @@ impl Fleet {
         let socket = open(self)?;
         let link = self.links.get_mut(&initiator)?;
         (link.peer, link.target) = (Some(socket), Some(host));
-        let accepted = Link {
+        let accepted = PeerLink {
             peer: Some(initiator),
             in_handshake,
-            ..Link::default()
+            ..PeerLink::default()
         };
         self.links.insert(socket, accepted);
         Some(socket)
@@ -305,10 +305,10 @@ mod tests {
     #[test]
     fn the_failover_handshake_fires_its_triggers() {
         let (mut ids, mut link) = (
-            SharedIds::default(),
-            Link {
+            TraceIds::default(),
+            PeerLink {
                 in_handshake: true,
-                ..Link::default()
+                ..PeerLink::default()
             },
         );
         let mut pass =

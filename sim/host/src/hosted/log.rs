@@ -12,7 +12,7 @@ use super::addresses;
 
 /// A log line without its prefix.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct Line<'a> {
+pub(super) struct LogLine<'a> {
     pub(super) text: &'a str,
     /// Whether its level is notice or warning. Every change of role or link logs such a line.
     pub(super) is_notice: bool,
@@ -20,9 +20,9 @@ pub(super) struct Line<'a> {
     pub(super) from_child: bool,
 }
 
-impl Line<'_> {
+impl LogLine<'_> {
     /// Parses `pid:role day month year time level text`. Other lines are taken as they are.
-    pub(super) fn parse(raw: &str) -> Line<'_> {
+    pub(super) fn parse(raw: &str) -> LogLine<'_> {
         let fields: Vec<&str> = raw.splitn(7, ' ').collect();
         match fields[..] {
             [
@@ -33,12 +33,12 @@ impl Line<'_> {
                 _,
                 level @ ("." | "-" | "*" | "#"),
                 ref text @ ..,
-            ] if process.contains(':') => Line {
+            ] if process.contains(':') => LogLine {
                 text: text.first().unwrap_or(&""),
                 is_notice: matches!(level, "*" | "#"),
                 from_child: process.ends_with(":C"),
             },
-            _ => Line {
+            _ => LogLine {
                 text: raw,
                 is_notice: false,
                 from_child: false,
@@ -49,7 +49,7 @@ impl Line<'_> {
 
 /// An event that appears in a node's log and not in `INFO`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum NodeFact {
+pub(super) enum LogEvent {
     Cluster(ClusterEvent),
     /// `FAILOVER` has been accepted, with this target if it named one.
     FailoverRequested(Option<Addr>),
@@ -76,9 +76,9 @@ fn first_match<T: Copy>(text: &str, table: &[(&str, T)]) -> Option<T> {
 }
 
 /// Interprets a line of node `me`.
-pub(super) fn node_fact(plan: &Plan, me: NodeId, text: &str) -> Option<NodeFact> {
-    use NodeFact::{FailoverReason, LaggingReplica};
-    const PLAIN: [(&str, NodeFact); 10] = [
+pub(super) fn node_event(plan: &Plan, me: NodeId, text: &str) -> Option<LogEvent> {
+    use LogEvent::{FailoverReason, LaggingReplica};
+    const PLAIN: [(&str, LogEvent); 10] = [
         (
             "aborted: Failover manually aborted",
             FailoverReason(FailoverEnd::Aborted),
@@ -94,23 +94,23 @@ pub(super) fn node_fact(plan: &Plan, me: NodeId, text: &str) -> Option<NodeFact>
         ),
         (
             "Partial resynchronization request from",
-            NodeFact::Resync(Resync::Partial),
+            LogEvent::Resync(Resync::Partial),
         ),
         (
             "Full resync requested by replica",
-            NodeFact::Resync(Resync::NoHistory),
+            LogEvent::Resync(Resync::NoHistory),
         ),
         (
             "not accepted: Replication ID mismatch",
-            NodeFact::Resync(Resync::OtherHistory),
+            LogEvent::Resync(Resync::OtherHistory),
         ),
         (
             "not accepted: Requested offset for second ID",
-            NodeFact::Resync(Resync::AheadOfHistory),
+            LogEvent::Resync(Resync::AheadOfHistory),
         ),
         (
             "for lack of backlog",
-            NodeFact::Resync(Resync::NotInBacklog),
+            LogEvent::Resync(Resync::NotInBacklog),
         ),
         ("Lagging replica ", LaggingReplica),
     ];
@@ -121,12 +121,12 @@ pub(super) fn node_fact(plan: &Plan, me: NodeId, text: &str) -> Option<NodeFact>
             .find_map(|word| addresses::lookup(plan, word))
     };
     if text.starts_with("FAILOVER requested to ") {
-        return Some(NodeFact::FailoverRequested(address()));
+        return Some(LogEvent::FailoverRequested(address()));
     }
     if text.ends_with(" asks for synchronization") {
-        return plan.addresses.node(address()?).map(NodeFact::SyncRequested);
+        return plan.addresses.node(address()?).map(LogEvent::SyncRequested);
     }
-    first_match(text, &PLAIN).or_else(|| cluster_event(plan, me, text).map(NodeFact::Cluster))
+    first_match(text, &PLAIN).or_else(|| cluster_event(plan, me, text).map(LogEvent::Cluster))
 }
 
 fn cluster_event(plan: &Plan, me: NodeId, text: &str) -> Option<ClusterEvent> {
@@ -312,14 +312,14 @@ mod tests {
 
     #[test]
     fn the_prefix_gives_the_level_and_the_process() {
-        let line = Line::parse("1207:C 01 Jan 2026 00:00:07.120 * DB saved on disk");
+        let line = LogLine::parse("1207:C 01 Jan 2026 00:00:07.120 * DB saved on disk");
         assert_eq!(
             (line.text, line.is_notice, line.from_child),
             ("DB saved on disk", true, true)
         );
-        assert!(!Line::parse("7:M 01 Jan 2026 00:00:07.120 - Accepted 127.0.0.1:1").is_notice);
+        assert!(!LogLine::parse("7:M 01 Jan 2026 00:00:07.120 - Accepted 127.0.0.1:1").is_notice);
         assert_eq!(
-            Line::parse("------ STACK TRACE ------").text,
+            LogLine::parse("------ STACK TRACE ------").text,
             "------ STACK TRACE ------"
         );
     }
@@ -327,8 +327,8 @@ mod tests {
     #[test]
     fn votes_are_read_in_the_wording_of_both_products() {
         let (plan, id) = (plan(r#""cluster": {}"#), cluster_id(NodeId(1)));
-        let fact = |text: String| node_fact(&plan, NodeId(0), &text);
-        let vote = Some(NodeFact::Cluster(ClusterEvent::Voted {
+        let fact = |text: String| node_event(&plan, NodeId(0), &text);
+        let vote = Some(LogEvent::Cluster(ClusterEvent::Voted {
             to: NodeId(1),
             epoch: 7,
         }));
@@ -346,7 +346,7 @@ mod tests {
             why: VoteRefusal::AlreadyVoted,
         };
         let denied = format!("Failover auth denied to {id}: already voted for epoch 7");
-        assert_eq!(fact(denied), Some(NodeFact::Cluster(refusal)));
+        assert_eq!(fact(denied), Some(LogEvent::Cluster(refusal)));
     }
 
     #[test]
@@ -355,7 +355,7 @@ mod tests {
         let job = format!(
             "Slot migration {{name: 74, operation: export, target_node_id: {id}, slots: 5-20}}"
         );
-        let fact = |rest: &str| node_fact(&plan, NodeId(0), &format!("{job} {rest}"));
+        let fact = |rest: &str| node_event(&plan, NodeId(0), &format!("{job} {rest}"));
         let event = ClusterEvent::SlotMigration {
             slots: SlotRange {
                 first: HashSlot(5),
@@ -366,7 +366,7 @@ mod tests {
         };
         assert_eq!(
             fact("finished. State: success, Message:"),
-            Some(NodeFact::Cluster(event))
+            Some(LogEvent::Cluster(event))
         );
         assert_eq!(fact("connection established."), None);
     }

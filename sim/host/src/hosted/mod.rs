@@ -1,6 +1,6 @@
 //! Real servers as the nodes and Sentinels of a scenario.
 //!
-//! [`fleet`] implements the world's interface. It moves bytes between the simulated network and
+//! [`deployment`] implements the world's interface. It moves bytes between the simulated network and
 //! each server's kernel ([`links`], [`clients`]). It watches the servers from outside ([`admin`],
 //! [`log`], [`monitor`]) and derives the events that the checks need ([`ledger`]).
 
@@ -10,9 +10,9 @@ mod affinity;
 mod binary;
 mod clients;
 mod config;
+mod deployment;
 mod directory;
 mod final_state;
-mod fleet;
 mod ledger;
 mod links;
 mod log;
@@ -22,4 +22,4 @@ mod status;
 mod turn;
 mod warm_up;
 
-pub(crate) use binary::Binaries;
+pub(crate) use binary::ProbedBinaries;

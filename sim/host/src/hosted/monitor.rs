@@ -1,4 +1,4 @@
-//! Derives a node's trace events from its successive [`Status`]es and from its log.
+//! Derives a node's trace events from its successive [`NodeStatus`]es and from its log.
 
 use std::collections::BTreeMap;
 
@@ -8,20 +8,20 @@ use rebound_sim::valkey::{
     NodeId, Note, ProcessEvent, ReplId, Role,
 };
 
-use super::log::NodeFact;
-use super::status::{ClusterView, Member, Status};
+use super::log::LogEvent;
+use super::status::{ClusterNodesLine, ClusterView, NodeStatus};
 
 /// The trace's names for things that several nodes share.
 #[derive(Debug, Default)]
-pub(super) struct SharedIds {
+pub(super) struct TraceIds {
     replids: BTreeMap<String, ReplId>,
     /// For each node, the primary with which its shard was formed.
     shards: Vec<NodeId>,
 }
 
-impl SharedIds {
-    pub(super) fn new(plan: &Plan) -> SharedIds {
-        SharedIds {
+impl TraceIds {
+    pub(super) fn new(plan: &Plan) -> TraceIds {
+        TraceIds {
             replids: BTreeMap::new(),
             shards: plan
                 .addresses
@@ -45,9 +45,9 @@ impl SharedIds {
 
 /// The observed state of one server process.
 #[derive(Debug, Default)]
-pub(super) struct Monitor {
+pub(super) struct StateTracker {
     /// The last status outside of loading.
-    pub(super) status: Option<Status>,
+    pub(super) status: Option<NodeStatus>,
     loading: bool,
     health: Option<ClusterHealth>,
     failover_target: Option<Addr>,
@@ -57,7 +57,7 @@ pub(super) struct Monitor {
     pub(super) lagging_replicas: u32,
 }
 
-impl Monitor {
+impl StateTracker {
     pub(super) fn belief(&self) -> Belief {
         self.status
             .as_ref()
@@ -70,9 +70,9 @@ impl Monitor {
     }
 
     /// Takes in a fact from the log, and returns its event if it is one by itself.
-    pub(super) fn read(&mut self, plan: &Plan, fact: NodeFact) -> Option<Note> {
+    pub(super) fn read(&mut self, plan: &Plan, fact: LogEvent) -> Option<Note> {
         match fact {
-            NodeFact::Cluster(event) => {
+            LogEvent::Cluster(event) => {
                 if let ClusterEvent::ManualFailoverStarted { .. }
                 | ClusterEvent::ManualFailoverEnded { .. } = event
                 {
@@ -81,16 +81,16 @@ impl Monitor {
                 }
                 return Some(Note::Cluster(event));
             }
-            NodeFact::Resync(how) => {
+            LogEvent::Resync(how) => {
                 let peer = plan.node_host(self.syncing_replica.take()?);
                 return Some(Note::Resync { peer, how });
             }
-            NodeFact::FailoverRequested(target) => {
+            LogEvent::FailoverRequested(target) => {
                 (self.failover_target, self.failover_reason) = (target, None);
             }
-            NodeFact::FailoverReason(reason) => self.failover_reason = Some(reason),
-            NodeFact::SyncRequested(replica) => self.syncing_replica = Some(replica),
-            NodeFact::LaggingReplica => self.lagging_replicas += 1,
+            LogEvent::FailoverReason(reason) => self.failover_reason = Some(reason),
+            LogEvent::SyncRequested(replica) => self.syncing_replica = Some(replica),
+            LogEvent::LaggingReplica => self.lagging_replicas += 1,
         }
         None
     }
@@ -100,8 +100,8 @@ impl Monitor {
         &mut self,
         plan: &Plan,
         me: NodeId,
-        now: Status,
-        ids: &mut SharedIds,
+        now: NodeStatus,
+        ids: &mut TraceIds,
     ) -> Vec<Note> {
         let mut notes = Vec::new();
         let was_loading = std::mem::replace(&mut self.loading, now.loading);
@@ -131,7 +131,7 @@ impl Monitor {
         }
         let old_state = before.as_ref().map(|status| status.belief.failover);
         self.failover_notes(old_state.unwrap_or_default(), &now, &mut notes);
-        let shown = |status: &Status| {
+        let shown = |status: &NodeStatus| {
             (
                 status.belief.role,
                 status.belief.link,
@@ -171,7 +171,7 @@ impl Monitor {
         (before != state).then_some(ClusterEvent::State { state })
     }
 
-    fn failover_notes(&mut self, before: FailoverState, now: &Status, notes: &mut Vec<Note>) {
+    fn failover_notes(&mut self, before: FailoverState, now: &NodeStatus, notes: &mut Vec<Note>) {
         let state = now.belief.failover;
         if state == before {
             return;
@@ -205,9 +205,9 @@ fn member_events(
     me: NodeId,
     before: &ClusterView,
     now: &ClusterView,
-    status: &Status,
+    status: &NodeStatus,
 ) -> Vec<ClusterEvent> {
-    let unknown = Member::default();
+    let unknown = ClusterNodesLine::default();
     let gone = before
         .members
         .keys()

@@ -18,8 +18,8 @@ use super::admin::AdminConnection;
 use super::binary::Binary;
 use super::config::{self, CONFIG_FILE};
 use super::directory::unwritable;
-use super::log::Line;
-use super::monitor::Monitor;
+use super::log::LogLine;
+use super::monitor::StateTracker;
 use crate::kernel::{Boot, FileId, Files, KernelError, Machine};
 use crate::reply::Resp;
 
@@ -33,29 +33,29 @@ pub(super) fn owner(file: FileId) -> usize {
 
 /// The purpose of a command that the observer has sent.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Query {
+pub(super) enum ObserverQuery {
     /// `ROLE`, for a primary's offset at the start of a turn.
     Offset,
     /// A part of the status. The last part completes it.
     Status { last: bool },
-    /// Any other command, whose reply goes to [`Process::replies`].
+    /// Any other command, whose reply goes to [`ServerProcess::replies`].
     Other,
 }
 
 /// The random streams of a server.
 #[derive(Copy, Clone)]
-pub(super) struct Streams {
+pub(super) struct ServerStreams {
     pub(super) boot: StreamId,
     pub(super) reads: StreamId,
     pub(super) disk: StreamId,
 }
 
 /// A running server, and the state that ends with it.
-pub(super) struct Process {
+pub(super) struct ServerProcess {
     pub(super) machine: Machine,
-    pub(super) observer: AdminConnection<Query>,
+    pub(super) observer: AdminConnection<ObserverQuery>,
     pub(super) operator: AdminConnection<CommandKind>,
-    pub(super) monitor: Monitor,
+    pub(super) monitor: StateTracker,
     /// Whether the status may have changed since the observer last asked for it.
     pub(super) status_is_stale: bool,
     /// The parts of the status that have arrived.
@@ -72,15 +72,15 @@ pub(super) struct Process {
 }
 
 /// A node or Sentinel.
-pub(super) struct Server {
+pub(super) struct HostedServer {
     pub(super) party: Party,
     pub(super) name: String,
     pub(super) address: SocketAddrV4,
     pub(super) binary: Arc<Binary>,
     /// The scenario's configuration of a node; the defaults for a Sentinel.
     pub(super) config: Config,
-    pub(super) streams: Streams,
-    pub(super) process: Option<Process>,
+    pub(super) streams: ServerStreams,
+    pub(super) process: Option<ServerProcess>,
     /// The offset of its wall clock from the other machines', in nanoseconds.
     pub(super) clock_error: i64,
     /// The raw log of all its processes in this run.
@@ -92,23 +92,23 @@ pub(super) struct Server {
     boots: u32,
 }
 
-impl Server {
+impl HostedServer {
     pub(super) fn new(
         plan: &Plan,
         index: usize,
         party: Party,
         binary: Arc<Binary>,
         chooser: &mut Chooser,
-    ) -> Server {
+    ) -> HostedServer {
         let name = plan.names().party(party);
         let mut stream = |purpose| chooser.stream(StreamName::new("server", &name, purpose));
-        let streams = Streams {
+        let streams = ServerStreams {
             boot: stream("boot"),
             reads: stream("reads"),
             disk: stream("disk"),
         };
         let first_file = FileId((index as u32) << FILE_BITS);
-        Server {
+        HostedServer {
             party,
             name,
             address: addresses::of_process(plan, party),
@@ -194,11 +194,11 @@ impl Server {
         })
         .map_err(|error| self.kernel_failure(&error))?;
         let password = (self.config.requirepass).then(|| config::password(plan).to_owned());
-        self.process = Some(Process {
+        self.process = Some(ServerProcess {
             machine,
             observer: AdminConnection::new(self.address.port(), password.clone()),
             operator: AdminConnection::new(self.address.port(), password),
-            monitor: Monitor::default(),
+            monitor: StateTracker::default(),
             status_is_stale: false,
             status_text: String::new(),
             replies: Vec::new(),
@@ -211,7 +211,7 @@ impl Server {
     }
 
     /// Kills the process and returns what was observed of it.
-    pub(super) fn kill(&mut self) -> Option<(Monitor, u64)> {
+    pub(super) fn kill(&mut self) -> Option<(StateTracker, u64)> {
         let process = self.process.take()?;
         self.next_file = process.machine.files.next_id();
         Some((process.monitor, process.streamed))
@@ -232,7 +232,7 @@ impl Server {
             .log
             .lines()
             .rev()
-            .map(|raw| Line::parse(raw).text.trim());
+            .map(|raw| LogLine::parse(raw).text.trim());
         let mut last: Vec<String> = (texts.filter(|text| !text.is_empty()).take(4))
             .map(|text| cut(text, 200).to_string())
             .collect();

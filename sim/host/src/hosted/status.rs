@@ -9,7 +9,7 @@ use rebound_sim::valkey::{
 
 use super::addresses;
 
-/// Returns the commands whose replies make up a [`Status`]. Redis 6.2 takes one section at a time.
+/// Returns the commands whose replies make up a [`NodeStatus`]. Redis 6.2 takes one section at a time.
 pub(super) fn queries(plan: &Plan) -> &'static [[&'static str; 2]] {
     const ALL: [[&str; 2]; 5] = [
         ["INFO", "replication"],
@@ -27,7 +27,7 @@ pub(super) fn queries(plan: &Plan) -> &'static [[&'static str; 2]] {
 
 /// The replication state of a node, and its view of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Status {
+pub(super) struct NodeStatus {
     pub(super) belief: Belief,
     pub(super) primary: Option<Addr>,
     pub(super) replid: String,
@@ -47,12 +47,12 @@ pub(super) struct ClusterView {
     pub(super) ok: bool,
     /// Whether every slot has an owner that has not failed.
     pub(super) covered: bool,
-    pub(super) members: BTreeMap<NodeId, Member>,
+    pub(super) members: BTreeMap<NodeId, ClusterNodesLine>,
 }
 
 /// A line of `CLUSTER NODES`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Member {
+pub(super) struct ClusterNodesLine {
     pub(super) possibly_failing: bool,
     pub(super) failed: bool,
     pub(super) primary: Option<NodeId>,
@@ -61,8 +61,8 @@ pub(super) struct Member {
     pub(super) slots: Vec<(u32, u32)>,
 }
 
-impl Member {
-    fn parse(plan: &Plan, line: &str) -> Option<(NodeId, Member)> {
+impl ClusterNodesLine {
+    fn parse(plan: &Plan, line: &str) -> Option<(NodeId, ClusterNodesLine)> {
         let fields: Vec<&str> = line.split(' ').collect();
         let [id, _, flags, primary, _, _, epoch, _, slots @ ..] = &fields[..] else {
             return None;
@@ -72,7 +72,7 @@ impl Member {
             first.parse().ok().zip(last.parse().ok())
         };
         let flagged = |name: &str| flags.split(',').any(|flag| flag == name);
-        let member = Member {
+        let member = ClusterNodesLine {
             possibly_failing: flagged("fail?"),
             failed: flagged("fail"),
             primary: addresses::node_with_id(plan, primary),
@@ -90,7 +90,7 @@ impl Member {
     }
 
     /// Returns how many of its slots `earlier` did not have.
-    pub(super) fn slots_gained_since(&self, earlier: &Member) -> u32 {
+    pub(super) fn slots_gained_since(&self, earlier: &ClusterNodesLine) -> u32 {
         let pairs =
             (self.slots.iter()).flat_map(|own| earlier.slots.iter().map(move |other| (own, other)));
         let overlaps =
@@ -99,18 +99,18 @@ impl Member {
     }
 }
 
-impl Status {
+impl NodeStatus {
     /// Parses the concatenated replies of node `me` to the [`queries`].
-    pub(super) fn parse(plan: &Plan, me: NodeId, text: &str) -> Option<Status> {
+    pub(super) fn parse(plan: &Plan, me: NodeId, text: &str) -> Option<NodeStatus> {
         let fields: BTreeMap<&str, &str> = text
             .lines()
             .filter_map(|line| line.split_once(':'))
             .collect();
         let field = |name: &str| fields.get(name).copied();
         let number = |name: &str| field(name)?.parse::<u64>().ok();
-        let members: BTreeMap<NodeId, Member> = text
+        let members: BTreeMap<NodeId, ClusterNodesLine> = text
             .lines()
-            .filter_map(|line| Member::parse(plan, line))
+            .filter_map(|line| ClusterNodesLine::parse(plan, line))
             .collect();
         // A restarted cluster replica calls itself a primary in `INFO` until its first cron.
         let in_cluster = members.get(&me).and_then(|myself| myself.primary);
@@ -137,7 +137,7 @@ impl Status {
                 .ok()
         });
         let previous = field("master_replid2").zip(number("second_repl_offset"));
-        Some(Status {
+        Some(NodeStatus {
             belief: Belief {
                 role: if is_replica {
                     Role::Replica
@@ -190,7 +190,7 @@ mod tests {
              {a} 192.0.2.1:6379@16379 master,fail? - 0 0 1 connected 0-9 20 [5->-{b}]\n\
              {b} 192.0.2.2:6379@16379 myself,slave {a} 0 0 1 connected\n"
         );
-        let status = Status::parse(&plan, NodeId(1), &replies).unwrap();
+        let status = NodeStatus::parse(&plan, NodeId(1), &replies).unwrap();
         assert_eq!(
             (status.belief.role, status.belief.link),
             (Role::Replica, LinkState::Down)
@@ -201,9 +201,9 @@ mod tests {
         );
         let primary = &status.cluster.unwrap().members[&NodeId(0)];
         assert!(primary.possibly_failing && !primary.failed);
-        let earlier = Member {
+        let earlier = ClusterNodesLine {
             slots: vec![(5, 15)],
-            ..Member::default()
+            ..ClusterNodesLine::default()
         };
         assert_eq!(
             (primary.slot_count(), primary.slots_gained_since(&earlier)),

@@ -13,13 +13,13 @@ use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, ErrorKind, Note, ProcessEvent, Reply};
 
 use super::addresses;
-use super::clients::{Replies, translate};
+use super::clients::{TurnReplies, translate};
 use super::config::SLOW_LOAD;
-use super::fleet::Fleet;
-use super::log::{self, Line};
-use super::server::{Process, Query};
-use super::status::{self, Status};
-use crate::kernel::{Activity, Exit, FileId, Output};
+use super::deployment::Deployment;
+use super::log::{self, LogLine};
+use super::server::{ObserverQuery, ServerProcess};
+use super::status::{self, NodeStatus};
+use crate::kernel::{Activity, FileId, KernelOutput, ProcessExit};
 use crate::reply::Resp;
 
 /// The most extra iterations in one turn. Opening the observer's connection takes one.
@@ -27,13 +27,13 @@ const OBSERVATIONS: usize = 4;
 
 /// The output of a turn that is handled only once the server's new state is known.
 #[derive(Default)]
-struct Turn {
-    sockets: Vec<Output>,
-    statuses: Vec<Status>,
+struct DeferredOutput {
+    sockets: Vec<KernelOutput>,
+    statuses: Vec<NodeStatus>,
     operator_replies: Vec<(CommandKind, Resp)>,
     /// The conditions that were met. Each has suspended the thread that met it.
     conditions: Vec<u16>,
-    exit: Option<Exit>,
+    exit: Option<ProcessExit>,
 }
 
 fn meets(plan: &Plan, condition: &Condition, activity: Activity<'_>) -> bool {
@@ -46,7 +46,7 @@ fn meets(plan: &Plan, condition: &Condition, activity: Activity<'_>) -> bool {
     };
     match (condition, activity) {
         (Condition::Logs(wanted), Activity::Logged(raw)) => {
-            let text = Line::parse(raw).text;
+            let text = LogLine::parse(raw).text;
             text.contains(wanted) || addresses::with_names(plan, text).contains(wanted)
         }
         (Condition::Writes(wanted), Activity::Writing(file))
@@ -55,8 +55,8 @@ fn meets(plan: &Plan, condition: &Condition, activity: Activity<'_>) -> bool {
     }
 }
 
-impl Fleet {
-    fn running(&mut self, index: usize) -> &mut Process {
+impl Deployment {
+    fn running(&mut self, index: usize) -> &mut ServerProcess {
         self.servers[index]
             .process
             .as_mut()
@@ -82,9 +82,9 @@ impl Fleet {
             && process.observer.is_idle()
             && process.machine.is_polling();
         if asks_offset {
-            process.observer.send(&["ROLE"], Query::Offset);
+            process.observer.send(&["ROLE"], ObserverQuery::Offset);
         }
-        let mut turn = Turn::default();
+        let mut turn = DeferredOutput::default();
         self.iterate(index, asks_offset, &mut turn, context)?;
         for _ in 0..OBSERVATIONS {
             if turn.exit.is_some() || !turn.conditions.is_empty() || !self.observe(index) {
@@ -93,11 +93,11 @@ impl Fleet {
             self.iterate(index, false, &mut turn, context)?;
         }
         let after = self.running(index).monitor.belief();
-        let mut replies = Replies {
+        let mut replies = TurnReplies {
             beliefs: [before, after],
-            ..Replies::default()
+            ..TurnReplies::default()
         };
-        self.settle(index, was_primary, &mut turn, &mut replies, context)?;
+        self.flush_deferred(index, was_primary, &mut turn, &mut replies, context)?;
         let Some(process) = &self.servers[index].process else {
             return Ok(Duration::ZERO);
         };
@@ -109,7 +109,7 @@ impl Fleet {
         let triggers = turn.conditions.into_iter().map(Trigger::Real);
         context.effects.extend(triggers.map(Effect::Trigger));
         if let Some(exit) = turn.exit {
-            self.exited(index, exit, context)?;
+            self.handle_exit(index, exit, context)?;
         }
         Ok(takes)
     }
@@ -124,7 +124,7 @@ impl Fleet {
             for (number, query) in (1..).zip(queries) {
                 process.observer.send(
                     query,
-                    Query::Status {
+                    ObserverQuery::Status {
                         last: number == queries.len(),
                     },
                 );
@@ -143,7 +143,7 @@ impl Fleet {
         &mut self,
         index: usize,
         asked_offset: bool,
-        turn: &mut Turn,
+        turn: &mut DeferredOutput,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
         let (plan, in_run) = (&*self.plan, self.in_run);
@@ -192,14 +192,16 @@ impl Fleet {
         };
         let result = process.machine.run(context.now + self.origin, &mut delays);
         for output in std::mem::take(&mut process.machine.files.output) {
-            let handled = self.sort_output(index, output, asked_offset, turn, context);
+            let handled = self.route_output(index, output, asked_offset, turn, context);
             handled.map_err(|why| {
                 self.servers[index].failure(&format!("broke the protocol: {why}"))
             })?;
         }
         match result {
             // A crash handler may do anything, and the crash is what the user wants to hear about.
-            Err(_) if self.running(index).crash_report.is_some() => turn.exit = Some(Exit::Unknown),
+            Err(_) if self.running(index).crash_report.is_some() => {
+                turn.exit = Some(ProcessExit::Unknown)
+            }
             Err(error) => return Err(self.servers[index].kernel_failure(&error)),
             Ok(()) => {}
         }
@@ -209,42 +211,42 @@ impl Fleet {
         Ok(())
     }
 
-    fn sort_output(
+    fn route_output(
         &mut self,
         index: usize,
-        output: Output,
+        output: KernelOutput,
         asked_offset: bool,
-        turn: &mut Turn,
+        turn: &mut DeferredOutput,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
         let is_node = matches!(self.servers[index].party, Party::Node(_));
         let process = self.running(index);
         let (observer, operator) = (process.observer.socket(), process.operator.socket());
         match output {
-            Output::Log(line) => self.logged(index, &line, context),
-            Output::Renamed => process.status_is_stale |= is_node,
-            Output::Wrote { socket, bytes } if Some(socket) == observer => {
+            KernelOutput::Log(line) => self.handle_log_line(index, &line, context),
+            KernelOutput::Renamed => process.status_is_stale |= is_node,
+            KernelOutput::Wrote { socket, bytes } if Some(socket) == observer => {
                 process.machine.files.acknowledge(socket, bytes.len());
                 for (query, reply) in process.observer.receive(&bytes)? {
-                    self.observed(index, query, reply, asked_offset, turn, context);
+                    self.handle_observer_reply(index, query, reply, asked_offset, turn, context);
                 }
             }
-            Output::Wrote { socket, bytes } if Some(socket) == operator => {
+            KernelOutput::Wrote { socket, bytes } if Some(socket) == operator => {
                 process.machine.files.acknowledge(socket, bytes.len());
                 turn.operator_replies
                     .extend(process.operator.receive(&bytes)?);
                 process.status_is_stale |= is_node;
             }
-            Output::Closed(socket) if Some(socket) == observer => {
+            KernelOutput::Closed(socket) if Some(socket) == observer => {
                 process.status_is_stale |= !process.observer.is_idle();
                 process.status_text.clear();
                 process.observer.reset();
             }
-            Output::Closed(socket) if Some(socket) == operator => process.operator.reset(),
-            Output::Exited { child: false, exit } => turn.exit = Some(exit),
-            Output::Exited { child: true, exit } => {
+            KernelOutput::Closed(socket) if Some(socket) == operator => process.operator.reset(),
+            KernelOutput::Exited { child: false, exit } => turn.exit = Some(exit),
+            KernelOutput::Exited { child: true, exit } => {
                 // `SIGKILL` and `SIGUSR1` are how a server cancels a child.
-                if let (Exit::Signal(..9 | 11..) | Exit::Unknown, report) =
+                if let (ProcessExit::Signal(..9 | 11..) | ProcessExit::Unknown, report) =
                     (exit, process.crash_report.take())
                 {
                     let what = format!("A child process of {} {exit}.", self.servers[index].name);
@@ -253,21 +255,21 @@ impl Fleet {
                         .push(Effect::Crashed(self.explain_crash(index, &what, report)));
                 }
             }
-            Output::Listening { .. }
-            | Output::Connect { .. }
-            | Output::Wrote { .. }
-            | Output::Read { .. }
-            | Output::Closed(_) => {
+            KernelOutput::Listening { .. }
+            | KernelOutput::Connect { .. }
+            | KernelOutput::Wrote { .. }
+            | KernelOutput::Read { .. }
+            | KernelOutput::Closed(_) => {
                 turn.sockets.push(output);
             }
         }
         Ok(())
     }
 
-    fn logged(&mut self, index: usize, raw: &str, context: &mut Context<'_>) {
+    fn handle_log_line(&mut self, index: usize, raw: &str, context: &mut Context<'_>) {
         let (plan, server) = (&*self.plan, &mut self.servers[index]);
         server.log.extend([raw, "\n"]);
-        let (line, Some(process)) = (Line::parse(raw), &mut server.process) else {
+        let (line, Some(process)) = (LogLine::parse(raw), &mut server.process) else {
             return;
         };
         if line.text.contains("BUG REPORT START") {
@@ -292,7 +294,7 @@ impl Fleet {
             _ if !line.is_notice || process.crash_report.is_some() => None,
             Party::Node(node) => {
                 process.status_is_stale = true;
-                let fact = log::node_fact(plan, node, line.text);
+                let fact = log::node_event(plan, node, line.text);
                 (fact.and_then(|fact| process.monitor.read(plan, fact)))
                     .map(|note| Event::Node(node, note))
             }
@@ -314,13 +316,13 @@ impl Fleet {
     }
 
     /// Handles a reply to the observer.
-    fn observed(
+    fn handle_observer_reply(
         &mut self,
         index: usize,
-        query: Query,
+        query: ObserverQuery,
         reply: Resp,
         asked_offset: bool,
-        turn: &mut Turn,
+        turn: &mut DeferredOutput,
         context: &mut Context<'_>,
     ) {
         let server = &mut self.servers[index];
@@ -329,7 +331,7 @@ impl Fleet {
         };
         match query {
             // A reply that a pause has delayed may come after other writes, and is no lower bound.
-            Query::Offset => {
+            ObserverQuery::Offset => {
                 if let Resp::Array(fields) = reply
                     && let [_, Resp::Int(offset), ..] = fields[..]
                     && asked_offset
@@ -337,11 +339,14 @@ impl Fleet {
                     self.ledger.advance(node, offset.unsigned_abs());
                 }
             }
-            Query::Status { last } => {
+            ObserverQuery::Status { last } => {
                 process.status_text += &reply.text().unwrap_or_default();
                 if last
-                    && let Some(status) =
-                        Status::parse(&self.plan, node, &std::mem::take(&mut process.status_text))
+                    && let Some(status) = NodeStatus::parse(
+                        &self.plan,
+                        node,
+                        &std::mem::take(&mut process.status_text),
+                    )
                 {
                     turn.statuses
                         .extend((!status.loading).then(|| status.clone()));
@@ -352,22 +357,22 @@ impl Fleet {
                     context.effects.extend(events.map(Effect::Record));
                 }
             }
-            Query::Other => process.replies.push(reply),
+            ObserverQuery::Other => process.replies.push(reply),
         }
     }
 
     /// Handles the output that had to wait for the server's new state.
-    fn settle(
+    fn flush_deferred(
         &mut self,
         index: usize,
         was_primary: bool,
-        turn: &mut Turn,
-        replies: &mut Replies,
+        turn: &mut DeferredOutput,
+        replies: &mut TurnReplies,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
         // A write belongs before a demotion in the same turn, and after a promotion.
         if !was_primary {
-            self.place(index, turn, context);
+            self.update_ledger(index, turn, context);
         }
         for (command, reply) in std::mem::take(&mut turn.operator_replies) {
             self.operator_reply(index, command, &reply, context);
@@ -379,7 +384,7 @@ impl Fleet {
                 self.servers[index].failure(&format!("broke the protocol: {why}"))
             })?;
         }
-        self.place(index, turn, context);
+        self.update_ledger(index, turn, context);
         let Party::Node(node) = self.servers[index].party else {
             return Ok(());
         };
@@ -402,7 +407,7 @@ impl Fleet {
     }
 
     /// Tells the ledger of the turn's statuses.
-    fn place(&mut self, index: usize, turn: &mut Turn, context: &Context<'_>) {
+    fn update_ledger(&mut self, index: usize, turn: &mut DeferredOutput, context: &Context<'_>) {
         if let Party::Node(node) = self.servers[index].party {
             for status in turn.statuses.drain(..) {
                 self.ledger.observe(context.now, node, &status);
@@ -413,43 +418,45 @@ impl Fleet {
     fn socket_output(
         &mut self,
         index: usize,
-        output: Output,
-        replies: &mut Replies,
+        output: KernelOutput,
+        replies: &mut TurnReplies,
         read: &mut Vec<FileId>,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
         match output {
-            Output::Listening { port, up } => {
+            KernelOutput::Listening { port, up } => {
                 self.servers[index].has_listened = true;
                 let host = self.hosts(index).find(|(_, own)| *own == port);
                 context
                     .effects
                     .extend(host.map(|(host, _)| Effect::Listen(host, up)));
             }
-            Output::Connect {
+            KernelOutput::Connect {
                 socket,
                 to,
                 nodelay,
             } => self.dial(socket, to, nodelay, context.effects),
-            Output::Wrote { socket, bytes } if self.clients.contains_key(&socket) => {
+            KernelOutput::Wrote { socket, bytes } if self.clients.contains_key(&socket) => {
                 self.client_output(socket, &bytes, replies, context)?;
             }
-            Output::Wrote { socket, bytes } => self.send_on_link(socket, &bytes, context.effects),
-            Output::Read { socket, count } => match self.clients.get_mut(&socket) {
+            KernelOutput::Wrote { socket, bytes } => {
+                self.send_on_link(socket, &bytes, context.effects)
+            }
+            KernelOutput::Read { socket, count } => match self.clients.get_mut(&socket) {
                 Some(connection) => {
                     connection.unread = connection.unread.saturating_sub(count);
                     read.push(socket);
                 }
                 None => self.read_on_link(socket, count, context.effects),
             },
-            Output::Closed(socket) => {
+            KernelOutput::Closed(socket) => {
                 if let Some(connection) = self.clients.remove(&socket) {
                     self.running(index).open_writes -= connection.open_writes();
                 }
                 self.drop_link(socket);
                 context.effects.push(Effect::Close(socket.0.into()));
             }
-            Output::Log(_) | Output::Renamed | Output::Exited { .. } => {}
+            KernelOutput::Log(_) | KernelOutput::Renamed | KernelOutput::Exited { .. } => {}
         }
         Ok(())
     }
@@ -530,10 +537,10 @@ impl Fleet {
     }
 
     /// Handles the end of a server's own process.
-    fn exited(
+    fn handle_exit(
         &mut self,
         index: usize,
-        exit: Exit,
+        exit: ProcessExit,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
         let process = self.running(index);
@@ -549,7 +556,7 @@ impl Fleet {
                 None => server.failure_with_log(&format!("{exit} at start-up")),
             });
         }
-        let orderly = exit == Exit::Code(0) && report.is_none();
+        let orderly = exit == ProcessExit::Code(0) && report.is_none();
         if !orderly {
             let what = format!("{} {exit}.", server.name);
             context

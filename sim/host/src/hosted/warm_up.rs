@@ -14,21 +14,21 @@ use rebound_sim::sentinel::Party;
 use rebound_sim::valkey::{HASH_SLOTS, HashSlot, LinkState, NodeId, Persistence};
 
 use super::config;
-use super::fleet::Fleet;
-use super::server::{Query, owner};
+use super::deployment::Deployment;
+use super::server::{ObserverQuery, owner};
 use crate::kernel::FileId;
 
 /// The timeout for the initial synchronization, in addition to the configured delays.
-const PATIENCE: Duration = Duration::secs(60);
-const POLL: Duration = Duration::millis(500);
+const SYNC_TIMEOUT: Duration = Duration::secs(60);
+const POLL_INTERVAL: Duration = Duration::millis(500);
 /// The period of `replicationCron`, and of a replica's acknowledgements.
 const SECOND: Duration = Duration::secs(1);
 /// The turns after which the servers count as never becoming idle.
-const MOST_TURNS: u64 = 1_000_000;
+const MAX_TURNS: u64 = 1_000_000;
 
 /// The scheduler and the ideal network of the warm-up.
 struct WarmUp<'a, 'c> {
-    fleet: &'a mut Fleet,
+    deployment: &'a mut Deployment,
     context: &'a mut Context<'c>,
     busy_until: Vec<Time>,
     peers: BTreeMap<SocketId, SocketId>,
@@ -36,15 +36,18 @@ struct WarmUp<'a, 'c> {
 }
 
 /// Runs the warm-up. `context.now` is its length afterwards.
-pub(super) fn run(fleet: &mut Fleet, context: &mut Context<'_>) -> Result<(), ServerError> {
+pub(super) fn run(
+    deployment: &mut Deployment,
+    context: &mut Context<'_>,
+) -> Result<(), ServerError> {
     let mut warm_up = WarmUp {
-        busy_until: vec![Time::ZERO; fleet.servers.len()],
-        fleet,
+        busy_until: vec![Time::ZERO; deployment.servers.len()],
+        deployment,
         context,
         peers: BTreeMap::new(),
         turns: 0,
     };
-    let plan = warm_up.fleet.plan.clone();
+    let plan = warm_up.deployment.plan.clone();
     let timeouts = plan
         .nodes
         .iter()
@@ -59,7 +62,7 @@ pub(super) fn run(fleet: &mut Fleet, context: &mut Context<'_>) -> Result<(), Se
     warm_up.write_initial_data()?;
     // `CLUSTER SLOTS` lists a replica only once gossip has brought its offset, which takes up to
     // half the node timeout.
-    let gossip = node_timeout.map(|timeout| Duration(timeout.as_nanos() / 2).min(PATIENCE));
+    let gossip = node_timeout.map(|timeout| Duration(timeout.as_nanos() / 2).min(SYNC_TIMEOUT));
     warm_up.advance(SECOND + gossip.unwrap_or_default())?;
     for (index, node) in plan.nodes.iter().enumerate() {
         if node.config.persistence != Persistence::None {
@@ -69,11 +72,11 @@ pub(super) fn run(fleet: &mut Fleet, context: &mut Context<'_>) -> Result<(), Se
     // The scenario starts at a random phase of the slowest timer: Sentinel's `INFO`, or the cron.
     let mut period = SECOND;
     if let Some(sentinels) = plan.sentinel.as_ref().filter(|sentinels| !sentinels.new) {
-        warm_up.start(plan.nodes.len()..warm_up.fleet.servers.len(), SECOND)?;
+        warm_up.start(plan.nodes.len()..warm_up.deployment.servers.len(), SECOND)?;
         warm_up.advance(sentinels.config.timers.publish_period + SECOND)?;
         period = sentinels.config.timers.info_period;
     }
-    let stream = warm_up.fleet.stream;
+    let stream = warm_up.deployment.stream;
     let phase = warm_up
         .context
         .chooser
@@ -91,7 +94,7 @@ impl WarmUp<'_, '_> {
     ) -> Result<(), ServerError> {
         let mut starts: Vec<(Duration, usize)> = servers
             .map(|index| {
-                let stream = self.fleet.servers[index].streams.boot;
+                let stream = self.deployment.servers[index].streams.boot;
                 (
                     self.context
                         .chooser
@@ -104,21 +107,21 @@ impl WarmUp<'_, '_> {
         let begin = self.context.now;
         for (offset, index) in starts {
             self.advance((begin + offset).since(self.context.now))?;
-            self.fleet.boot(index, self.context)?;
+            self.deployment.boot(index, self.context)?;
         }
         Ok(())
     }
 
     fn send(&mut self, index: usize, words: &[&str]) {
-        if let Some(process) = &mut self.fleet.servers[index].process {
-            process.observer.send(words, Query::Other);
+        if let Some(process) = &mut self.deployment.servers[index].process {
+            process.observer.send(words, ObserverQuery::Other);
             process.observer.flush(&mut process.machine.files);
         }
     }
 
     fn refresh_statuses(&mut self) -> Result<(), ServerError> {
-        for index in 0..self.fleet.plan.nodes.len() {
-            if let Some(process) = &mut self.fleet.servers[index].process {
+        for index in 0..self.deployment.plan.nodes.len() {
+            if let Some(process) = &mut self.deployment.servers[index].process {
                 process.status_is_stale = true;
             }
             self.turn(index)?;
@@ -128,8 +131,8 @@ impl WarmUp<'_, '_> {
 
     /// Returns what a node still lacks of its initial state, if anything.
     fn lacking(&self, index: usize) -> Option<&'static str> {
-        let plan = &self.fleet.plan;
-        let process = self.fleet.servers[index].process.as_ref();
+        let plan = &self.deployment.plan;
+        let process = self.deployment.servers[index].process.as_ref();
         let Some(status) = process.and_then(|process| process.monitor.status.as_ref()) else {
             return Some("answer INFO");
         };
@@ -158,14 +161,14 @@ impl WarmUp<'_, '_> {
     }
 
     fn await_replication(&mut self) -> Result<(), ServerError> {
-        let plan = self.fleet.plan.clone();
+        let plan = self.deployment.plan.clone();
         let delays = plan
             .nodes
             .iter()
             .map(|node| node.config.repl_diskless_sync_delay);
-        let limit = delays.fold(PATIENCE, |sum, delay| sum + delay);
+        let limit = delays.fold(SYNC_TIMEOUT, |sum, delay| sum + delay);
         loop {
-            self.advance(POLL)?;
+            self.advance(POLL_INTERVAL)?;
             self.refresh_statuses()?;
             // A replica's log says more about a failed synchronization than its primary's.
             let mut nodes = (0..plan.nodes.len()).rev();
@@ -178,14 +181,14 @@ impl WarmUp<'_, '_> {
                 let what = format!(
                     "did not {lacking} within {limit} of virtual time before the scenario's start"
                 );
-                return Err(self.fleet.servers[index].failure_with_log(&what));
+                return Err(self.deployment.servers[index].failure_with_log(&what));
             }
         }
     }
 
     /// Writes the padding for slow loads. In a cluster it also moves each shard's offset from zero.
     fn write_initial_data(&mut self) -> Result<(), ServerError> {
-        let plan = self.fleet.plan.clone();
+        let plan = self.deployment.plan.clone();
         let padding = config::padding_bytes(&plan);
         for index in (0..plan.nodes.len()).filter(|index| plan.nodes[*index].replica_of.is_none()) {
             let slots = plan.cluster.as_ref().map(|cluster| &cluster.slots[index]);
@@ -218,7 +221,7 @@ impl WarmUp<'_, '_> {
         let end = self.context.now + span;
         loop {
             let due = self
-                .fleet
+                .deployment
                 .servers
                 .iter()
                 .zip(&self.busy_until)
@@ -241,10 +244,11 @@ impl WarmUp<'_, '_> {
     /// Runs one turn and delivers its output at once.
     fn turn(&mut self, index: usize) -> Result<(), ServerError> {
         self.turns += 1;
-        if self.turns > MOST_TURNS {
-            return Err(self.fleet.servers[index].failure_with_log("never becomes idle"));
+        if self.turns > MAX_TURNS {
+            return Err(self.deployment.servers[index].failure_with_log("never becomes idle"));
         }
-        self.busy_until[index] = self.context.now + self.fleet.run_turn(index, self.context)?;
+        self.busy_until[index] =
+            self.context.now + self.deployment.run_turn(index, self.context)?;
         let mut effects = VecDeque::from(std::mem::take(self.context.effects));
         while let Some(effect) = effects.pop_front() {
             if let Effect::Dial {
@@ -256,7 +260,7 @@ impl WarmUp<'_, '_> {
                 } else {
                     None
                 };
-                match host.and_then(|host| self.fleet.accept(host, from, socket.0)) {
+                match host.and_then(|host| self.deployment.accept(host, from, socket.0)) {
                     Some(accepted) => {
                         self.peers.extend([(socket, accepted), (accepted, socket)]);
                         self.deliver(socket, Input::Connected(socket))?;
@@ -275,7 +279,7 @@ impl WarmUp<'_, '_> {
             {
                 self.deliver(peer, Input::Closed(peer, Closing::Fin))?;
             } else if let Effect::Crashed(why) = effect {
-                return Err(self.fleet.servers[index]
+                return Err(self.deployment.servers[index]
                     .failure(&format!("failed before the scenario's start: {why}")));
             }
             effects.extend(self.context.effects.drain(..));
@@ -284,7 +288,7 @@ impl WarmUp<'_, '_> {
     }
 
     fn deliver(&mut self, socket: SocketId, input: Input) -> Result<(), ServerError> {
-        let process: Party = self.fleet.servers[owner(FileId(socket.0))].party;
-        self.fleet.handle(process, input, self.context)
+        let process: Party = self.deployment.servers[owner(FileId(socket.0))].party;
+        self.deployment.handle(process, input, self.context)
     }
 }

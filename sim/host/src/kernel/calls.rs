@@ -8,21 +8,21 @@ use rebound_preload::abi::request;
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::process::Process;
-use super::scheduler::{NEVER, Thread, Wait, failure};
-use super::{Activity, Delays, Exit, KernelError, Machine, Output, UPTIME};
+use super::process::GuestProcess;
+use super::scheduler::{NEVER, Thread, WaitReason, failure};
+use super::{Activity, Delays, KernelError, KernelOutput, Machine, ProcessExit, UPTIME};
 
 /// The size at which a log ends the run, in MiB.
 const LOG_LIMIT: usize = 8;
 
 /// A system call or a request of the preloaded library.
 #[derive(Copy, Clone, Debug, Default)]
-pub(super) struct Call {
+pub(super) struct Syscall {
     pub(super) number: u64,
     pub(super) arguments: [u64; 6],
 }
 
-impl Call {
+impl Syscall {
     /// Returns the result of the call if it waits for a file until its deadline.
     pub(super) fn timeout_result(self) -> i64 {
         if self.number == Sysno::poll.id() as u64 {
@@ -35,47 +35,47 @@ impl Call {
 
 /// The effect of a system call on the calling thread.
 #[derive(Debug)]
-pub(super) enum Outcome {
+pub(super) enum SyscallOutcome {
     Return(i64),
     /// The thread waits, at most until the deadline.
-    Block(Wait, u64),
+    Block(WaitReason, u64),
     /// The thread's process has ended.
     Exited,
 }
 
 /// A call that did not succeed.
 #[derive(Debug)]
-pub(super) enum CallError {
+pub(super) enum SyscallError {
     /// The server sees this error.
     Errno(Errno),
     /// The run ends.
     Fatal(KernelError),
 }
 
-impl From<Errno> for CallError {
-    fn from(errno: Errno) -> CallError {
-        CallError::Errno(errno)
+impl From<Errno> for SyscallError {
+    fn from(errno: Errno) -> SyscallError {
+        SyscallError::Errno(errno)
     }
 }
 
-impl From<KernelError> for CallError {
-    fn from(error: KernelError) -> CallError {
-        CallError::Fatal(error)
+impl From<KernelError> for SyscallError {
+    fn from(error: KernelError) -> SyscallError {
+        SyscallError::Fatal(error)
     }
 }
 
 /// The only real I/O in a call is access to the server's memory.
-impl From<io::Error> for CallError {
-    fn from(_: io::Error) -> CallError {
-        CallError::Errno(Errno::FAULT)
+impl From<io::Error> for SyscallError {
+    fn from(_: io::Error) -> SyscallError {
+        SyscallError::Errno(Errno::FAULT)
     }
 }
 
-pub(super) type CallResult = Result<Outcome, CallError>;
+pub(super) type SyscallResult = Result<SyscallOutcome, SyscallError>;
 
-pub(super) const SUCCESS: CallResult = Ok(Outcome::Return(0));
+pub(super) const SUCCESS: SyscallResult = Ok(SyscallOutcome::Return(0));
 
-pub(super) fn unsupported(call: impl Into<String>) -> CallResult {
+pub(super) fn unsupported(call: impl Into<String>) -> SyscallResult {
     Err(KernelError::Unsupported(call.into()).into())
 }
 
@@ -85,7 +85,7 @@ fn nanos([seconds, nanos]: [u64; 2]) -> u64 {
 }
 
 impl Machine {
-    pub(super) fn process(&mut self, pid: u32) -> &mut Process {
+    pub(super) fn process(&mut self, pid: u32) -> &mut GuestProcess {
         self.processes.get_mut(&pid).expect("the process is alive")
     }
 
@@ -93,17 +93,17 @@ impl Machine {
     pub(super) fn serve(
         &mut self,
         slot: usize,
-        call: Call,
+        call: Syscall,
         delays: Delays<'_>,
-    ) -> Result<Outcome, KernelError> {
+    ) -> Result<SyscallOutcome, KernelError> {
         let pid = self.thread(slot).pid;
         let result = match Sysno::new(call.number as usize) {
             Some(number) => self.system_call(slot, number, call.arguments, delays),
             None => self.request(pid, call, delays),
         };
         result.or_else(|error| match error {
-            CallError::Errno(errno) => Ok(Outcome::Return(failure(errno))),
-            CallError::Fatal(error) => Err(error),
+            SyscallError::Errno(errno) => Ok(SyscallOutcome::Return(failure(errno))),
+            SyscallError::Fatal(error) => Err(error),
         })
     }
 
@@ -117,7 +117,7 @@ impl Machine {
         number: Sysno,
         arguments: [u64; 6],
         delays: Delays<'_>,
-    ) -> CallResult {
+    ) -> SyscallResult {
         let pid = self.thread(slot).pid;
         let [first, second, third, ..] = arguments;
         match number {
@@ -132,30 +132,30 @@ impl Machine {
                 let absolute = (second & TIMER_ABSTIME != 0).then_some(first as u32 == 0);
                 self.sleep(pid, third, absolute)
             }
-            Sysno::sched_yield => Ok(Outcome::Block(Wait::Sleep, self.clock())),
+            Sysno::sched_yield => Ok(SyscallOutcome::Block(WaitReason::Sleep, self.clock())),
             Sysno::wait4 => self.wait_for_child(pid, arguments),
             Sysno::kill => self.signal(pid, first as u32, second as i32),
             // Only `raise` and `abort` use this, so the target is the calling thread.
             Sysno::tgkill => self.signal(pid, pid, third as i32),
-            Sysno::gettid => Ok(Outcome::Return(i64::from(pid) + slot as i64)),
-            Sysno::getppid if pid == self.server_pid => Ok(Outcome::Return(1)),
-            Sysno::getppid => Ok(Outcome::Return(self.server_pid.into())),
-            Sysno::exit_group => Ok(self.exit(pid, Exit::Code(first as i32 & 0xff))),
+            Sysno::gettid => Ok(SyscallOutcome::Return(i64::from(pid) + slot as i64)),
+            Sysno::getppid if pid == self.server_pid => Ok(SyscallOutcome::Return(1)),
+            Sysno::getppid => Ok(SyscallOutcome::Return(self.server_pid.into())),
+            Sysno::exit_group => Ok(self.exit(pid, ProcessExit::Code(first as i32 & 0xff))),
             _ => (self.descriptor_call(pid, number, arguments))
                 .or_else(|| self.information_call(pid, number, arguments))
                 .unwrap_or_else(|| unsupported(number.name())),
         }
     }
 
-    fn request(&mut self, pid: u32, call: Call, delays: Delays<'_>) -> CallResult {
+    fn request(&mut self, pid: u32, call: Syscall, delays: Delays<'_>) -> SyscallResult {
         let [first, second, ..] = call.arguments;
         match call.number {
             request::NEW_THREAD => {
                 let slot = self.free_slot()?;
-                self.threads[slot] = Some(Thread::new(pid, Wait::Done(0), 0));
-                Ok(Outcome::Return(slot as i64))
+                self.threads[slot] = Some(Thread::new(pid, WaitReason::Done(0), 0));
+                Ok(SyscallOutcome::Return(slot as i64))
             }
-            request::RESERVE_CHILD => Ok(Outcome::Return(self.free_slot()? as i64)),
+            request::RESERVE_CHILD => Ok(SyscallOutcome::Return(self.free_slot()? as i64)),
             request::FORKED => self.adopt_child(pid, second),
             request::OPEN_RANDOM => self.open_random(pid),
             request::FILE_READ => {
@@ -167,7 +167,7 @@ impl Machine {
                 let name = if call.number == request::FILE_RENAME {
                     self.files
                         .output
-                        .extend((second == 1).then_some(Output::Renamed));
+                        .extend((second == 1).then_some(KernelOutput::Renamed));
                     self.process(pid).read_file_name(first)?
                 } else {
                     self.process(pid).open_file(first).unwrap_or_default().0
@@ -179,7 +179,7 @@ impl Machine {
                 };
                 Ok(self.after(delays(activity(&name)), 0))
             }
-            request::KILLED => Ok(self.exit(pid, Exit::Signal(first as i32))),
+            request::KILLED => Ok(self.exit(pid, ProcessExit::Signal(first as i32))),
             request::EXHAUSTED => {
                 Err(KernelError::Exhausted(io::Error::from_raw_os_error(first as i32)).into())
             }
@@ -189,15 +189,15 @@ impl Machine {
     }
 
     /// Returns `result` to the calling thread after `delay`.
-    fn after(&self, delay: Duration, result: i64) -> Outcome {
+    fn after(&self, delay: Duration, result: i64) -> SyscallOutcome {
         if delay == Duration::ZERO {
-            Outcome::Return(result)
+            SyscallOutcome::Return(result)
         } else {
-            Outcome::Block(Wait::Done(result), self.clock() + delay.as_nanos())
+            SyscallOutcome::Block(WaitReason::Done(result), self.clock() + delay.as_nanos())
         }
     }
 
-    fn log(&mut self, bytes: &[u8], delays: Delays<'_>) -> CallResult {
+    fn log(&mut self, bytes: &[u8], delays: Delays<'_>) -> SyscallResult {
         self.logged_bytes += bytes.len();
         if self.logged_bytes > LOG_LIMIT << 20 {
             return Err(KernelError::LogFlood(LOG_LIMIT).into());
@@ -209,7 +209,7 @@ impl Machine {
                 let line = String::from_utf8_lossy(self.partial_line.trim_ascii_end()).into_owned();
                 self.partial_line.clear();
                 delay += delays(Activity::Logged(&line));
-                self.files.output.push(Output::Log(line));
+                self.files.output.push(KernelOutput::Log(line));
             }
         }
         Ok(self.after(delay, bytes.len() as i64))
@@ -230,16 +230,16 @@ impl Machine {
         .max(UPTIME))
     }
 
-    fn sleep(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> CallResult {
+    fn sleep(&mut self, pid: u32, timespec: u64, absolute: Option<bool>) -> SyscallResult {
         let deadline = self.deadline(pid, timespec, absolute)?;
-        Ok(Outcome::Block(Wait::Sleep, deadline))
+        Ok(SyscallOutcome::Block(WaitReason::Sleep, deadline))
     }
 
     fn futex(
         &mut self,
         pid: u32,
         [address, operation, value, timeout, ..]: [u64; 6],
-    ) -> CallResult {
+    ) -> SyscallResult {
         const WAIT: u64 = 0;
         const WAKE: u64 = 1;
         const WAIT_BITSET: u64 = 9;
@@ -252,24 +252,25 @@ impl Machine {
                 }
                 let absolute = (command == WAIT_BITSET).then_some(operation & CLOCK_REALTIME != 0);
                 let deadline = self.deadline(pid, timeout, absolute)?;
-                Ok(Outcome::Block(Wait::Futex(address), deadline))
+                Ok(SyscallOutcome::Block(WaitReason::Futex(address), deadline))
             }
             WAKE | WAKE_BITSET => {
-                let waiters = (self.threads.iter_mut().flatten())
-                    .filter(|thread| thread.pid == pid && thread.wait == Wait::Futex(address));
+                let waiters = (self.threads.iter_mut().flatten()).filter(|thread| {
+                    thread.pid == pid && thread.wait == WaitReason::Futex(address)
+                });
                 let mut woken = 0;
                 for thread in waiters.take(value as u32 as usize) {
-                    (thread.wait, thread.deadline) = (Wait::Done(0), 0);
+                    (thread.wait, thread.deadline) = (WaitReason::Done(0), 0);
                     woken += 1;
                 }
-                Ok(Outcome::Return(woken))
+                Ok(SyscallOutcome::Return(woken))
             }
             command => unsupported(format!("futex with operation {command}")),
         }
     }
 
     /// Registers a forked child, which waits in the slot that its parent has just reserved.
-    fn adopt_child(&mut self, parent: u32, real_pid: u64) -> CallResult {
+    fn adopt_child(&mut self, parent: u32, real_pid: u64) -> SyscallResult {
         let descriptors = self.process(parent).descriptors.clone();
         for id in descriptors.iter().flatten() {
             self.files.get(*id).references += 1;
@@ -277,15 +278,19 @@ impl Machine {
         self.last_pid += 100;
         let (pid, slot) = (self.last_pid, self.free_slot()?);
         self.processes
-            .insert(pid, Process::attach(real_pid, descriptors)?);
+            .insert(pid, GuestProcess::attach(real_pid, descriptors)?);
         let starts = self.clock() + self.fork_delay.as_nanos();
-        self.threads[slot] = Some(Thread::new(pid, Wait::Done(0), starts));
-        Ok(Outcome::Return(pid.into()))
+        self.threads[slot] = Some(Thread::new(pid, WaitReason::Done(0), starts));
+        Ok(SyscallOutcome::Return(pid.into()))
     }
 
-    fn wait_for_child(&mut self, pid: u32, [wanted, status, options, ..]: [u64; 6]) -> CallResult {
+    fn wait_for_child(
+        &mut self,
+        pid: u32,
+        [wanted, status, options, ..]: [u64; 6],
+    ) -> SyscallResult {
         const WNOHANG: u64 = 1;
-        let children: Vec<(u32, Option<Exit>)> = (self.processes.iter())
+        let children: Vec<(u32, Option<ProcessExit>)> = (self.processes.iter())
             .filter(|(child, _)| pid == self.server_pid && **child != pid)
             .filter(|(child, _)| wanted as i32 <= 0 || **child == wanted as u32)
             .map(|(child, process)| (*child, process.exit))
@@ -297,28 +302,28 @@ impl Machine {
             Some((child, exit)) => {
                 const SIGSEGV: i32 = 11;
                 let encoded = match exit {
-                    Exit::Code(code) => code << 8,
-                    Exit::Signal(signal) => signal,
-                    Exit::Unknown => SIGSEGV,
+                    ProcessExit::Code(code) => code << 8,
+                    ProcessExit::Signal(signal) => signal,
+                    ProcessExit::Unknown => SIGSEGV,
                 };
                 self.processes.remove(&child);
                 self.process(pid).write(status, &encoded.to_le_bytes())?;
-                Ok(Outcome::Return(child.into()))
+                Ok(SyscallOutcome::Return(child.into()))
             }
             None if children.is_empty() => Err(Errno::CHILD.into()),
             None if options & WNOHANG != 0 => SUCCESS,
-            None => Ok(Outcome::Block(Wait::Child, NEVER)),
+            None => Ok(SyscallOutcome::Block(WaitReason::Child, NEVER)),
         }
     }
 
-    fn signal(&mut self, sender: u32, target: u32, signal: i32) -> CallResult {
+    fn signal(&mut self, sender: u32, target: u32, signal: i32) -> SyscallResult {
         const SIGKILL: i32 = 9;
         let process = self.processes.get_mut(&target).ok_or(Errno::SRCH)?;
         if signal == 0 || process.exit.is_some() {
             return SUCCESS;
         }
         if signal == SIGKILL {
-            let outcome = self.exit(target, Exit::Signal(signal));
+            let outcome = self.exit(target, ProcessExit::Signal(signal));
             if target == sender || target == self.server_pid {
                 return Ok(outcome);
             }

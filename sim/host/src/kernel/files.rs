@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use rebound_preload::abi::JOURNAL_BYTES;
 use rustix::io::Errno;
 
-use super::Exit;
+use super::ProcessExit;
 
 pub(super) const READABLE: u32 = 0x01;
 pub(super) const WRITABLE: u32 = 0x04;
@@ -25,7 +25,7 @@ pub(crate) struct FileId(pub(crate) u32);
 
 /// Something that a machine has done, in the order in which it happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Output {
+pub(crate) enum KernelOutput {
     /// It accepts connections on a port, or has stopped doing so.
     Listening {
         port: u16,
@@ -53,13 +53,13 @@ pub(crate) enum Output {
     /// The server or, if `child` is set, one of its children has ended.
     Exited {
         child: bool,
-        exit: Exit,
+        exit: ProcessExit,
     },
 }
 
 /// One end of a TCP connection or of a pipe.
 #[derive(Debug, Default)]
-pub(super) struct Stream {
+pub(super) struct ByteStream {
     pub(super) peer: Option<SocketAddrV4>,
     /// The other end, if this is a pipe.
     pipe: Option<FileId>,
@@ -76,7 +76,7 @@ pub(super) struct Stream {
     pub(super) error: Option<Errno>,
 }
 
-impl Stream {
+impl ByteStream {
     fn room(&self) -> usize {
         let window = self.pipe.map_or(SOCKET_WINDOW, |_| PIPE_WINDOW);
         window.saturating_sub(self.unread)
@@ -109,7 +109,7 @@ impl Stream {
 
 /// A descriptor's entry in the interest list of an epoll instance.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Interest {
+pub(super) struct EpollInterest {
     pub(super) file: FileId,
     pub(super) events: u32,
     pub(super) data: u64,
@@ -120,25 +120,25 @@ pub(super) struct Interest {
 /// A level-triggered epoll instance.
 #[derive(Debug, Default)]
 pub(super) struct Epoll {
-    pub(super) interests: BTreeMap<u32, Interest>,
+    pub(super) interests: BTreeMap<u32, EpollInterest>,
     /// Descriptors that may be ready, in the order in which they changed, as in Linux.
     ready: Vec<u32>,
 }
 
 #[derive(Debug)]
-pub(super) enum Kind {
+pub(super) enum FileKind {
     /// A socket that is neither listening nor connected.
     Socket,
     /// A listening socket with the connections that have not been accepted.
     Listener(VecDeque<FileId>),
-    Stream(Stream),
+    Stream(ByteStream),
     Epoll(Epoll),
     Random,
 }
 
 #[derive(Debug)]
 pub(super) struct File {
-    pub(super) kind: Kind,
+    pub(super) kind: FileKind,
     /// The descriptors, over all processes, that refer to it.
     pub(super) references: u32,
     pub(super) local: SocketAddrV4,
@@ -163,7 +163,7 @@ pub(crate) struct Files {
     pub(super) changed: Vec<FileId>,
     /// The socket that epoll reports before all others.
     pub(crate) first: Option<FileId>,
-    pub(crate) output: Vec<Output>,
+    pub(crate) output: Vec<KernelOutput>,
 }
 
 impl Files {
@@ -185,7 +185,7 @@ impl Files {
         self.next_id
     }
 
-    pub(super) fn create(&mut self, kind: Kind) -> FileId {
+    pub(super) fn create(&mut self, kind: FileKind) -> FileId {
         let id = self.next_id;
         self.next_id.0 += 1;
         let file = File {
@@ -207,30 +207,36 @@ impl Files {
         self.open.get_mut(&id).expect("a descriptor keeps it open")
     }
 
-    pub(super) fn stream(&self, id: FileId) -> Option<&Stream> {
+    pub(super) fn stream(&self, id: FileId) -> Option<&ByteStream> {
         match &self.open.get(&id)?.kind {
-            Kind::Stream(stream) => Some(stream),
-            Kind::Socket | Kind::Listener(_) | Kind::Epoll(_) | Kind::Random => None,
+            FileKind::Stream(stream) => Some(stream),
+            FileKind::Socket | FileKind::Listener(_) | FileKind::Epoll(_) | FileKind::Random => {
+                None
+            }
         }
     }
 
     fn epoll(&self, id: FileId) -> Option<&Epoll> {
         match &self.open.get(&id)?.kind {
-            Kind::Epoll(epoll) => Some(epoll),
-            Kind::Socket | Kind::Listener(_) | Kind::Stream(_) | Kind::Random => None,
+            FileKind::Epoll(epoll) => Some(epoll),
+            FileKind::Socket | FileKind::Listener(_) | FileKind::Stream(_) | FileKind::Random => {
+                None
+            }
         }
     }
 
     fn epoll_mut(&mut self, id: FileId) -> Option<&mut Epoll> {
         match &mut self.open.get_mut(&id)?.kind {
-            Kind::Epoll(epoll) => Some(epoll),
-            Kind::Socket | Kind::Listener(_) | Kind::Stream(_) | Kind::Random => None,
+            FileKind::Epoll(epoll) => Some(epoll),
+            FileKind::Socket | FileKind::Listener(_) | FileKind::Stream(_) | FileKind::Random => {
+                None
+            }
         }
     }
 
     /// Changes a stream, if it is still open, and tells the epoll instances that watch it.
-    fn update<T>(&mut self, id: FileId, change: impl FnOnce(&mut Stream) -> T) -> Option<T> {
-        let Kind::Stream(stream) = &mut self.open.get_mut(&id)?.kind else {
+    fn update<T>(&mut self, id: FileId, change: impl FnOnce(&mut ByteStream) -> T) -> Option<T> {
+        let FileKind::Stream(stream) = &mut self.open.get_mut(&id)?.kind else {
             return None;
         };
         let result = change(stream);
@@ -254,10 +260,10 @@ impl Files {
     /// Returns which of `events` a file is ready for. Errors and hang-ups always count.
     pub(super) fn poll(&self, id: FileId, events: u32) -> u32 {
         let ready = match self.open.get(&id).map(|file| &file.kind) {
-            Some(Kind::Stream(stream)) => stream.readiness(),
-            Some(Kind::Listener(backlog)) if !backlog.is_empty() => READABLE,
-            Some(Kind::Random) => READABLE,
-            Some(Kind::Socket | Kind::Listener(_) | Kind::Epoll(_)) => 0,
+            Some(FileKind::Stream(stream)) => stream.readiness(),
+            Some(FileKind::Listener(backlog)) if !backlog.is_empty() => READABLE,
+            Some(FileKind::Random) => READABLE,
+            Some(FileKind::Socket | FileKind::Listener(_) | FileKind::Epoll(_)) => 0,
             // Another thread has closed it.
             None => HANG_UP,
         };
@@ -275,7 +281,7 @@ impl Files {
 
     /// Returns whether a read would fail with `EAGAIN` once the available bytes are gone.
     pub(super) fn would_drain(&self, id: FileId) -> bool {
-        let ends = |stream: &Stream| stream.split.is_none() && !stream.is_over();
+        let ends = |stream: &ByteStream| stream.split.is_none() && !stream.is_over();
         self.stream(id).is_some_and(ends) && self.open[&id].nonblocking
     }
 
@@ -286,7 +292,7 @@ impl Files {
         };
         let listed = interests.remove(&fd).is_some_and(|old| old.listed);
         if let Some((events, data)) = on {
-            let interest = Interest {
+            let interest = EpollInterest {
                 file,
                 events,
                 data,
@@ -311,16 +317,16 @@ impl Files {
     }
 
     /// Returns each ready descriptor of `epoll` with its interest, narrowed to the ready events.
-    pub(super) fn events(&mut self, epoll: FileId) -> Vec<(u32, Interest)> {
+    pub(super) fn events(&mut self, epoll: FileId) -> Vec<(u32, EpollInterest)> {
         let Some(instance) = self.epoll(epoll) else {
             return Vec::new();
         };
         let polled = instance.ready.iter().map(|fd| {
             let interest = instance.interests[fd];
             let events = self.poll(interest.file, interest.events);
-            (*fd, Interest { events, ..interest })
+            (*fd, EpollInterest { events, ..interest })
         });
-        let mut events: Vec<(u32, Interest)> = polled.collect();
+        let mut events: Vec<(u32, EpollInterest)> = polled.collect();
         if let Some(Epoll { interests, ready }) = self.epoll_mut(epoll) {
             ready.clear();
             events.retain(|(fd, interest)| {
@@ -338,7 +344,7 @@ impl Files {
 
     /// Creates a pipe and returns its two ends.
     pub(super) fn pipe(&mut self) -> [FileId; 2] {
-        let ends = [(); 2].map(|()| self.create(Kind::Stream(Stream::default())));
+        let ends = [(); 2].map(|()| self.create(FileKind::Stream(ByteStream::default())));
         self.update(ends[0], |stream| stream.pipe = Some(ends[1]));
         self.update(ends[1], |stream| stream.pipe = Some(ends[0]));
         ends
@@ -350,20 +356,20 @@ impl Files {
             return Err(Errno::ADDRINUSE);
         }
         self.listeners.insert(port, id);
-        self.get(id).kind = Kind::Listener(VecDeque::new());
-        self.output.push(Output::Listening { port, up: true });
+        self.get(id).kind = FileKind::Listener(VecDeque::new());
+        self.output.push(KernelOutput::Listening { port, up: true });
         Ok(())
     }
 
     pub(super) fn connect(&mut self, id: FileId, to: SocketAddrV4) {
         let file = self.get(id);
-        file.kind = Kind::Stream(Stream {
+        file.kind = FileKind::Stream(ByteStream {
             peer: Some(to),
             connecting: true,
-            ..Stream::default()
+            ..ByteStream::default()
         });
         let (socket, nodelay) = (id, file.nodelay);
-        self.output.push(Output::Connect {
+        self.output.push(KernelOutput::Connect {
             socket,
             to,
             nodelay,
@@ -380,7 +386,7 @@ impl Files {
         });
         match pipe.flatten() {
             Some(writer) => drop(self.acknowledge(writer, count)),
-            None => self.output.push(Output::Read { socket: id, count }),
+            None => self.output.push(KernelOutput::Read { socket: id, count }),
         }
     }
 
@@ -421,13 +427,13 @@ impl Files {
         // A failed write is still output: a reply that is never sent shows what the server executed.
         if let Some(reader) = pipe {
             self.receive(reader, bytes, None);
-        } else if let Some(Output::Wrote { socket, bytes: all }) = self.output.last_mut()
+        } else if let Some(KernelOutput::Wrote { socket, bytes: all }) = self.output.last_mut()
             && *socket == id
         {
             all.extend_from_slice(bytes);
         } else {
             let (socket, bytes) = (id, bytes.to_vec());
-            self.output.push(Output::Wrote { socket, bytes });
+            self.output.push(KernelOutput::Wrote { socket, bytes });
         }
         error.map_or(Ok(bytes.len()), Err)
     }
@@ -436,7 +442,7 @@ impl Files {
     pub(super) fn shut_down(&mut self, id: FileId) {
         let was = self.update(id, |stream| std::mem::replace(&mut stream.shut_down, true));
         if was == Some(false) {
-            self.output.push(Output::Closed(id));
+            self.output.push(KernelOutput::Closed(id));
         }
     }
 
@@ -452,34 +458,35 @@ impl Files {
         }
         let file = self.open.remove(&id).expect("it was open");
         match file.kind {
-            Kind::Stream(stream) => match stream.pipe {
+            FileKind::Stream(stream) => match stream.pipe {
                 Some(other) => self.finish(other),
                 None if stream.shut_down => {}
-                None => self.output.push(Output::Closed(id)),
+                None => self.output.push(KernelOutput::Closed(id)),
             },
-            Kind::Listener(backlog) => {
+            FileKind::Listener(backlog) => {
                 let port = file.local.port();
                 self.listeners.remove(&port);
-                self.output.push(Output::Listening { port, up: false });
+                self.output
+                    .push(KernelOutput::Listening { port, up: false });
                 backlog.into_iter().for_each(|socket| self.release(socket));
             }
-            Kind::Socket | Kind::Epoll(_) | Kind::Random => {}
+            FileKind::Socket | FileKind::Epoll(_) | FileKind::Random => {}
         }
     }
 
     /// Queues a connection from `peer` for `accept`. Returns `None` if nothing listens on `port`.
     pub(crate) fn incoming(&mut self, port: u16, peer: Ipv4Addr) -> Option<FileId> {
         let listener = *self.listeners.get(&port)?;
-        let id = self.create(Kind::Stream(Stream {
+        let id = self.create(FileKind::Stream(ByteStream {
             peer: Some(SocketAddrV4::new(peer, ephemeral_port(self.next_id))),
-            ..Stream::default()
+            ..ByteStream::default()
         }));
         let local = &mut self.get(id).local;
         local.set_port(port);
         if peer.is_loopback() {
             local.set_ip(peer);
         }
-        if let Kind::Listener(backlog) = &mut self.get(listener).kind {
+        if let FileKind::Listener(backlog) = &mut self.get(listener).kind {
             backlog.push_back(id);
         }
         self.notify(listener);
@@ -540,7 +547,7 @@ mod tests {
 
     fn connection() -> (Files, FileId) {
         let mut files = Files::new(Ipv4Addr::new(192, 0, 2, 1), FileId(0));
-        let listener = files.create(Kind::Socket);
+        let listener = files.create(FileKind::Socket);
         files.get(listener).local.set_port(6379);
         files.listen(listener).unwrap();
         let socket = files.incoming(6379, Ipv4Addr::new(192, 0, 2, 2)).unwrap();
@@ -610,7 +617,7 @@ mod tests {
     fn epoll_is_level_triggered_and_keeps_the_order_of_arrival() {
         let (mut files, one) = connection();
         let two = files.incoming(6379, Ipv4Addr::LOCALHOST).unwrap();
-        let epoll = files.create(Kind::Epoll(Epoll::default()));
+        let epoll = files.create(FileKind::Epoll(Epoll::default()));
         files.watch(epoll, 40, one, Some((READABLE, 0)));
         files.watch(epoll, 41, two, Some((READABLE, 0)));
         let ready = |files: &mut Files| -> Vec<u32> {

@@ -2,7 +2,7 @@
 //!
 //! A [`Machine`] serves the system calls that the preloaded library forwards. It runs one thread at
 //! a time, each until it blocks. It knows nothing of Valkey or of the simulated network: bytes come
-//! in through [`Machine::files`] and leave as [`Output`].
+//! in through [`Machine::files`] and leave as [`KernelOutput`].
 
 mod calls;
 mod files;
@@ -22,28 +22,28 @@ use rebound_engine::{Duration, Time};
 use rebound_preload::Channel;
 use rebound_preload::abi::request;
 
-pub(crate) use files::{FileId, Files, Output};
-use process::Process;
-use scheduler::{Thread, Wait};
+pub(crate) use files::{FileId, Files, KernelOutput};
+use process::GuestProcess;
+use scheduler::{Thread, WaitReason};
 
 /// The monotonic clock of a machine at `Time::ZERO`, in nanoseconds: a day of uptime.
 const UPTIME: u64 = 86_400_000_000_000;
 
 /// The exit status of a process.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Exit {
+pub(crate) enum ProcessExit {
     Code(i32),
     Signal(i32),
     /// It died without telling the simulator, and another process is its parent.
     Unknown,
 }
 
-impl fmt::Display for Exit {
+impl fmt::Display for ProcessExit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Exit::Code(code) => write!(f, "exited with code {code}"),
-            Exit::Signal(signal) => write!(f, "was killed by signal {signal}"),
-            Exit::Unknown => f.write_str("died"),
+            ProcessExit::Code(code) => write!(f, "exited with code {code}"),
+            ProcessExit::Signal(signal) => write!(f, "was killed by signal {signal}"),
+            ProcessExit::Unknown => f.write_str("died"),
         }
     }
 }
@@ -55,7 +55,7 @@ pub(crate) enum KernelError {
     Spawn(io::Error),
     /// The program ended without loading the preloaded library.
     #[error("{status} before Rebound could take control of it")]
-    NotHosted { status: Exit, output: String },
+    NotHosted { status: ProcessExit, output: String },
     #[error("made the system call {0}, which Rebound does not simulate")]
     Unsupported(String),
     #[error(
@@ -118,7 +118,7 @@ pub(crate) struct Machine {
     /// The spawned program: the server, or a wrapper around it.
     child: Child,
     /// The server first, then the children that it has not yet waited for, by virtual process ID.
-    processes: BTreeMap<u32, Process>,
+    processes: BTreeMap<u32, GuestProcess>,
     server_pid: u32,
     last_pid: u32,
     /// By slot. The server's main thread has slot 0.
@@ -152,7 +152,7 @@ impl Machine {
             processes: BTreeMap::new(),
             server_pid,
             last_pid: server_pid,
-            threads: vec![Some(Thread::new(server_pid, Wait::Done(0), 0))],
+            threads: vec![Some(Thread::new(server_pid, WaitReason::Done(0), 0))],
             read_ahead: Vec::new(),
             entropy,
             partial_line: Vec::new(),
@@ -163,10 +163,10 @@ impl Machine {
         };
         let hello = machine.await_call(None)?;
         let Some(call) = hello.filter(|call| call.number == request::HELLO) else {
-            let status = process::exit_of(&machine.child).unwrap_or(Exit::Unknown);
+            let status = process::exit_of(&machine.child).unwrap_or(ProcessExit::Unknown);
             return Err(process::not_hosted(status, boot.directory));
         };
-        let server = Process::attach(call.arguments[0], Vec::new())?;
+        let server = GuestProcess::attach(call.arguments[0], Vec::new())?;
         machine.processes.insert(server_pid, server);
         machine.code_address = call.arguments[1];
         Ok(machine)
@@ -185,7 +185,9 @@ impl Machine {
 
     /// Returns the real process ID of the server, unless it has ended.
     pub(crate) fn real_pid(&self) -> Option<i32> {
-        self.processes.get(&self.server_pid).map(Process::real_pid)
+        self.processes
+            .get(&self.server_pid)
+            .map(GuestProcess::real_pid)
     }
 
     /// Returns the path of the server's executable, which a wrapper script may have chosen.
@@ -197,7 +199,7 @@ impl Machine {
     /// Returns whether the server runs without address randomization.
     pub(crate) fn has_fixed_addresses(&self) -> bool {
         let server = self.processes.get(&self.server_pid);
-        server.is_some_and(Process::has_fixed_addresses)
+        server.is_some_and(GuestProcess::has_fixed_addresses)
     }
 }
 

@@ -13,7 +13,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::process::{Pid, PidfdFlags, Signal, kill_process_group, pidfd_open, pidfd_send_signal};
 
-use super::{Boot, Exit, FileId, KernelError};
+use super::{Boot, FileId, KernelError, ProcessExit};
 
 /// Receives what a program prints before the preloaded library is in control.
 const EARLY_OUTPUT: &str = "startup-output";
@@ -55,7 +55,7 @@ pub(super) fn kill_group(child: &mut Child) {
 }
 
 /// Describes a program that ended without loading the preloaded library.
-pub(super) fn not_hosted(status: Exit, directory: &Path) -> KernelError {
+pub(super) fn not_hosted(status: ProcessExit, directory: &Path) -> KernelError {
     let mut bytes = Vec::new();
     if let Ok(file) = File::open(directory.join(EARLY_OUTPUT)) {
         // The output only adds detail to the error.
@@ -66,12 +66,12 @@ pub(super) fn not_hosted(status: Exit, directory: &Path) -> KernelError {
 }
 
 /// Returns how the spawned program ended, if it has, without reaping it.
-pub(super) fn exit_of(child: &Child) -> Option<Exit> {
+pub(super) fn exit_of(child: &Child) -> Option<ProcessExit> {
     use rustix::process::{WaitId, WaitIdOptions, waitid};
     let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
     let status = waitid(WaitId::Pid(Pid::from_child(child)), options).ok()??;
-    let signal = status.terminating_signal().map(Exit::Signal);
-    signal.or(status.exit_status().map(Exit::Code))
+    let signal = status.terminating_signal().map(ProcessExit::Signal);
+    signal.or(status.exit_status().map(ProcessExit::Code))
 }
 
 /// Returns the processor time that a process has used, in whole seconds.
@@ -85,7 +85,7 @@ pub(super) fn processor_seconds(pid: i32) -> Option<u64> {
 }
 
 /// A server or one of its children. Dropping it kills the real process.
-pub(super) struct Process {
+pub(super) struct GuestProcess {
     pid: Pid,
     handle: OwnedFd,
     memory: File,
@@ -93,15 +93,15 @@ pub(super) struct Process {
     pub(super) descriptors: Vec<Option<FileId>>,
     pub(super) pending_signal: Option<i32>,
     /// Set when a child has ended and its parent has not waited for it yet.
-    pub(super) exit: Option<Exit>,
+    pub(super) exit: Option<ProcessExit>,
 }
 
-impl Process {
+impl GuestProcess {
     pub(super) fn attach(pid: u64, descriptors: Vec<Option<FileId>>) -> Result<Self, KernelError> {
         let attach = || {
             let pid = Pid::from_raw(pid as i32).ok_or(io::ErrorKind::InvalidInput)?;
             let path = format!("/proc/{}/mem", pid.as_raw_pid());
-            Ok(Process {
+            Ok(GuestProcess {
                 pid,
                 handle: pidfd_open(pid, PidfdFlags::empty())?,
                 memory: File::options().read(true).write(true).open(path)?,
@@ -129,14 +129,14 @@ impl Process {
 
     /// Kills the real process and waits until it has released its file locks.
     pub(super) fn kill(&self) {
-        const PATIENCE: Timespec = Timespec {
+        const EXIT_TIMEOUT: Timespec = Timespec {
             tv_sec: 10,
             tv_nsec: 0,
         };
         // The signal fails only if the process is already gone.
         if pidfd_send_signal(&self.handle, Signal::KILL).is_ok() {
             let mut handles = [PollFd::new(&self.handle, PollFlags::IN)];
-            let _ = rustix::io::retry_on_intr(|| poll(&mut handles, Some(&PATIENCE)));
+            let _ = rustix::io::retry_on_intr(|| poll(&mut handles, Some(&EXIT_TIMEOUT)));
         }
     }
 
@@ -203,7 +203,7 @@ impl Process {
     }
 }
 
-impl Drop for Process {
+impl Drop for GuestProcess {
     fn drop(&mut self) {
         self.kill();
     }

@@ -7,8 +7,8 @@ use rebound_preload::abi::{JOURNAL_READ, MAX_THREADS, RESTART};
 use rustix::io::Errno;
 use rustix::thread::futex;
 
-use super::calls::{Call, Outcome};
-use super::{Delays, Exit, FileId, KernelError, Machine, Output, UPTIME, process};
+use super::calls::{Syscall, SyscallOutcome};
+use super::{Delays, FileId, KernelError, KernelOutput, Machine, ProcessExit, UPTIME, process};
 
 /// The deadline of a thread that has none.
 pub(super) const NEVER: u64 = u64::MAX;
@@ -24,7 +24,7 @@ const CALLS_PER_TURN: u64 = 500_000;
 
 /// The event that wakes a suspended thread before its deadline.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Wait {
+pub(super) enum WaitReason {
     /// Only the deadline. The call then returns this result.
     Done(i64),
     /// Only the deadline, or a signal.
@@ -43,21 +43,21 @@ pub(super) enum Wait {
 pub(super) struct Thread {
     /// The virtual ID of its process.
     pub(super) pid: u32,
-    pub(super) wait: Wait,
+    pub(super) wait: WaitReason,
     /// On the machine's monotonic clock.
     pub(super) deadline: u64,
-    call: Call,
+    call: Syscall,
     /// Whether its turn is over, even if it is ready again.
     yielded: bool,
 }
 
 impl Thread {
-    pub(super) fn new(pid: u32, wait: Wait, deadline: u64) -> Thread {
+    pub(super) fn new(pid: u32, wait: WaitReason, deadline: u64) -> Thread {
         Thread {
             pid,
             wait,
             deadline,
-            call: Call::default(),
+            call: Syscall::default(),
             yielded: false,
         }
     }
@@ -84,14 +84,14 @@ impl Machine {
 
     /// Returns whether the server's main thread is between two iterations of its event loop.
     pub(crate) fn is_polling(&self) -> bool {
-        matches!(&self.threads[0], Some(thread) if matches!(thread.wait, Wait::Epoll(_)))
+        matches!(&self.threads[0], Some(thread) if matches!(thread.wait, WaitReason::Epoll(_)))
     }
 
     /// Makes `epoll_wait` fail with `EINTR`, as Linux does after `SIGSTOP` and `SIGCONT`.
     pub(crate) fn interrupt(&mut self) {
         for thread in self.threads.iter_mut().flatten() {
-            if let Wait::Epoll(_) = thread.wait {
-                (thread.wait, thread.deadline) = (Wait::Done(failure(Errno::INTR)), 0);
+            if let WaitReason::Epoll(_) = thread.wait {
+                (thread.wait, thread.deadline) = (WaitReason::Done(failure(Errno::INTR)), 0);
             }
         }
     }
@@ -106,18 +106,21 @@ impl Machine {
         let mut calls = 0;
         while let Some(slot) = (0..self.threads.len()).find(|slot| self.can_run(*slot)) {
             let mut outcome = self.complete(slot, delays)?;
-            while let Outcome::Return(result) = outcome {
+            while let SyscallOutcome::Return(result) = outcome {
                 calls += 1;
                 if calls > CALLS_PER_TURN {
                     return Err(KernelError::Busy(CALLS_PER_TURN));
                 }
                 outcome = self.resume(slot, result, delays)?;
             }
-            if let Outcome::Block(wait, deadline) = outcome {
+            if let SyscallOutcome::Block(wait, deadline) = outcome {
                 let thread = self.thread(slot);
                 // Virtual time passes only between turns, so a thread that polls or sleeps must
                 // not run twice in one.
-                thread.yielded = matches!(wait, Wait::Epoll(_) | Wait::Sleep | Wait::Done(_));
+                thread.yielded = matches!(
+                    wait,
+                    WaitReason::Epoll(_) | WaitReason::Sleep | WaitReason::Done(_)
+                );
                 (thread.wait, thread.deadline) = (wait, deadline);
             }
         }
@@ -158,12 +161,12 @@ impl Machine {
             return NEVER;
         };
         let ready = match &thread.wait {
-            Wait::Epoll(epoll) => self.files.has_events(*epoll),
-            Wait::Files(files) => {
+            WaitReason::Epoll(epoll) => self.files.has_events(*epoll),
+            WaitReason::Files(files) => {
                 (files.iter()).any(|(id, events)| self.files.poll(*id, *events) != 0)
             }
-            Wait::Child => self.processes.values().any(|child| child.exit.is_some()),
-            Wait::Done(_) | Wait::Sleep | Wait::Futex(_) => false,
+            WaitReason::Child => self.processes.values().any(|child| child.exit.is_some()),
+            WaitReason::Done(_) | WaitReason::Sleep | WaitReason::Futex(_) => false,
         };
         if ready || self.signal_for(slot, thread.pid).is_some() {
             0
@@ -173,29 +176,33 @@ impl Machine {
     }
 
     /// Finishes the call in which a ready thread is suspended.
-    fn complete(&mut self, slot: usize, delays: Delays<'_>) -> Result<Outcome, KernelError> {
+    fn complete(&mut self, slot: usize, delays: Delays<'_>) -> Result<SyscallOutcome, KernelError> {
         let now = self.clock();
         let thread = self.thread(slot);
         let (pid, call, deadline) = (thread.pid, thread.call, thread.deadline);
-        let wait = std::mem::replace(&mut thread.wait, Wait::Sleep);
+        let wait = std::mem::replace(&mut thread.wait, WaitReason::Sleep);
         if let Some(signal) = self.signal_for(slot, pid) {
             self.process(pid).pending_signal = None;
             self.channel.signal.store(signal as u32, Relaxed);
-            return Ok(Outcome::Return(match wait {
-                Wait::Done(result) => result,
-                Wait::Sleep | Wait::Epoll(_) => failure(Errno::INTR),
-                Wait::Files(_) | Wait::Futex(_) | Wait::Child => RESTART,
+            return Ok(SyscallOutcome::Return(match wait {
+                WaitReason::Done(result) => result,
+                WaitReason::Sleep | WaitReason::Epoll(_) => failure(Errno::INTR),
+                WaitReason::Files(_) | WaitReason::Futex(_) | WaitReason::Child => RESTART,
             }));
         }
         Ok(match wait {
-            Wait::Done(result) => Outcome::Return(result),
-            Wait::Sleep => Outcome::Return(0),
-            Wait::Futex(_) => Outcome::Return(failure(Errno::TIMEDOUT)),
-            Wait::Epoll(epoll) => Outcome::Return(self.report_events(pid, epoll, call)),
-            Wait::Files(_) | Wait::Child => match self.serve(slot, call, delays)? {
-                Outcome::Block(..) if deadline <= now => Outcome::Return(call.timeout_result()),
-                Outcome::Block(wait, _) => Outcome::Block(wait, deadline),
-                outcome @ (Outcome::Return(_) | Outcome::Exited) => outcome,
+            WaitReason::Done(result) => SyscallOutcome::Return(result),
+            WaitReason::Sleep => SyscallOutcome::Return(0),
+            WaitReason::Futex(_) => SyscallOutcome::Return(failure(Errno::TIMEDOUT)),
+            WaitReason::Epoll(epoll) => {
+                SyscallOutcome::Return(self.report_events(pid, epoll, call))
+            }
+            WaitReason::Files(_) | WaitReason::Child => match self.serve(slot, call, delays)? {
+                SyscallOutcome::Block(..) if deadline <= now => {
+                    SyscallOutcome::Return(call.timeout_result())
+                }
+                SyscallOutcome::Block(wait, _) => SyscallOutcome::Block(wait, deadline),
+                outcome @ (SyscallOutcome::Return(_) | SyscallOutcome::Exited) => outcome,
             },
         })
     }
@@ -206,7 +213,7 @@ impl Machine {
         slot: usize,
         result: i64,
         delays: Delays<'_>,
-    ) -> Result<Outcome, KernelError> {
+    ) -> Result<SyscallOutcome, KernelError> {
         let pid = self.thread(slot).pid;
         let channel = &self.channel;
         while let Some(id) = self.files.changed.pop() {
@@ -225,9 +232,9 @@ impl Machine {
         self.replay_journal(pid);
         let Some(call) = call else {
             let direct = (pid == self.server_pid).then(|| process::exit_of(&self.child));
-            return match direct.flatten().unwrap_or(Exit::Unknown) {
-                Exit::Signal(9) => Err(KernelError::Killed),
-                exit @ (Exit::Signal(_) | Exit::Code(_) | Exit::Unknown) => {
+            return match direct.flatten().unwrap_or(ProcessExit::Unknown) {
+                ProcessExit::Signal(9) => Err(KernelError::Killed),
+                exit @ (ProcessExit::Signal(_) | ProcessExit::Code(_) | ProcessExit::Unknown) => {
                     Ok(self.exit(pid, exit))
                 }
             };
@@ -238,7 +245,7 @@ impl Machine {
 
     /// Waits for the next call of process `pid`, or for the first call of the spawned program.
     /// Returns `None` if the process dies instead.
-    pub(super) fn await_call(&self, pid: Option<u32>) -> Result<Option<Call>, KernelError> {
+    pub(super) fn await_call(&self, pid: Option<u32>) -> Result<Option<Syscall>, KernelError> {
         const CHECK: futex::Timespec = futex::Timespec {
             tv_sec: 0,
             tv_nsec: (1_000_000_000 / CHECKS_PER_SECOND) as i64,
@@ -271,7 +278,7 @@ impl Machine {
                 return Err(KernelError::Spinning(SPIN_SECONDS));
             }
         }
-        Ok(Some(Call {
+        Ok(Some(Syscall {
             number: self.channel.call.load(Relaxed),
             arguments: (self.channel.arguments.each_ref()).map(|register| register.load(Relaxed)),
         }))
@@ -307,7 +314,7 @@ impl Machine {
     }
 
     /// Ends a process. The server's children die with it, as they would with their container.
-    pub(super) fn exit(&mut self, pid: u32, exit: Exit) -> Outcome {
+    pub(super) fn exit(&mut self, pid: u32, exit: ProcessExit) -> SyscallOutcome {
         let child = pid != self.server_pid;
         let ending = |other: u32| other == pid || !child;
         for thread in &mut self.threads {
@@ -327,7 +334,7 @@ impl Machine {
         if !child {
             self.processes.clear();
         }
-        self.files.output.push(Output::Exited { child, exit });
-        Outcome::Exited
+        self.files.output.push(KernelOutput::Exited { child, exit });
+        SyscallOutcome::Exited
     }
 }

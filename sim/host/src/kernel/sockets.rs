@@ -7,9 +7,9 @@ use rebound_preload::abi::{EPOLL_EVENT_BYTES, FIRST_VIRTUAL_FD, MAX_FDS};
 use rustix::io::Errno;
 use syscalls::Sysno;
 
-use super::calls::{Call, CallError, CallResult, Outcome, SUCCESS, unsupported};
-use super::files::{Epoll, Kind, READABLE, WRITABLE};
-use super::scheduler::{NEVER, Wait};
+use super::calls::{SUCCESS, Syscall, SyscallError, SyscallOutcome, SyscallResult, unsupported};
+use super::files::{Epoll, FileKind, READABLE, WRITABLE};
+use super::scheduler::{NEVER, WaitReason};
 use super::{FileId, Machine};
 
 const AF_INET: u16 = 2;
@@ -35,8 +35,8 @@ impl Machine {
         pid: u32,
         number: Sysno,
         arguments: [u64; 6],
-    ) -> Option<CallResult> {
-        type Handler = fn(&mut Machine, u32, FileId, [u64; 6]) -> CallResult;
+    ) -> Option<SyscallResult> {
+        type Handler = fn(&mut Machine, u32, FileId, [u64; 6]) -> SyscallResult;
         let [first, second, ..] = arguments;
         let handler: Handler = match number {
             Sysno::socket => return Some(self.socket(pid, arguments)),
@@ -44,7 +44,7 @@ impl Machine {
             Sysno::pipe2 => return Some(self.pipe(pid, first, second)),
             Sysno::poll => return Some(self.poll(pid, arguments)),
             Sysno::epoll_create | Sysno::epoll_create1 => {
-                return Some(self.open(pid, Kind::Epoll(Epoll::default()), 0));
+                return Some(self.open(pid, FileKind::Epoll(Epoll::default()), 0));
             }
             Sysno::ioctl => return Some(Err(Errno::NOTTY.into())),
             Sysno::read | Sysno::recvfrom => Machine::read,
@@ -78,7 +78,10 @@ impl Machine {
             Sysno::getsockopt => Machine::get_option,
             Sysno::epoll_ctl => Machine::epoll_ctl,
             Sysno::epoll_wait => |this, _, id, [_, _, _, timeout, ..]| {
-                Ok(Outcome::Block(Wait::Epoll(id), this.deadline_in(timeout)))
+                Ok(SyscallOutcome::Block(
+                    WaitReason::Epoll(id),
+                    this.deadline_in(timeout),
+                ))
             },
             _ => return None,
         };
@@ -113,32 +116,32 @@ impl Machine {
         Ok(fd as i64)
     }
 
-    fn open(&mut self, pid: u32, kind: Kind, flags: u64) -> CallResult {
+    fn open(&mut self, pid: u32, kind: FileKind, flags: u64) -> SyscallResult {
         let id = self.files.create(kind);
-        Ok(Outcome::Return(self.install(pid, id, flags)?))
+        Ok(SyscallOutcome::Return(self.install(pid, id, flags)?))
     }
 
-    pub(super) fn open_random(&mut self, pid: u32) -> CallResult {
-        self.open(pid, Kind::Random, 0)
+    pub(super) fn open_random(&mut self, pid: u32) -> SyscallResult {
+        self.open(pid, FileKind::Random, 0)
     }
 
-    fn socket(&mut self, pid: u32, [family, kind, ..]: [u64; 6]) -> CallResult {
+    fn socket(&mut self, pid: u32, [family, kind, ..]: [u64; 6]) -> SyscallResult {
         const SOCK_STREAM: u64 = 1;
         // The simulated machines have only TCP over IPv4. The resolver also ends up here.
         if family as u16 != AF_INET || kind & 0xf != SOCK_STREAM {
             return Err(Errno::AFNOSUPPORT.into());
         }
-        self.open(pid, Kind::Socket, kind)
+        self.open(pid, FileKind::Socket, kind)
     }
 
-    fn pipe(&mut self, pid: u32, result: u64, flags: u64) -> CallResult {
+    fn pipe(&mut self, pid: u32, result: u64, flags: u64) -> SyscallResult {
         let [reader, writer] = self.files.pipe();
         let ends = self.install(pid, reader, flags)? | self.install(pid, writer, flags)? << 32;
         self.process(pid).write(result, &ends.to_le_bytes())?;
         SUCCESS
     }
 
-    fn close(&mut self, pid: u32, id: FileId, [fd, ..]: [u64; 6]) -> CallResult {
+    fn close(&mut self, pid: u32, id: FileId, [fd, ..]: [u64; 6]) -> SyscallResult {
         let fd = fd as u32 as usize;
         self.process(pid).descriptors[fd - FIRST_VIRTUAL_FD] = None;
         if pid == self.server_pid {
@@ -149,7 +152,7 @@ impl Machine {
         SUCCESS
     }
 
-    fn fcntl(&mut self, _: u32, id: FileId, [_, command, value, ..]: [u64; 6]) -> CallResult {
+    fn fcntl(&mut self, _: u32, id: FileId, [_, command, value, ..]: [u64; 6]) -> SyscallResult {
         const F_GETFD: u32 = 1;
         const F_SETFD: u32 = 2;
         const F_GETFL: u32 = 3;
@@ -158,9 +161,9 @@ impl Machine {
         let file = self.files.get(id);
         match command as u32 {
             // A hosted server cannot `exec`, so every descriptor may as well be close-on-exec.
-            F_GETFD => Ok(Outcome::Return(1)),
+            F_GETFD => Ok(SyscallOutcome::Return(1)),
             F_SETFD => SUCCESS,
-            F_GETFL => Ok(Outcome::Return(
+            F_GETFL => Ok(SyscallOutcome::Return(
                 (O_RDWR | (O_NONBLOCK * u64::from(file.nonblocking))) as i64,
             )),
             F_SETFL => {
@@ -172,7 +175,7 @@ impl Machine {
     }
 
     /// Suspends a call that would block, unless the file is non-blocking.
-    fn block_on(&mut self, id: FileId, events: u32, errno: Errno) -> CallResult {
+    fn block_on(&mut self, id: FileId, events: u32, errno: Errno) -> SyscallResult {
         let now = self.clock();
         let file = self.files.get(id);
         if errno != Errno::AGAIN || file.nonblocking {
@@ -182,12 +185,15 @@ impl Machine {
             0 => NEVER,
             timeout => now.saturating_add(timeout),
         };
-        Ok(Outcome::Block(Wait::Files(vec![(id, events)]), deadline))
+        Ok(SyscallOutcome::Block(
+            WaitReason::Files(vec![(id, events)]),
+            deadline,
+        ))
     }
 
-    fn read(&mut self, pid: u32, id: FileId, [_, buffer, capacity, ..]: [u64; 6]) -> CallResult {
+    fn read(&mut self, pid: u32, id: FileId, [_, buffer, capacity, ..]: [u64; 6]) -> SyscallResult {
         let capacity = (capacity as usize).min(TRANSFER_LIMIT);
-        let bytes = if let Kind::Random = self.files.get(id).kind {
+        let bytes = if let FileKind::Random = self.files.get(id).kind {
             self.entropy.bytes(capacity)
         } else {
             match self.files.read(id, capacity) {
@@ -196,7 +202,7 @@ impl Machine {
             }
         };
         self.process(pid).write(buffer, &bytes)?;
-        Ok(Outcome::Return(bytes.len() as i64))
+        Ok(SyscallOutcome::Return(bytes.len() as i64))
     }
 
     /// Copies the data of a `write` or `writev` out of the server.
@@ -205,7 +211,7 @@ impl Machine {
         pid: u32,
         number: Sysno,
         [_, buffer, count, ..]: [u64; 6],
-    ) -> Result<Vec<u8>, CallError> {
+    ) -> Result<Vec<u8>, SyscallError> {
         let process = self.process(pid);
         if number != Sysno::writev {
             return Ok(process.read(buffer, (count as usize).min(TRANSFER_LIMIT))?);
@@ -220,15 +226,15 @@ impl Machine {
         Ok(bytes)
     }
 
-    fn write(&mut self, pid: u32, id: FileId, number: Sysno, arguments: [u64; 6]) -> CallResult {
+    fn write(&mut self, pid: u32, id: FileId, number: Sysno, arguments: [u64; 6]) -> SyscallResult {
         if self.files.poll(id, WRITABLE) == 0 {
             return self.block_on(id, WRITABLE, Errno::AGAIN);
         }
         let bytes = self.gather(pid, number, arguments)?;
-        Ok(Outcome::Return(self.files.write(id, &bytes)? as i64))
+        Ok(SyscallOutcome::Return(self.files.write(id, &bytes)? as i64))
     }
 
-    fn read_address(&mut self, pid: u32, address: u64) -> Result<SocketAddrV4, CallError> {
+    fn read_address(&mut self, pid: u32, address: u64) -> Result<SocketAddrV4, SyscallError> {
         let [word] = self.process(pid).read_words(address)?;
         if word as u16 != AF_INET {
             return Err(Errno::AFNOSUPPORT.into());
@@ -237,7 +243,13 @@ impl Machine {
         Ok(SocketAddrV4::new(ip, u16::from_be((word >> 16) as u16)))
     }
 
-    fn write_address(&mut self, pid: u32, address: SocketAddrV4, to: u64, size: u64) -> CallResult {
+    fn write_address(
+        &mut self,
+        pid: u32,
+        address: SocketAddrV4,
+        to: u64,
+        size: u64,
+    ) -> SyscallResult {
         let (family, port) = (AF_INET.to_le_bytes(), address.port().to_be_bytes());
         let encoded = [&family[..], &port, &address.ip().octets(), &[0; 8]].concat();
         let process = self.process(pid);
@@ -249,7 +261,7 @@ impl Machine {
         SUCCESS
     }
 
-    fn peer_name(&mut self, pid: u32, id: FileId, [_, to, size, ..]: [u64; 6]) -> CallResult {
+    fn peer_name(&mut self, pid: u32, id: FileId, [_, to, size, ..]: [u64; 6]) -> SyscallResult {
         let connected = self
             .files
             .stream(id)
@@ -258,7 +270,7 @@ impl Machine {
         self.write_address(pid, peer.ok_or(Errno::NOTCONN)?, to, size)
     }
 
-    fn bind(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> CallResult {
+    fn bind(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> SyscallResult {
         let port = self.read_address(pid, address)?.port();
         if port != 0 {
             self.files.get(id).local.set_port(port);
@@ -266,8 +278,13 @@ impl Machine {
         SUCCESS
     }
 
-    fn accept(&mut self, pid: u32, id: FileId, [_, to, size, flags, ..]: [u64; 6]) -> CallResult {
-        let Kind::Listener(backlog) = &mut self.files.get(id).kind else {
+    fn accept(
+        &mut self,
+        pid: u32,
+        id: FileId,
+        [_, to, size, flags, ..]: [u64; 6],
+    ) -> SyscallResult {
+        let FileKind::Listener(backlog) = &mut self.files.get(id).kind else {
             return Err(Errno::INVAL.into());
         };
         let Some(socket) = backlog.pop_front() else {
@@ -276,10 +293,10 @@ impl Machine {
         if let Some(peer) = self.files.stream(socket).and_then(|stream| stream.peer) {
             self.write_address(pid, peer, to, size)?;
         }
-        Ok(Outcome::Return(self.install(pid, socket, flags)?))
+        Ok(SyscallOutcome::Return(self.install(pid, socket, flags)?))
     }
 
-    fn connect(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> CallResult {
+    fn connect(&mut self, pid: u32, id: FileId, [_, address, ..]: [u64; 6]) -> SyscallResult {
         let nonblocking = self.files.get(id).nonblocking;
         let pending = match self.files.stream(id) {
             None => {
@@ -303,7 +320,7 @@ impl Machine {
         pid: u32,
         id: FileId,
         [_, level, name, value, ..]: [u64; 6],
-    ) -> CallResult {
+    ) -> SyscallResult {
         const TCP_NODELAY: (u32, u32) = (6, 1);
         const SO_RCVTIMEO: (u32, u32) = (SOL_SOCKET, 20);
         const SO_SNDTIMEO: (u32, u32) = (SOL_SOCKET, 21);
@@ -326,7 +343,7 @@ impl Machine {
         pid: u32,
         id: FileId,
         [_, level, name, value, ..]: [u64; 6],
-    ) -> CallResult {
+    ) -> SyscallResult {
         const SO_ERROR: (u32, u32) = (SOL_SOCKET, 4);
         if (level as u32, name as u32) != SO_ERROR {
             return Err(Errno::NOPROTOOPT.into());
@@ -342,7 +359,7 @@ impl Machine {
         pid: u32,
         epoll: FileId,
         [_, operation, fd, event, ..]: [u64; 6],
-    ) -> CallResult {
+    ) -> SyscallResult {
         const EPOLL_CTL_DEL: u32 = 2;
         const EPOLLONESHOT_OR_EPOLLET: u32 = 3 << 30;
         let file = self.file_at(pid, fd)?;
@@ -369,7 +386,7 @@ impl Machine {
     }
 
     /// Completes an `epoll_wait`: stores the events and copies of the readable data in the channel.
-    pub(super) fn report_events(&mut self, pid: u32, epoll: FileId, call: Call) -> i64 {
+    pub(super) fn report_events(&mut self, pid: u32, epoll: FileId, call: Syscall) -> i64 {
         let ready = self.files.events(epoll);
         let (events, read_ahead) = (&self.channel.events, &self.channel.read_ahead);
         events.clear();
@@ -397,7 +414,7 @@ impl Machine {
         ready.len().min(capacity) as i64
     }
 
-    fn poll(&mut self, pid: u32, [entries, count, timeout, ..]: [u64; 6]) -> CallResult {
+    fn poll(&mut self, pid: u32, [entries, count, timeout, ..]: [u64; 6]) -> SyscallResult {
         const POLLNVAL: u32 = 0x20;
         let (mut awaited, mut ready) = (Vec::new(), 0);
         for entry in (0..count.min(MAX_FDS as u64)).map(|index| entries + 8 * index) {
@@ -419,10 +436,10 @@ impl Machine {
                 .write(entry + 6, &(returned as u16).to_le_bytes())?;
         }
         if ready > 0 {
-            return Ok(Outcome::Return(ready));
+            return Ok(SyscallOutcome::Return(ready));
         }
-        Ok(Outcome::Block(
-            Wait::Files(awaited),
+        Ok(SyscallOutcome::Block(
+            WaitReason::Files(awaited),
             self.deadline_in(timeout),
         ))
     }

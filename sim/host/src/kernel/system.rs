@@ -7,7 +7,7 @@ use syscalls::Sysno;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::Machine;
-use super::calls::{CallResult, Outcome, SUCCESS, unsupported};
+use super::calls::{SUCCESS, SyscallOutcome, SyscallResult, unsupported};
 
 /// The seeded source behind `/dev/urandom` and `getrandom`.
 pub(super) struct Entropy {
@@ -75,7 +75,7 @@ impl Machine {
         pid: u32,
         number: Sysno,
         arguments: [u64; 6],
-    ) -> Option<CallResult> {
+    ) -> Option<SyscallResult> {
         let [first, second, third, fourth, ..] = arguments;
         let (address, bytes, result) = match number {
             Sysno::getrandom => {
@@ -107,13 +107,13 @@ impl Machine {
         let written = self.process(pid).write(address, &bytes);
         Some(
             written
-                .map(|()| Outcome::Return(result as i64))
+                .map(|()| SyscallOutcome::Return(result as i64))
                 .map_err(Into::into),
         )
     }
 
     /// Accepts only the call that disarms a timer, which Valkey makes while its watchdog is off.
-    fn set_timer(&mut self, pid: u32, value: u64) -> CallResult {
+    fn set_timer(&mut self, pid: u32, value: u64) -> SyscallResult {
         if value == 0 || self.process(pid).read_words(value)? == [0; 4] {
             SUCCESS
         } else {

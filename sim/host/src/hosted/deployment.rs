@@ -16,15 +16,15 @@ use rebound_sim::trace::Event;
 use rebound_sim::valkey::{CommandKind, LinkState, Message};
 use rustix::io::Errno;
 
-use super::affinity::Pinned;
-use super::binary::{Binaries, EPOCH};
+use super::affinity::CpuPin;
+use super::binary::{EPOCH, ProbedBinaries};
 use super::clients::ClientConnection;
 use super::directory::RunDirectory;
-use super::final_state::Writes;
-use super::ledger::Ledger;
-use super::links::Link;
-use super::monitor::{Monitor, SharedIds};
-use super::server::{Server, owner};
+use super::final_state::IssuedWrites;
+use super::ledger::WriteLedger;
+use super::links::PeerLink;
+use super::monitor::{StateTracker, TraceIds};
+use super::server::{HostedServer, owner};
 use super::{addresses, config, warm_up};
 use crate::Breakpoint;
 use crate::kernel::{FileId, Files};
@@ -37,20 +37,20 @@ const SPLIT_READ: Odds = Odds::per_million(10_000);
 struct Resources {
     seed: u64,
     directory: RunDirectory,
-    _processor: Option<Pinned>,
+    _processor: Option<CpuPin>,
 }
 
 /// The servers of one scenario, for one run after another.
-pub(super) struct Fleet {
+pub(super) struct Deployment {
     pub(super) plan: Arc<Plan>,
-    binaries: Binaries,
+    binaries: ProbedBinaries,
     /// The nodes, then the Sentinels.
-    pub(super) servers: Vec<Server>,
-    pub(super) links: BTreeMap<FileId, Link>,
+    pub(super) servers: Vec<HostedServer>,
+    pub(super) links: BTreeMap<FileId, PeerLink>,
     pub(super) clients: BTreeMap<FileId, ClientConnection>,
-    pub(super) ids: SharedIds,
-    pub(super) ledger: Ledger,
-    pub(super) writes: Writes,
+    pub(super) ids: TraceIds,
+    pub(super) ledger: WriteLedger,
+    pub(super) writes: IssuedWrites,
     /// The number of the last message that a client has published.
     pub(super) messages: u32,
     pub(super) stream: StreamId,
@@ -65,23 +65,27 @@ pub(super) struct Fleet {
     resources: Option<Resources>,
 }
 
-impl Fleet {
-    pub(super) fn new(binaries: Binaries, plan: &Arc<Plan>, chooser: &mut Chooser) -> Fleet {
+impl Deployment {
+    pub(super) fn new(
+        binaries: ProbedBinaries,
+        plan: &Arc<Plan>,
+        chooser: &mut Chooser,
+    ) -> Deployment {
         let nodes = plan.addresses.nodes().map(|(node, _)| Party::Node(node));
         let parties = nodes.chain(plan.sentinels().map(Party::Sentinel));
         let servers = parties.enumerate().map(|(index, party)| {
             let binary = binaries.for_process(&plan.names().party(party));
-            Server::new(plan, index, party, binary, chooser)
+            HostedServer::new(plan, index, party, binary, chooser)
         });
-        Fleet {
+        Deployment {
             servers: servers.collect(),
             plan: Arc::clone(plan),
             binaries,
             links: BTreeMap::new(),
             clients: BTreeMap::new(),
-            ids: SharedIds::default(),
-            ledger: Ledger::default(),
-            writes: Writes::default(),
+            ids: TraceIds::default(),
+            ledger: WriteLedger::default(),
+            writes: IssuedWrites::default(),
             messages: 0,
             stream: chooser.stream("servers"),
             epoch: EPOCH,
@@ -264,26 +268,26 @@ impl Fleet {
     }
 }
 
-impl Drop for Fleet {
+impl Drop for Deployment {
     fn drop(&mut self) {
         // A run is unfinished here only if it has failed, and that error has been reported.
         let _ = self.end();
     }
 }
 
-impl Servers for Fleet {
+impl Servers for Deployment {
     fn begin(&mut self, seed: u64, context: &mut Context<'_>) -> Result<(), ServerError> {
         self.end()?;
         self.check_plan()?;
-        self.servers.iter_mut().for_each(Server::reset);
+        self.servers.iter_mut().for_each(HostedServer::reset);
         self.links.clear();
         self.clients.clear();
-        self.ids = SharedIds::new(&self.plan);
-        self.ledger = Ledger::new(
+        self.ids = TraceIds::new(&self.plan);
+        self.ledger = WriteLedger::new(
             self.plan.nodes.len(),
             config::padding_bytes(&self.plan).map_or(0, |_| 1),
         );
-        (self.writes, self.messages) = (Writes::default(), 0);
+        (self.writes, self.messages) = (IssuedWrites::default(), 0);
         (self.origin, self.in_run) = (Duration::ZERO, false);
         self.breakpoint = self.binaries.take_breakpoint();
         // Real clients may compute deadlines from their own clock.
@@ -298,7 +302,7 @@ impl Servers for Fleet {
         self.resources = Some(Resources {
             seed,
             directory: RunDirectory::create()?,
-            _processor: Pinned::to_idlest_processor(),
+            _processor: CpuPin::to_idlest_processor(),
         });
 
         warm_up::run(self, context)?;
@@ -306,7 +310,7 @@ impl Servers for Fleet {
         (self.origin, self.in_run) = (context.now.since(Time::ZERO), true);
         self.detach_links();
         // The trace numbers replication IDs by their primaries, and forgets those of the warm-up.
-        self.ids = SharedIds::new(&self.plan);
+        self.ids = TraceIds::new(&self.plan);
         for server in &mut self.servers {
             server.log += "--- The scenario starts here. ---\n";
             if let (Party::Node(node), Some(process)) = (server.party, &server.process)
@@ -390,8 +394,8 @@ impl Servers for Fleet {
         let index = self.index(addresses::process_at(&self.plan, host)?);
         let (_, port) = self.hosts(index).find(|(own, _)| *own == host)?;
         let from = addresses::of_host(&self.plan, peer);
-        let open = |fleet: &mut Fleet| {
-            fleet.servers[index]
+        let open = |deployment: &mut Deployment| {
+            deployment.servers[index]
                 .process
                 .as_mut()?
                 .machine
@@ -431,7 +435,7 @@ impl Servers for Fleet {
 
     fn kill(&mut self, process: Party) {
         let index = self.index(process);
-        let observed: Option<(Monitor, u64)> = self.servers[index].kill();
+        let observed: Option<(StateTracker, u64)> = self.servers[index].kill();
         if let (Party::Node(node), Some((monitor, streamed))) = (process, observed) {
             if monitor.belief().link == LinkState::Up {
                 self.ledger.stream(node, streamed);
