@@ -1,10 +1,9 @@
-//! What chance has decided, by name: choices that can be written down, kept and simplified.
+//! Named random choices, which can be recorded, stored, replayed and shrunk.
 //!
-//! A choice is called after what it decides and not after its place in a stream:
-//! `app/0 think 2` is how long client `app/0` pauses before its second command, and
-//! `app/0>old forward-delay 1.3` how long the third segment takes that it sends on its first
-//! connection to `old`. So the others keep their names when something is asked that was not asked
-//! before.
+//! A choice is named after what it decides, not after its position in a stream. `app/0 think 2` is
+//! the pause of client `app/0` before its second command. `app/0>old forward-delay 1.3` is the
+//! delay of the third segment on its first connection to `old`. An additional choice elsewhere
+//! therefore renames none of the others.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,13 +13,14 @@ use serde::{Deserialize, Serialize};
 
 use super::time::{Duration, Time};
 
-/// What a question decides: with its stream's subject and a number, the name of a choice.
+/// The purpose of a draw. With the stream's subject and a count, it forms a [`ChoiceName`].
 #[derive(Copy, Clone, Debug)]
 pub struct Topic {
     pub(crate) what: &'static str,
-    /// Whose count says which one it is.
+    /// The topic whose counter numbers this draw.
     pub(crate) counted_with: &'static str,
-    /// What it is a part of, such as a connection, by any number that nothing else has.
+    /// A unique ID of the part of the subject, such as a connection, within which draws are
+    /// counted.
     pub(crate) part_of: Option<u64>,
 }
 
@@ -36,8 +36,7 @@ impl From<&'static str> for Topic {
 }
 
 impl Topic {
-    /// The topic as a part of something, such as a connection, that `whole` identifies: it is
-    /// counted there.
+    /// Counts the draws separately for the part, such as a connection, whose unique ID is `whole`.
     #[inline(always)]
     pub const fn part_of(self, whole: u64) -> Topic {
         Topic {
@@ -46,8 +45,8 @@ impl Topic {
         }
     }
 
-    /// The topic with the number of the last question about `other`, so that a segment's losses
-    /// have the number of its delay.
+    /// Reuses the number of the latest draw about `other`. A segment's losses thus have the same
+    /// number as its delay.
     #[inline(always)]
     pub const fn counted_with(self, other: &'static str) -> Topic {
         Topic {
@@ -57,16 +56,16 @@ impl Topic {
     }
 }
 
-/// The name of a choice: whose it is, what it decides, and which one, counted from one.
+/// The stable name of a random choice, such as `app/0 think 2`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ChoiceName {
-    /// Whose it is, such as `app/0` or `app/0>old`.
+    /// The owner of the choice, such as `app/0` or `app/0>old`.
     pub subject: String,
-    /// What it decides, such as `think`.
+    /// The quantity that it decides, such as `think`.
     pub what: String,
-    /// Which part of the subject it belongs to, such as its second connection.
+    /// The part of the subject, such as its second connection, counted from one.
     pub part: Option<u32>,
-    /// Which one.
+    /// The occurrence, counted from one.
     pub number: u32,
 }
 
@@ -114,13 +113,13 @@ impl FromStr for ChoiceName {
     }
 }
 
-/// What was chosen: how long, or which and how many.
+/// The value of a random choice: a duration or a number.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, schemars::JsonSchema)]
 #[serde(untagged)]
 pub enum Answer {
-    /// How long something takes.
+    /// A duration.
     Time(Duration),
-    /// Which one, counted from zero; how many; whether something happens (1) or not (0).
+    /// An index from zero, a count, or a flag (1 for yes, 0 for no).
     Number(u64),
 }
 
@@ -155,28 +154,29 @@ impl<'de> Deserialize<'de> for Answer {
     }
 }
 
-/// A choice as it was made.
+/// A recorded random choice whose value differs from its default.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decided {
-    /// When.
+    /// The virtual time of the draw.
     pub at: Time,
-    /// What.
+    /// The name of the choice.
     pub name: ChoiceName,
-    /// The answer.
+    /// The value that was drawn.
     pub answer: Answer,
-    /// The calmest answer, which it is not.
+    /// The default value.
     pub calm: Answer,
 }
 
-/// What chance decides in a run, as far as it is not the calmest answer: nothing happens, nothing
-/// is lost, delays are at their median, waits at their shortest, and who is drawn comes in turn.
+/// The random choices of a run that differ from their defaults.
 ///
-/// It needs no random stream and outlives changes of the model: a question that it does not name
-/// has its calmest answer, and a name that nothing asks for is told
-/// ([`Chooser::unmet`](crate::Chooser::unmet)).
+/// By default no fault occurs, nothing is lost, delays are at their median, waits are at their
+/// minimum, and peers are picked round-robin.
+///
+/// A schedule needs no seed and survives changes of the model. A choice that it omits takes its
+/// default, and [`Chooser::unmet`](crate::Chooser::unmet) lists the entries that a run never used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
-    /// The answers by the names of the choices.
+    /// The values by name.
     pub choices: BTreeMap<ChoiceName, Answer>,
 }
 

@@ -1,10 +1,9 @@
-//! The one interface through which all randomness passes.
+//! The source of all randomness in a run.
 //!
-//! The model asks *questions* on named *streams*; how they are answered is the chooser's mode.
-//! In seeded mode each stream is a ChaCha8 stream of its own, keyed by the run's seed and
-//! numbered by a hash of its name, so that one more question on one stream does not change the
-//! answers on any other. Every question also says what it decides, so that a [`Schedule`] can
-//! answer it by [name](crate::ChoiceName) instead.
+//! The model draws from named *streams*. Each is a separate ChaCha8 stream, keyed by the run's seed
+//! and selected by a hash of its name, so an extra draw on one stream changes no other. Every draw
+//! also states its purpose, so that a [`Schedule`] can supply its value by
+//! [name](crate::ChoiceName) instead.
 
 use std::collections::BTreeMap;
 
@@ -24,19 +23,19 @@ use super::time::{Duration, Time};
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct StreamId(u32);
 
-/// What a stream is called, and whose choices are drawn from it.
+/// The name of a stream, and the subject of the choices that are drawn from it.
 #[derive(Clone, Debug)]
 pub struct StreamName {
-    /// The name by which the stream is numbered.
+    /// Its hash selects the ChaCha stream.
     name: String,
-    /// Where in it the subject stands.
+    /// The byte range of the subject in `name`.
     subject: (u32, u32),
-    /// The subject, where the name does not have it.
+    /// The subject, if it is not part of `name`.
     called: Option<Box<str>>,
 }
 
 impl StreamName {
-    /// The stream `kind/subject/purpose`, such as `client/app/0/think`. Choices name the subject.
+    /// Names the stream `kind/subject/purpose`, such as `client/app/0/think`.
     pub fn new(kind: &str, subject: &str, purpose: &str) -> StreamName {
         let begins = kind.len() + 1;
         StreamName {
@@ -46,7 +45,7 @@ impl StreamName {
         }
     }
 
-    /// The same stream, whose choices are `subject`'s.
+    /// Sets the subject of the stream's choices. The values of the stream do not change.
     #[must_use]
     pub fn called(self, subject: &str) -> StreamName {
         StreamName {
@@ -63,7 +62,7 @@ impl StreamName {
     }
 }
 
-/// A stream that is its own subject.
+/// Uses the whole name as the subject.
 impl<T: Into<String>> From<T> for StreamName {
     fn from(name: T) -> StreamName {
         let name = name.into();
@@ -75,49 +74,51 @@ impl<T: Into<String>> From<T> for StreamName {
     }
 }
 
-/// How questions are answered.
+/// The source of the values.
 #[derive(Debug, Default)]
 enum Mode {
     #[default]
     Seeded,
-    /// Seeded, and the answers are kept.
+    /// The seed. Non-default values are recorded.
     Recording(Recording),
-    /// By a schedule.
+    /// A schedule.
     Following(Following),
-    /// By a positional schedule, and the answers are kept.
+    /// A positional schedule. Non-default values are recorded.
     Importing(Import),
 }
 
-/// Draws that are made at a time: the four blocks that ChaCha works out side by side.
+/// The draws per batch: the four blocks that ChaCha computes in parallel.
 const DRAWS: u8 = 32;
 
-/// The draws that a stream has ready.
+/// The precomputed draws of a stream.
 #[repr(align(64))]
 struct Batch([[u8; 8]; DRAWS as usize]);
 
-/// Answers every random question of a run.
+/// The random number generator of a run, with named streams, recording and replay.
 #[derive(Default)]
 pub struct Chooser {
     key: [u8; 32],
     mode: Mode,
-    /// By stream: the place of its next draw in its batch, or [`DRAWS`] if that is used up. One byte
-    /// each, so that those of a large world stay in the cache.
+    /// Indexed by stream: the position of the next draw in its batch, or [`DRAWS`] if that is
+    /// exhausted. One byte each keeps this table cached in a large world.
     next: Vec<u8>,
     batches: Vec<Batch>,
-    /// By stream: its number among ChaCha's, and how many batches it has had under the present key.
+    /// Indexed by stream: its ChaCha stream number, and the batches generated under the current
+    /// key.
     sources: Vec<(u64, u64)>,
     names: Vec<StreamName>,
-    /// The present, for who wants to know when something was decided.
+    /// The current virtual time. It lives here so that recorded choices can be timestamped.
     pub(crate) now: Time,
-    /// Whose choices the streams' are, of those whose names were needed.
+    /// Indexed by stream: its interned subject, once it has been needed.
     named: Vec<Option<Subject>>,
     subjects: Subjects,
 }
 
 impl Chooser {
-    /// Registers a stream. Registration order does not matter: only the name decides what the
-    /// stream answers. The same name twice gives two handles on streams with equal answers, so
-    /// callers keep names distinct.
+    /// Registers a stream.
+    ///
+    /// Only the name determines its values, not the order of registration. Registering a name twice
+    /// gives two streams with equal values, so callers must keep names distinct.
     pub fn stream(&mut self, name: impl Into<StreamName>) -> StreamId {
         let id = u32::try_from(self.names.len()).expect("fewer than 2^32 streams");
         let name = name.into();
@@ -128,15 +129,14 @@ impl Chooser {
         StreamId(id)
     }
 
-    /// Starts a new run with `seed`; streams stay registered.
+    /// Starts a new run with `seed`. Streams stay registered.
     pub fn reset(&mut self, seed: u64) {
         self.key_by(seed, *b"rebound stream/1");
         self.mode = Mode::Seeded;
         self.now = Time::ZERO;
     }
 
-    /// Gives all streams a new future, which `number` decides together with the seed. What they have
-    /// answered stays.
+    /// Rekeys all streams from the seed and `number`, which changes all future draws.
     pub(crate) fn redraw(&mut self, number: u64) {
         let seed = u64::from_le_bytes(self.key[..8].try_into().expect("eight bytes"));
         self.key_by(seed, *b"rebound future/1");
@@ -153,19 +153,20 @@ impl Chooser {
         }
     }
 
-    /// From here to the next [`reset`](Self::reset), keeps every answer that is not the calmest,
-    /// for [`take_recording`](Self::take_recording).
+    /// Records every non-default choice until the next [`reset`](Self::reset), for
+    /// [`take_recording`](Self::take_recording).
     pub fn record(&mut self) {
         self.mode = Mode::Recording(Recording::default());
     }
 
-    /// From here to the next [`reset`](Self::reset), lets `schedule` answer what it names.
+    /// Replays `schedule` until the next [`reset`](Self::reset). `fallback` covers the choices that
+    /// it omits.
     pub fn follow(&mut self, schedule: &Schedule, unnamed: Unnamed) {
         self.mode = Mode::Following(Following::new(schedule, unnamed, &mut self.subjects));
     }
 
     /// Like [`record`](Self::record), but `streams` supplies the values of each stream that it
-    /// names. Every other question gets its default answer. Call this before the first question.
+    /// names. Every other choice takes its default. Call this before the first draw.
     pub fn import(&mut self, streams: BTreeMap<String, StreamValues>) {
         let recording = Recording::default();
         self.mode = Mode::Importing(Import { streams, recording });
@@ -183,8 +184,8 @@ impl Chooser {
         batches as usize * usize::from(DRAWS) - usize::from(DRAWS - self.next[place])
     }
 
-    /// The answers kept since [`record`](Self::record), in the order in which they were given; none
-    /// if nothing was recorded.
+    /// Returns the choices since [`record`](Self::record), in order. It is empty if recording was
+    /// off.
     pub fn take_recording(&mut self) -> Vec<Decided> {
         match std::mem::take(&mut self.mode) {
             Mode::Recording(recording) | Mode::Importing(Import { recording, .. }) => {
@@ -194,7 +195,7 @@ impl Chooser {
         }
     }
 
-    /// The choices of the schedule that is [followed](Self::follow) which nothing has asked for.
+    /// Returns the choices of the [replayed](Self::follow) schedule that the run has not used.
     pub fn unmet(&self) -> Vec<ChoiceName> {
         match &self.mode {
             Mode::Following(following) => following.unmet(&self.subjects),
@@ -202,27 +203,27 @@ impl Chooser {
         }
     }
 
-    /// Whether something with these odds happens. Calmly it does not.
+    /// Returns `true` with the given probability. The default is `false`.
     #[inline]
     pub fn happens(&mut self, stream: StreamId, topic: impl Into<Topic>, odds: Odds) -> bool {
         self.number(stream, topic, 1, |raw| u64::from(raw < odds.raw())) == 1
     }
 
-    /// One of `n`, counted from zero; zero if `n` is zero. Calmly it is the first.
+    /// Returns a number in `0..n`, or zero if `n` is zero. The default is zero.
     #[inline]
     pub fn below(&mut self, stream: StreamId, topic: impl Into<Topic>, n: u64) -> u64 {
         self.one_of(stream, topic, n, Calm::Always(0))
     }
 
-    /// The same, where another one may be the calmest.
+    /// Like [`below`](Self::below), with another default.
     #[inline]
     pub fn one_of(&mut self, stream: StreamId, topic: impl Into<Topic>, n: u64, calm: Calm) -> u64 {
         let question = || Question::number(n.saturating_sub(1), calm);
         self.ask(stream, topic, question, |raw| scale(raw, n))
     }
 
-    /// A number up to `most` that `answer` makes of a draw which is uniform over all `u64`. Calmly it
-    /// is zero.
+    /// Returns a number up to `most`, which `answer` derives from a uniform `u64`. The default is
+    /// zero.
     #[inline]
     pub fn number(
         &mut self,
@@ -235,7 +236,7 @@ impl Chooser {
         self.ask(stream, topic, question, answer)
     }
 
-    /// Two numbers by one draw, each below its own `n` of at most 2³². Calmly both are zero.
+    /// Returns two numbers from one draw, each below its `n` of at most 2³². Both default to zero.
     #[inline(always)]
     pub fn two_below(
         &mut self,
@@ -255,7 +256,7 @@ impl Chooser {
         answers
     }
 
-    /// A duration from `shortest` to `longest`. Calmly it is the shortest.
+    /// Returns a duration in `shortest..=longest`. The default is `shortest`.
     #[inline]
     pub fn between(
         &mut self,
@@ -270,7 +271,7 @@ impl Chooser {
         Duration(self.ask(stream, topic, question, answer))
     }
 
-    /// A time from `earliest` to `latest`. Calmly it is the earliest.
+    /// Returns a time in `earliest..=latest`. The default is `earliest`.
     #[inline]
     pub fn time(
         &mut self,
@@ -283,7 +284,8 @@ impl Chooser {
         Time::ZERO + self.between(stream, topic, earliest, latest)
     }
 
-    /// A duration of a distribution. Calmly it is the median; by a schedule it may be any.
+    /// Samples `distribution`. The default is its median. A schedule may give any value up to an
+    /// hour.
     #[inline(always)]
     pub fn sample(
         &mut self,
@@ -297,7 +299,7 @@ impl Chooser {
         Duration(self.decide(stream, topic, question, drawn.0))
     }
 
-    /// Every question takes one draw, whatever it is and whatever the mode.
+    /// Every choice consumes one draw in every mode, so that replaying one choice shifts no other.
     #[inline(always)]
     fn ask(
         &mut self,
@@ -310,7 +312,7 @@ impl Chooser {
         self.decide(stream, topic, question, drawn)
     }
 
-    /// What was drawn, unless a schedule says otherwise.
+    /// Returns `drawn`, unless a schedule overrides it.
     #[inline(always)]
     fn decide(
         &mut self,
@@ -327,7 +329,7 @@ impl Chooser {
         }
     }
 
-    /// The next draw of a stream, uniform over all `u64`.
+    /// Returns the next uniform `u64` of a stream.
     #[inline(always)]
     fn draw(&mut self, stream: StreamId) -> u64 {
         let place = stream.0 as usize;
@@ -339,7 +341,7 @@ impl Chooser {
         }
     }
 
-    /// [Prefetches](prefetch) the next draw of a stream.
+    /// Prefetches the next draw of a stream.
     #[inline(always)]
     pub fn prefetch(&self, stream: StreamId) {
         let place = stream.0 as usize;
@@ -352,7 +354,7 @@ impl Chooser {
         }
     }
 
-    /// ChaCha can begin anywhere, so no stream keeps a generator.
+    /// Refills a batch. ChaCha can seek, so no stream needs to keep a generator.
     #[cold]
     fn draw_from_new_batch(&mut self, place: usize) -> u64 {
         let (number, batches) = &mut self.sources[place];
@@ -403,10 +405,10 @@ impl Chooser {
     }
 }
 
-/// The longest that a schedule can say: as long as a run.
+/// The longest delay that a schedule can specify: the maximum length of a run.
 const LONGEST: Duration = Duration::secs(3_600);
 
-/// The place below `n` of a draw.
+/// Maps a uniform `u64` to `0..n` by multiplication.
 #[inline]
 fn scale(raw: u64, n: u64) -> u64 {
     ((u128::from(raw) * u128::from(n)) >> 64) as u64

@@ -1,33 +1,34 @@
-//! Distributions of durations, as integer tables of quantiles: one draw in, nanoseconds out.
+//! Distributions of durations, as integer quantile tables that map one draw to nanoseconds.
 
 use super::normal_quantiles::{UPPER_HALF, UPPER_TAIL};
 use super::time::Duration;
 
-/// Segments of a table. The last one is divided into as many again, since the interesting delays
+/// The segments of a table. The last one is subdivided as often again, since the interesting delays
 /// are in the tail.
 const SEGMENTS: usize = 256;
 
 /// A distribution of durations, ready to be sampled.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Distribution {
-    /// Always the same.
+    /// A fixed duration.
     Constant(Duration),
-    /// Every duration from `low` to `high`, equally likely.
+    /// A uniform distribution over `low..=high`.
     Uniform {
-        /// The shortest.
+        /// The lower bound.
         low: Duration,
-        /// The longest.
+        /// The upper bound.
         high: Duration,
     },
     /// A shape given by its quantiles.
     Table(Box<Table>),
 }
 
-/// The quantiles of a distribution at i/256, and its last segment at 255/256 + i/65,536, in 32
-/// bits each: tables that are used all the time have to be small.
+/// The quantiles of a distribution at i/256, and of its last segment at 255/256 + i/65,536.
+///
+/// Each takes 32 bits, so that a table stays in the cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Table {
-    /// Unit of the quantiles: 2 to this power nanoseconds. Zero unless some are above 4.2 s.
+    /// The quantiles are in units of 2^`shift` ns. It is zero unless some exceed 4.2 s.
     shift: u32,
     body: [u32; SEGMENTS + 1],
     tail: [u32; SEGMENTS + 1],
@@ -113,7 +114,7 @@ impl Distribution {
         }))
     }
 
-    /// Builds a table from the quantile function, asked at p/65,536.
+    /// Builds a table from the quantile function, which is evaluated at p/65,536.
     fn table(quantile: impl Fn(usize) -> u64) -> Distribution {
         let longest = quantile(1 << 16);
         let shift = 32_u32.saturating_sub(longest.leading_zeros());
@@ -125,7 +126,7 @@ impl Distribution {
         }))
     }
 
-    /// The duration at quantile `raw` / 2⁶⁴. A uniform `raw` gives a sample.
+    /// Returns the duration at quantile `raw` / 2⁶⁴. A uniform `raw` gives a sample.
     #[inline(always)]
     pub fn sample(&self, raw: u64) -> Duration {
         match self {
@@ -146,13 +147,13 @@ impl Distribution {
         }
     }
 
-    /// The longest duration that [`sample`](Self::sample) can give.
+    /// Returns the longest duration that [`sample`](Self::sample) can give.
     pub fn longest(&self) -> Duration {
         self.sample(u64::MAX)
     }
 }
 
-/// The value a fraction `part` / 2³² of the way through `segment`.
+/// Interpolates linearly at the fraction `part` / 2³² of `segment`.
 #[inline]
 fn between(quantiles: &[u32; SEGMENTS + 1], segment: usize, part: u64) -> u64 {
     let (low, high) = (quantiles[segment], quantiles[segment + 1]);
@@ -163,11 +164,11 @@ fn saturate(value: i128) -> u64 {
     u64::try_from(value.max(0)).unwrap_or(u64::MAX)
 }
 
-/// Where the last segment begins, of 65,536.
+/// The start of the last segment, in units of 1/65,536.
 const LAST_SEGMENT: usize = (SEGMENTS - 1) << 8;
 
-/// The quantiles of an exponential distribution in the order of a table, as multiples of its mean,
-/// scaled by 2³². Worked out by the compiler: plans are read by the thousand.
+/// The quantiles of an exponential distribution in table order, as multiples of its mean, scaled by
+/// 2³². They are computed at compile time, because a batch loads thousands of plans.
 const EXPONENTIAL: [i128; 2 * SEGMENTS] = {
     let mut quantiles = [0; 2 * SEGMENTS];
     let mut place = 0;

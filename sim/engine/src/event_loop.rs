@@ -1,4 +1,4 @@
-//! The loop that runs a world through virtual time, in two phases and within a budget.
+//! The event loop, which runs a world through its phases in virtual time and within a budget.
 
 use super::chooser::{Chooser, StreamId};
 use super::lookout::Lookout;
@@ -6,67 +6,69 @@ use super::prefetch::Stage;
 use super::queue::Queue;
 use super::time::Time;
 
-/// After how many events a run's backlog and memory are counted again.
+/// The number of events between two checks of the backlog and memory budgets.
 const WEIGHED_EVERY: u64 = 256;
 
-/// What a run simulates. The engine knows nothing else about it.
+/// A simulated system, as the event loop sees it.
 pub trait World {
-    /// A pending event.
+    /// The type of its scheduled events.
     type Event: Copy;
 
-    /// Lets `event` happen.
+    /// Handles an event that is due.
     fn handle(&mut self, event: Self::Event, agenda: &mut Agenda<Self::Event>);
 
-    /// The run has reached a phase.
+    /// Enters a phase of the run.
     fn enter(&mut self, phase: Phase, agenda: &mut Agenda<Self::Event>);
 
-    /// Whether everything that was started has ended. Asked after each event once the load has
-    /// ended, so it must be cheap.
+    /// Returns whether all work has finished.
+    ///
+    /// It is called after each event once the load has ended, so it must be cheap.
     fn settled(&self) -> bool;
 
-    /// How much memory-bound state has piled up (messages in flight, open connections …), to be
-    /// compared with [`Limits::max_backlog`]. Asked now and then.
+    /// Returns the number of queued items, such as messages in flight and open connections. It is
+    /// compared periodically with [`Limits::max_backlog`].
     fn backlog(&self) -> u64;
 
-    /// What was done so far, where an event may do any amount of it, to be compared with
-    /// [`Limits::max_events`]. Asked after each event, so it must be cheap. By default nothing counts.
+    /// Returns the work done so far, for worlds in which one event can do any amount of it.
+    ///
+    /// It is compared with [`Limits::max_events`] after each event, so it must be cheap.
     fn work(&self) -> u64 {
         0
     }
 
-    /// Bytes that the run takes so far, to be compared with [`Limits::max_memory`]. Asked now and
-    /// then. It must not depend on what the world was used for before. By default nothing counts.
+    /// Returns the bytes in use, which are compared periodically with [`Limits::max_memory`].
+    ///
+    /// The result must not depend on earlier runs of the same world.
     fn memory(&self) -> u64 {
         0
     }
 
-    /// Whether the world is too large for the processor's cache, so that [`World::prefetch`] pays. By
-    /// default it is not.
+    /// Returns whether the world exceeds the CPU cache, so that prefetching pays.
     fn is_large(&self) -> bool {
         false
     }
 
-    /// [Prefetches](crate::prefetch) for an event that is likely to come soon. Asked only of a large
-    /// world, and perhaps for an event that is long over.
+    /// Prefetches for an event that is probably due soon. The event may also have happened already.
     fn prefetch(&self, _event: Self::Event, _stage: Stage, _chooser: &Chooser) {}
 
-    /// Whether anything can still come from outside, such as the bytes of a real socket. By default
-    /// a world is closed.
+    /// Returns whether external input, such as bytes on a real socket, can still arrive.
     fn is_open(&self) -> bool {
         false
     }
 
-    /// When the next input comes from outside, if that is before `until`: until then nothing is
-    /// pending. It may wait in real time to find out. Asked only while the world is open.
+    /// Returns the time of the next external input if it is before `until`, the next scheduled
+    /// event.
+    ///
+    /// It may block in real time. It is called only while the world [is open](World::is_open).
     fn next_input(&mut self, _now: Time, _until: Time) -> Option<Time> {
         None
     }
 
-    /// Takes the input that [`World::next_input`] has announced, after all events up to its time.
+    /// Consumes the input that [`World::next_input`] announced, after all events up to its time.
     fn take_input(&mut self, _agenda: &mut Agenda<Self::Event>) {}
 }
 
-/// The two turning points of a run.
+/// A phase that follows the initial fault phase of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Phase {
     /// Faults end and everything heals.
@@ -75,27 +77,27 @@ pub enum Phase {
     Draining,
 }
 
-/// When the phases begin, and what a run may use.
+/// The start times of the phases, and the budgets of a run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// When [`Phase::Healing`] begins.
+    /// The start of [`Phase::Healing`].
     pub heal_at: Time,
-    /// When [`Phase::Draining`] begins; not before `heal_at`.
+    /// The start of [`Phase::Draining`]. It must not be before `heal_at`.
     pub load_until: Time,
-    /// When a run that has not settled is stopped: the liveness bound.
+    /// The liveness bound, at which a run that has not settled is stopped.
     pub deadline: Time,
-    /// Events, and [`World::work`], after which the run is stopped as inconclusive.
+    /// The budget for events, and separately for [`World::work`].
     pub max_events: u64,
-    /// Pending events, and [`World::backlog`], above which the run is stopped as inconclusive.
+    /// The budget for pending events plus [`World::backlog`].
     pub max_backlog: u64,
-    /// Bytes, as [`World::memory`] counts them, above which the run is stopped as inconclusive.
+    /// The budget in bytes for the event queue plus [`World::memory`].
     pub max_memory: u64,
 }
 
-/// Why a run ended.
+/// The reason why a run ended.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// Everything ended.
+    /// All work finished.
     Settled,
     /// The liveness bound passed with work unfinished.
     Deadline,
@@ -109,30 +111,30 @@ pub enum Stop {
     MemoryBudget,
 }
 
-/// How ties at equal times are broken.
+/// The order of events at equal times.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum TieBreak {
-    /// In the order in which events were scheduled.
+    /// The order in which they were scheduled.
     #[default]
     Fifo,
-    /// By a draw for each event.
+    /// A random order, with one draw per event.
     Seeded,
 }
 
-/// Time, randomness and pending events: what a world works with.
+/// The virtual clock, the event queue and the randomness of a run.
 pub struct Agenda<E> {
-    /// Answers random questions.
+    /// The source of random choices.
     pub chooser: Chooser,
     queue: Queue<E>,
     events: u64,
     tie_break: TieBreak,
     tie_stream: StreamId,
-    /// When chance gets a new future, and which.
+    /// The time and the number of a pending reseed.
     redraw: Option<(Time, u64)>,
 }
 
 impl<E: Copy> Agenda<E> {
-    /// An agenda with nothing on it.
+    /// Creates an empty scheduler.
     pub fn new(tie_break: TieBreak) -> Agenda<E> {
         let mut chooser = Chooser::default();
         let tie_stream = chooser.stream("engine/tie");
@@ -146,7 +148,7 @@ impl<E: Copy> Agenda<E> {
         }
     }
 
-    /// Clears the agenda for a new run with `seed`, keeping its memory and streams.
+    /// Prepares for a new run with `seed`, and keeps the allocations and streams.
     pub fn reset(&mut self, seed: u64) {
         self.chooser.reset(seed);
         self.queue.clear();
@@ -154,13 +156,13 @@ impl<E: Copy> Agenda<E> {
         self.redraw = None;
     }
 
-    /// From `at` on, what chance decides in this run is no longer the seed's, but that of the
-    /// future of this number. Everything before stays as it was.
+    /// Reseeds all streams at time `at` from the seed and `future`. The run is unchanged before
+    /// then.
     pub fn redraw_at(&mut self, at: Time, future: u64) {
         self.redraw = Some((at, future));
     }
 
-    /// The present.
+    /// Returns the current virtual time.
     #[inline]
     pub fn now(&self) -> Time {
         self.chooser.now
@@ -182,18 +184,18 @@ impl<E: Copy> Agenda<E> {
         self.queue.push(at, tie, event);
     }
 
-    /// Events that have happened so far in this run.
+    /// Returns the number of events handled in this run.
     pub fn events(&self) -> u64 {
         self.events
     }
 
     /// Runs `world` until it settles or a limit stops it.
     ///
-    /// An event at exactly a phase's time happens after the phase has begun. When nothing is
-    /// pending any more, time passes to the next phase at once.
+    /// An event at exactly the start of a phase runs after the phase has begun. When the queue is
+    /// empty, time jumps to the next phase.
     ///
     /// # Panics
-    /// If the limits are out of order; the scenario's validation prevents that.
+    /// If the limits are out of order. Scenario validation prevents that.
     pub fn run<W: World<Event = E>>(&mut self, world: &mut W, limits: &Limits) -> Stop {
         assert!(limits.heal_at <= limits.load_until && limits.load_until <= limits.deadline);
         for (phase, begins) in [
@@ -216,8 +218,8 @@ impl<E: Copy> Agenda<E> {
             })
     }
 
-    /// Runs all events before `end`, with a new future from its time on. `None` if nothing stopped
-    /// it.
+    /// Runs all events and external inputs before `end`, and any reseed that is due. Returns `None`
+    /// if nothing stopped the run.
     fn run_until<W: World<Event = E>>(
         &mut self,
         world: &mut W,
@@ -257,7 +259,7 @@ impl<E: Copy> Agenda<E> {
         draining: bool,
     ) -> Option<Stop> {
         let mut lookout = world.is_large().then(Lookout::default);
-        // Before this event, only its work can stop the run.
+        // Before this event count, only the work budget can stop the run.
         let mut look_at = 0;
         while let Some((at, event)) = self.queue.pop_before(end) {
             assert!(at >= self.chooser.now, "time runs forward");
@@ -280,7 +282,7 @@ impl<E: Copy> Agenda<E> {
         None
     }
 
-    /// Why the run ends after the latest event, if it does.
+    /// Returns the reason to stop after the latest event, if there is one.
     #[inline(never)]
     fn reason_to_stop<W: World>(&self, world: &W, limits: &Limits, draining: bool) -> Option<Stop> {
         if draining && world.settled() {

@@ -1,33 +1,31 @@
-//! What of a record goes into a trace's hash, said beside the record's types.
+//! The byte encoding of trace events for the trace hash.
 //!
-//! A value is written as bytes: a number in its width, little-endian; an enum as its variant's place
-//! in one byte, and its fields; a struct as its fields. How many bytes follow is told by those
-//! before, so no value's bytes are the beginning of another's, and different values have different
-//! bytes, as have different sequences of values.
+//! A number is written little-endian in its own width. An enum is its variant's index in one byte,
+//! followed by its fields. A struct is its fields. The encoding is prefix-free, so different
+//! values, and different sequences of values, have different bytes.
 
 use crate::time::{Duration, Time};
 
-/// Room for the bytes of one record.
+/// A buffer for the bytes of one record.
 pub type Bytes = [u8; MOST_BYTES];
 
-/// The most bytes that a record may have.
+/// The maximum size of an encoded record.
 pub const MOST_BYTES: usize = 96;
 
-/// Gives numbers below a bound, for values of a kind to try.
+/// A source of random numbers below a bound, for [`Hashed::any`].
 pub type Draw<'a> = &'a mut dyn FnMut(u64) -> u64;
 
-/// Something that is hashed. [`hashed!`](crate::hashed!) writes the implementation for an enum or a
-/// struct of what is hashed already.
+/// A value that can be encoded for the trace hash. [`hashed!`](crate::hashed!) implements it for
+/// enums and structs.
 pub trait Hashed: Sized {
-    /// Writes the value from `at` on, and says where the next one is written.
+    /// Writes the value at offset `at`, and returns the offset after it.
     fn put(&self, bytes: &mut Bytes, at: usize) -> usize;
 
-    /// One of the values that differ in what is hashed; for tests.
+    /// Generates an arbitrary value, for tests. Fields that are not hashed are constant.
     fn any(draw: Draw<'_>) -> Self;
 }
 
-/// A number among those where two values are likely to be told apart wrongly: small ones, and those
-/// at the borders of widths.
+/// Returns a number that is likely to expose a collision: a small one, or one at a byte boundary.
 fn tempting(draw: Draw<'_>, most: u64) -> u64 {
     match draw(4) {
         0 | 1 => draw(4).min(most),

@@ -1,15 +1,11 @@
-//! A deterministic discrete-event engine: time, randomness, the queue and the loop. It does not
-//! know about Valkey or networks.
+//! A deterministic discrete-event engine: virtual time, randomness, the event queue and the loop.
+//! It knows nothing about Valkey or networks.
 //!
-//! A [`World`] handles events and schedules further ones on its [`Agenda`]. Time is virtual and
-//! counted in nanoseconds; events at equal times happen in the order in which they were scheduled
-//! (or in an order that the seed decides, see [`TieBreak`]). All chance comes from the agenda's
-//! [`Chooser`], on streams that have names, so that the same seed gives the same run on any
-//! machine, and one more draw on one stream moves no answer on another.
-//!
-//! # Example
-//! `cargo run -p rebound-engine --example ping`:
-//! ```
+//! A [`World`] handles events and schedules further ones on its [`Scheduler`]. Time is counted in
+//! nanoseconds. Events at equal times run in the order in which they were scheduled, or in a seeded
+//! order (see [`TieBreak`]). All randomness comes from the named streams of the scheduler's
+//! [`Chooser`]. The same seed therefore gives the same run on any machine, and an extra draw on one
+//! stream changes no value on another.
 #![doc = include_str!("../examples/ping.rs")]
 //! ```
 

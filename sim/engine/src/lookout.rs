@@ -1,8 +1,8 @@
-//! Tells a large world which events come soon, so that it can [prefetch](super::prefetch) for them.
+//! The prefetcher, which tells a large world about its upcoming events.
 //!
-//! Where events are far apart, most of the next ones are not scheduled yet, and they need what the one
-//! before them has just used. A guess at the others is enough. In a crowd each event concerns somebody
-//! else, and all that come soon are scheduled already. Then the queue lines them up.
+//! When events are sparse, most of the next ones are not scheduled yet, and they use the memory
+//! that their predecessor just touched. Guessing the others is enough. In a *burst* each event
+//! concerns a different client and the next ones are all scheduled, so the queue pops them early.
 
 use super::chooser::Chooser;
 use super::event_loop::World;
@@ -10,19 +10,19 @@ use super::prefetch::Stage;
 use super::queue::{AHEAD, Queue};
 use super::time::{Duration, Time};
 
-/// Over how many events it is judged whether they are a crowd.
+/// The number of events over which the event rate is measured.
 const SAMPLE: u32 = 64;
 
-/// A sample that takes less is one of a crowd. Where events were 2.5 µs apart, lining them up took a
-/// fifth more time than guessing.
+/// A sample that spans less time than this is a burst. With events 2.5 µs apart, popping them early
+/// took a fifth more time than guessing.
 const CROWDED: Duration = Duration(SAMPLE as u64 * 1_500);
 
-/// What is known of the events that come.
+/// The state of the prefetch pipeline.
 pub(crate) struct Lookout<E> {
-    /// The latest guesses, the newest first.
+    /// The latest guesses, newest first.
     guessed: Option<[E; 3]>,
     is_crowded: bool,
-    /// When the present sample began, and its events so far.
+    /// The start time and the event count of the current sample.
     sample: (Time, u32),
 }
 
@@ -37,7 +37,7 @@ impl<E> Default for Lookout<E> {
 }
 
 impl<E: Copy> Lookout<E> {
-    /// Takes events to their next stages, after one has happened.
+    /// Advances the upcoming events by one stage. Call this after each event.
     #[inline(never)]
     pub(crate) fn prefetch<W: World<Event = E>>(
         &mut self,
@@ -48,7 +48,7 @@ impl<E: Copy> Lookout<E> {
         self.count(chooser.now);
         if self.is_crowded {
             queue.line_up();
-            // Two events lie between one stage and the next: about the time that memory takes.
+            // Stages are two events apart, which is about one memory latency.
             let lined_up = |stage| queue.lined_up(AHEAD - 1 - 2 * stage as usize);
             pass(world, lined_up, chooser);
         } else if let Some(new) = queue.guess() {
@@ -70,7 +70,7 @@ impl<E: Copy> Lookout<E> {
     }
 }
 
-/// Prefetches for the event at each stage. It is no loop, so that each stage is compiled by itself.
+/// Prefetches for the event at each stage. It is unrolled so that each stage is specialized.
 #[inline(always)]
 fn pass<W: World>(world: &W, event_at: impl Fn(Stage) -> Option<W::Event>, chooser: &Chooser) {
     macro_rules! each {

@@ -1,7 +1,9 @@
-//! What a run takes in memory, counted by what it keeps and not asked of the machine: a budget
-//! that stopped a run elsewhere on another machine would give one seed two results.
+//! Deterministic memory estimates.
+//!
+//! They are computed from lengths, not read from the allocator. Otherwise a memory budget could
+//! give one seed different results on different machines.
 
-/// Bytes that a list of `len` entries takes at most: it doubles when it is full.
+/// Returns the most bytes that a vector of `len` entries takes, assuming that it grows by doubling.
 pub fn of_list<T>(len: usize) -> u64 {
     match len {
         0 => 0,

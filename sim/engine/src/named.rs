@@ -1,36 +1,36 @@
-//! Questions by name: which choice is the one that is asked for now.
+//! Recording and replay of random choices, by a stable name for each draw.
 //!
-//! Only runs that record or follow choices come here.
+//! Plain seeded runs never enter this module.
 
 use std::collections::BTreeMap;
 
 use super::choice::{Answer, ChoiceName, Decided, Schedule, Topic};
 use super::time::{Duration, Time};
 
-/// Whose choices a stream's are, by number.
+/// An interned subject of choices, such as `app/0`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Subject(u32);
 
-/// The answer that a question has if nothing speaks against it.
+/// The value of a choice that a schedule omits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Calm {
-    /// This one.
+    /// This fixed value.
     Always(u64),
-    /// Each in its turn, so that everybody is drawn now and then.
+    /// Each possible value in round-robin order, so that none is starved.
     InTurn,
 }
 
-/// A question as choices answer it.
+/// The unit, default and range of a choice.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Question {
     unit: Unit,
     calm: Calm,
-    /// The lowest answer and the highest: what a schedule says may come from another version of the
-    /// scenario.
+    /// The inclusive bounds. Replayed values are clamped, since a schedule may come from another
+    /// version of the scenario.
     range: (u64, u64),
 }
 
-/// What the answer's number counts.
+/// The unit of a choice's value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Unit {
     Nanoseconds,
@@ -54,7 +54,7 @@ impl Unit {
     }
 }
 
-/// Which question it is, of those about one thing.
+/// A [`ChoiceName`] without its topic, and with an interned subject.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
     subject: Subject,
@@ -62,20 +62,20 @@ struct Place {
     number: u32,
 }
 
-/// How often what was asked, by subject.
+/// The number of draws so far, indexed by subject.
 #[derive(Debug, Default)]
 struct Counts(Vec<Count>);
 
-/// What was asked about one subject.
+/// The number of draws about one subject, by part and topic.
 #[derive(Clone, Debug, Default)]
 struct Count {
-    /// Its parts, such as connections, by who identifies them.
+    /// The number of each part, such as a connection, by its unique ID.
     parts: BTreeMap<u64, u32>,
     asked: BTreeMap<(Option<u32>, &'static str), u32>,
 }
 
 impl Counts {
-    /// Counts a question.
+    /// Counts a draw and returns its key.
     fn place(&mut self, subject: Subject, topic: Topic) -> Place {
         let place = subject.0 as usize;
         if self.0.len() <= place {
@@ -98,7 +98,7 @@ impl Counts {
     }
 }
 
-/// The subjects that streams have, by name.
+/// An interner of subject names.
 #[derive(Debug, Default)]
 pub(super) struct Subjects {
     names: Vec<String>,
@@ -116,7 +116,6 @@ impl Subjects {
         subject
     }
 
-    /// What the choice at a place is called.
     fn choice(&self, place: Place, what: &str) -> ChoiceName {
         ChoiceName {
             subject: self.names[place.subject.0 as usize].clone(),
@@ -136,7 +135,7 @@ struct Kept {
     calm: Answer,
 }
 
-/// Keeps the answers that are not the calmest, in the order in which they were given.
+/// The non-default choices of a run, in order.
 #[derive(Debug, Default)]
 pub(super) struct Recording {
     counts: Counts,
@@ -165,7 +164,7 @@ impl Recording {
         }
     }
 
-    /// Counts a question that gets its default answer, and returns that answer.
+    /// Counts a choice that takes its default, and returns that value.
     pub(crate) fn note_default(
         &mut self,
         subject: Subject,
@@ -186,18 +185,18 @@ impl Recording {
     }
 }
 
-/// Who answers what a schedule does not name.
+/// The source of the choices that a replayed schedule omits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Unnamed {
-    /// Its calmest answer.
+    /// Their defaults.
     Calm,
     /// The seed.
     Seeded,
-    /// The seed, but for questions about one of these: they have their calmest answer.
+    /// The seed, except that choices with one of these topics take their defaults.
     SeededBut(&'static [&'static str]),
 }
 
-/// A choice of a schedule, for who looks for it by its place.
+/// A choice of the replayed schedule.
 #[derive(Debug)]
 struct Given {
     what: String,
@@ -205,13 +204,13 @@ struct Given {
     met: bool,
 }
 
-/// Answers by a schedule.
+/// The state of a replay.
 #[derive(Debug)]
 pub(super) struct Following {
     unnamed: Unnamed,
     counts: Counts,
     given: BTreeMap<Place, Vec<Given>>,
-    /// Whether a subject has any, by its number.
+    /// Indexed by subject: `true` if the schedule has a choice for it.
     subjects: Vec<bool>,
 }
 
@@ -243,7 +242,7 @@ impl Following {
         }
     }
 
-    /// The answer, where `drawn` is the seed's.
+    /// Returns the value of a choice. `drawn` is the value that the seed gives.
     pub fn answer(
         &mut self,
         subject: Subject,
@@ -253,7 +252,7 @@ impl Following {
     ) -> u64 {
         let has_any = self.subjects.get(subject.0 as usize) == Some(&true);
         let number = match (has_any, question.calm) {
-            // Most questions are about subjects that the schedule does not name.
+            // Most subjects are not in the schedule, so their draws need no counting.
             (false, Calm::Always(calm)) => return self.unnamed(topic, drawn, calm),
             (true, _) | (false, Calm::InTurn) => {
                 let place = self.counts.place(subject, topic);
@@ -278,7 +277,7 @@ impl Following {
         }
     }
 
-    /// The choices that nothing has asked for.
+    /// Returns the choices that the run has not used, sorted.
     pub fn unmet(&self, subjects: &Subjects) -> Vec<ChoiceName> {
         let unmet = self.given.iter().flat_map(|(place, given)| {
             let given = given.iter().filter(|given| !given.met);
@@ -291,7 +290,7 @@ impl Following {
 }
 
 impl Question {
-    /// Which number, up to this one?
+    /// Describes a choice of a number in `0..=most`.
     pub fn number(most: u64, calm: Calm) -> Question {
         Question {
             unit: Unit::One,
@@ -300,7 +299,7 @@ impl Question {
         }
     }
 
-    /// How long, from one duration to another?
+    /// Describes a choice of a duration in `shortest..=longest`.
     pub fn duration((shortest, longest): (Duration, Duration), calm: Duration) -> Question {
         Question {
             unit: Unit::Nanoseconds,
@@ -309,12 +308,12 @@ impl Question {
         }
     }
 
-    /// Returns the answer `offset` above the lowest one, or the highest one if that is lower.
+    /// Returns the value `offset` above the lower bound, capped at the upper bound.
     pub(crate) fn at_offset(&self, offset: u64) -> u64 {
         self.range.0.saturating_add(offset).min(self.range.1)
     }
 
-    /// The calmest answer to the question of this number.
+    /// Returns the default for the draw with this `number`.
     fn calm_at(&self, number: u32) -> u64 {
         let (least, most) = self.range;
         match self.calm {

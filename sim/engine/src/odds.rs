@@ -1,15 +1,16 @@
 //! Probabilities as integers.
 
-/// A probability, in 2⁻⁶⁴. An event happens if a draw is below it, so that raising a
-/// probability only ever adds events.
+/// A probability in units of 2⁻⁶⁴.
+///
+/// An event occurs if a draw is below it, so raising a probability only ever adds events.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Odds(u64);
 
 impl Odds {
-    /// Never.
+    /// Probability zero.
     pub const NEVER: Odds = Odds(0);
 
-    /// This many parts per million; a million or more is "always" up to one draw in 2⁶⁴.
+    /// Converts parts per million. A million or more gives 1 − 2⁻⁶⁴.
     pub const fn per_million(parts: u32) -> Odds {
         if parts >= 1_000_000 {
             return Odds(u64::MAX);
@@ -17,7 +18,7 @@ impl Odds {
         Odds(((parts as u128) << 64).div_euclid(1_000_000) as u64)
     }
 
-    /// The probability in 2⁻⁶⁴, for callers that compare more than one draw with it.
+    /// Returns the probability in units of 2⁻⁶⁴, for comparison with raw draws.
     #[inline]
     pub const fn raw(self) -> u64 {
         self.0

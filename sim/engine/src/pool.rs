@@ -1,33 +1,33 @@
-//! Many short linked lists in one piece of memory.
+//! An arena for many short linked lists.
 //!
-//! What is freed last is used first. So a pool stays as small as what its lists hold together, and
-//! stays in the processor's cache, however many lists there are.
+//! The free list is last-in, first-out. So the arena grows only to the peak total length of its
+//! lists, and stays in the CPU cache however many lists there are.
 
 use std::ops::{Index, IndexMut};
 
 use super::{memory, prefetch};
 
-/// Where a link is in its [`Pool`].
+/// The index of a node in its [`ListArena`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LinkId(u32);
 
 impl LinkId {
-    /// What follows the last link of a list, and what an empty list begins with.
+    /// The end of a list, and the head of an empty one.
     pub const END: LinkId = LinkId(u32::MAX);
 }
 
-/// A value in a list.
+/// A node of a linked list.
 pub struct Link<T> {
     /// The value.
     pub value: T,
-    /// The link after it.
+    /// The next node, or [`ListIndex::END`].
     pub next: LinkId,
 }
 
-/// The links of any number of lists. Who owns a list keeps its first link's id.
+/// The nodes of any number of singly linked lists. The owner of a list keeps its head's index.
 pub struct Pool<T> {
     links: Vec<Link<T>>,
-    /// The list of links that are not in use.
+    /// The head of the free list.
     free: LinkId,
 }
 
@@ -41,10 +41,10 @@ impl<T> Default for Pool<T> {
 }
 
 impl<T> Pool<T> {
-    /// Adds a link that leads to `next`. Its value is made where it will lie, which saves a copy.
+    /// Adds a node in front of `next`. The value is built in place, which saves a copy.
     ///
     /// # Panics
-    /// If 2³² links are in use.
+    /// If 2³² nodes are in use.
     #[inline(always)]
     pub fn insert(&mut self, next: LinkId, value: impl FnOnce() -> T) -> LinkId {
         let id = self.free;
@@ -56,7 +56,7 @@ impl<T> Pool<T> {
         id
     }
 
-    /// Whether one more link needs more room.
+    /// Returns whether the next insertion must grow the arena.
     #[inline(always)]
     pub(crate) fn is_full(&self) -> bool {
         self.get(self.free).is_none()
@@ -70,33 +70,33 @@ impl<T> Pool<T> {
         id
     }
 
-    /// Frees a link, and returns the one after it. Its value can be read until the next
-    /// [`insert`](Self::insert).
+    /// Frees a node and returns its successor. Its value stays readable until the next
+    /// [`insert`](Self::insert), which overwrites it.
     #[inline(always)]
     pub fn remove(&mut self, id: LinkId) -> LinkId {
         let free = std::mem::replace(&mut self.free, id);
         std::mem::replace(&mut self[id].next, free)
     }
 
-    /// A link; none for [`LinkId::END`].
+    /// Returns a node, or `None` for [`ListIndex::END`].
     #[inline(always)]
     pub fn get(&self, id: LinkId) -> Option<&Link<T>> {
         self.links.get(id.0 as usize)
     }
 
-    /// [Prefetches](prefetch) a link.
+    /// Prefetches a node.
     #[inline(always)]
     pub fn prefetch(&self, id: LinkId) {
         prefetch::element(&self.links, id.0 as usize);
     }
 
-    /// Prefetches the link that is used next.
+    /// Prefetches the node that the next insertion will use.
     #[inline(always)]
     pub fn prefetch_free(&self) {
         self.prefetch(self.free);
     }
 
-    /// The values of the list that begins at `first`, with their links' ids.
+    /// Iterates over the indices and values of the list that begins at `first`.
     pub fn iter(&self, first: LinkId) -> impl Iterator<Item = (LinkId, &T)> {
         let mut id = first;
         std::iter::from_fn(move || {
@@ -105,7 +105,7 @@ impl<T> Pool<T> {
         })
     }
 
-    /// Changes each value of the list that begins at `first`, in order.
+    /// Calls `change` on each value of the list that begins at `first`, in order.
     pub fn for_each(&mut self, first: LinkId, mut change: impl FnMut(&mut T)) {
         let mut id = first;
         while let Some(link) = self.links.get_mut(id.0 as usize) {
@@ -114,13 +114,13 @@ impl<T> Pool<T> {
         }
     }
 
-    /// Forgets all lists, and keeps the memory.
+    /// Removes all lists and keeps the allocation.
     pub fn clear(&mut self) {
         self.links.clear();
         self.free = LinkId::END;
     }
 
-    /// Bytes that `links` links take.
+    /// Returns the bytes that this many nodes take.
     pub fn memory(links: usize) -> u64 {
         memory::of_list::<Link<T>>(links)
     }

@@ -1,7 +1,7 @@
 //! Positional schedules, which list each stream's values in the order in which they were used.
 //!
-//! A position means nothing without the run that asked the questions. So a positional schedule is
-//! converted to named choices by running it once and recording the answers.
+//! A position means nothing without the run that made the draws. So a positional schedule is
+//! converted to named choices by running it once and recording them.
 
 use std::collections::BTreeMap;
 
@@ -11,9 +11,9 @@ use crate::named::Recording;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum StreamValues {
-    /// Raw draws, uniform over `u64`, from which each question derives its answer.
+    /// Raw draws, uniform over `u64`, from which each choice derives its value.
     Draws(Vec<u64>),
-    /// Answers, each counted from the lowest answer that its question allows.
+    /// Values, each counted from the lower bound of its choice.
     Offsets(Vec<u64>),
 }
 

@@ -1,35 +1,35 @@
-//! Asks the processor for memory before it is needed.
+//! Cache prefetch hints, shared by the crates of this workspace.
 //!
-//! A large world does not fit into the cache, and an event would wait for one piece of it after the
-//! other. But the queue knows which events come soon. All of this takes shared references and returns
-//! nothing, so a wrong guess costs time and cannot change a run.
+//! A large world does not fit in the cache, so each event would wait for a chain of misses. The
+//! queue knows which events are due soon, which allows loading their memory early. Every function
+//! takes shared references and returns nothing, so a wrong guess costs time but cannot change a
+//! run.
 
-/// Bytes in a line of the cache.
+/// The size of a cache line in bytes.
 const LINE: usize = 64;
 
-/// How far the memory of an event has been asked for. An event passes these stages in order, and each
-/// can read what the stage before it has asked for without waiting.
+/// A stage of the prefetch pipeline. Each can read, without a miss, what the one before prefetched.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Stage {
-    /// What the event itself names.
+    /// The memory that the event itself names.
     First,
-    /// What that points to.
+    /// The memory one pointer away.
     Second,
-    /// What is two pointers away.
+    /// The memory two pointers away.
     Third,
-    /// What is three pointers away.
+    /// The memory three pointers away.
     Fourth,
-    /// What is four pointers away. Only events in a crowd come this far.
+    /// The memory four pointers away. Only events in a burst reach this stage.
     Fifth,
 }
 
-/// Asks for all of a value.
+/// Prefetches all of `value`.
 #[inline(always)]
 pub fn whole<T>(value: &T) {
     beginning(value, size_of::<T>());
 }
 
-/// Asks for the first `bytes` of a value.
+/// Prefetches the first `bytes` of `value`.
 #[inline(always)]
 pub fn beginning<T>(value: &T, bytes: usize) {
     let start = std::ptr::from_ref(value).cast::<u8>();
@@ -37,13 +37,13 @@ pub fn beginning<T>(value: &T, bytes: usize) {
     for line in 0..bytes.div_ceil(LINE) {
         ask(line * LINE);
     }
-    // It may begin in the middle of a line, and so reach into one more.
+    // An unaligned value can reach into one more line.
     if align_of::<T>() < bytes.min(LINE) {
         ask(bytes - 1);
     }
 }
 
-/// Asks for an element of a list, if there is one at `index`.
+/// Prefetches `list[index]`, if it exists.
 #[inline(always)]
 pub fn element<T>(list: &[T], index: usize) {
     if let Some(value) = list.get(index) {
@@ -51,7 +51,7 @@ pub fn element<T>(list: &[T], index: usize) {
     }
 }
 
-/// Asks for the first `most` elements of a list.
+/// Prefetches the first `most` elements of `list`.
 #[inline(always)]
 pub fn first<T>(list: &[T], most: usize) {
     list.iter().take(most).for_each(whole);

@@ -1,10 +1,10 @@
-//! The queue of pending events, in a total order.
+//! The queue of pending events, a hierarchical timing wheel (Varghese and Lauck, 1987).
 //!
-//! It is a hierarchical timing wheel (Varghese and Lauck, 1987). Time is counted in ticks, and a tick's
-//! number is read as digits. An event lies in the bucket of the first digit in which its tick differs
-//! from the present one, so buckets are wider the further ahead they are. When a bucket is due, its
-//! events are spread over narrower ones. Most buckets hold one event, which is then the next without
-//! a comparison; only events of the same tick are put in order, by a heap.
+//! Time is counted in ticks, and a tick's number is split into digits. An event lies in the bucket
+//! of the highest digit in which its tick differs from the current one, so buckets are wider the
+//! further ahead they are. When a bucket is due, its events cascade into narrower ones. Most
+//! buckets hold one event, which is then next without any comparison. Only events of the same tick
+//! are sorted, by a heap.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -14,24 +14,24 @@ use super::memory;
 use super::pool::{LinkId, Pool};
 use super::time::Time;
 
-/// A tick is 2⁹ ns: less than a server takes for a command.
+/// A tick is 2⁹ ns, which is less than a server takes for a command.
 const TICK_BITS: u32 = 9;
 
-/// The lowest digit counts up to half a millisecond, which is more than most network delays.
+/// The lowest digit spans half a millisecond, which is more than most network delays.
 const DIGIT_BITS: u32 = 10;
 
-/// Four digits count up to six days. All that is later has the last tick.
+/// Four digits span six days. Anything later shares the last tick.
 const DIGITS: u32 = 4;
 const LAST_TICK: u64 = (1 << (DIGITS * DIGIT_BITS)) - 1;
 
-/// One for each value of each digit. Two levels of words say which are occupied.
+/// One bucket for each value of each digit. A two-level bitmap marks the occupied ones.
 const BUCKETS: usize = (DIGITS as usize) << DIGIT_BITS;
 const _: () = assert!(BUCKETS == 64 * 64);
 
-/// A tick with this many events is one of a burst, which the next tick is likely to go on with.
+/// A tick with this many events is part of a burst, which is likely to continue in the next tick.
 const BURST: usize = 6;
 
-/// How many events [`Queue::line_up`] lines up.
+/// The number of events that [`EventQueue::fill_lookahead`] pops early.
 pub(crate) const AHEAD: usize = 12;
 
 /// A pending event.
@@ -43,32 +43,31 @@ struct Entry<E> {
     event: E,
 }
 
-/// An entry's time and order, and where it is.
+/// The time, order and index of an entry in the heap.
 type Due = Reverse<(Time, u64, LinkId)>;
 
 /// A priority queue ordered by (time, tie, insertion number).
 ///
-/// With a tie of zero for every event, events at the same time come out in the order in
-/// which they were pushed. Events carry their own identity; cancelling is up to the receiver (a
-/// stale timer is ignored when it fires).
+/// If every tie is zero, events at the same time come out in the order in which they were pushed.
+/// Events cannot be cancelled, so the receiver must ignore a stale timer when it fires.
 pub struct Queue<E> {
     entries: Pool<Entry<E>>,
-    /// The earliest entries in their order, as far as they have been [lined up](Self::line_up).
+    /// The earliest entries in order, [popped early](Self::fill_lookahead) for prefetching.
     ahead: VecDeque<Entry<E>>,
-    /// A time after all of those. What is pushed for it or later cannot come before them.
+    /// A time after all of `ahead`. An event at or after it cannot precede them.
     horizon: Time,
-    /// The others up to the end of the present tick.
+    /// The other entries up to the end of the current tick.
     due: BinaryHeap<Due>,
-    /// The rest. Those of a bucket are all earlier than those of the next, and in no order.
+    /// All later entries. Each bucket is unordered, and entirely earlier than the next.
     buckets: Box<[LinkId; BUCKETS]>,
-    /// A bit for each bucket that holds something.
+    /// One bit per occupied bucket.
     occupied: [u64; 64],
-    /// A bit for each of those words that is not zero.
+    /// One bit per nonzero word of `occupied`.
     occupied_words: u64,
-    /// The present tick. It may lag behind the latest event in its lowest digit, which moves no entry.
+    /// The current tick. Its lowest digit may lag behind the latest event, which moves no entry.
     present: u64,
-    /// Each walks through a bucket while the events of the one before it happen: through that of a
-    /// single tick, and through a wider one.
+    /// Prefetch cursors that walk the next single-tick bucket and the next wider one, while the
+    /// events of the current bucket run.
     scouts: [LinkId; 2],
     pushed: u32,
     popped: u32,
@@ -92,7 +91,6 @@ impl<E: Copy> Default for Queue<E> {
     }
 }
 
-/// The number of the tick in which `at` lies.
 #[inline(always)]
 fn tick(at: Time) -> u64 {
     (at.0 >> TICK_BITS).min(LAST_TICK)
@@ -126,8 +124,8 @@ impl<E: Copy> Queue<E> {
         self.place(id, entry.at);
     }
 
-    /// Adds any entry, even one that comes before some that are lined up. The line stays short: its
-    /// last entry makes room.
+    /// The slow path of `push`, which can also insert into `ahead`. To keep that short, it moves
+    /// the last entry back to the wheel.
     #[inline(never)]
     fn push_anywhere(&mut self, at: Time, order: u64, event: E) {
         let entry = Entry { at, order, event };
@@ -152,7 +150,7 @@ impl<E: Copy> Queue<E> {
         self.occupy(bucket);
     }
 
-    /// The bucket for a time; none up to the end of the present tick.
+    /// Returns the bucket for `at`, or `None` up to the end of the current tick.
     #[inline(always)]
     fn bucket_of(&self, at: Time) -> Option<usize> {
         let by_digit = |tick: u64, digit: u32| {
@@ -165,7 +163,7 @@ impl<E: Copy> Queue<E> {
         }
         let higher = (ticks ^ self.present) >> DIGIT_BITS;
         if higher >> DIGIT_BITS == 0 {
-            // A draw decides which of the two it is, so the processor would guess wrong.
+            // Random delays decide between the two digits, so a branch would often be mispredicted.
             let (lowest, second) = (by_digit(ticks, 0), by_digit(ticks, 1));
             return Some(select_unpredictable(higher == 0, lowest, second));
         }
@@ -185,7 +183,7 @@ impl<E: Copy> Queue<E> {
         self.due.push(Reverse((at, order, id)));
     }
 
-    /// Takes the earliest event, if it is before `end`.
+    /// Pops the earliest event if it is before `end`.
     #[inline(always)]
     pub(crate) fn pop_before(&mut self, end: Time) -> Option<(Time, E)> {
         if let Some(&Entry { at, event, .. }) = self.ahead.front() {
@@ -206,7 +204,7 @@ impl<E: Copy> Queue<E> {
         Some((at, event))
     }
 
-    /// The time of the earliest event; [`Time::NEVER`] if nothing is pending.
+    /// Returns the time of the earliest event, or [`Time::NEVER`] if there is none.
     pub(crate) fn earliest(&mut self) -> Time {
         if let Some(first) = self.ahead.front() {
             return first.at;
@@ -218,13 +216,13 @@ impl<E: Copy> Queue<E> {
         })
     }
 
-    /// Takes the earliest event; events at [`Time::NEVER`] stay.
+    /// Pops the earliest event. Events at [`Time::NEVER`] are never popped.
     #[inline]
     pub fn pop(&mut self) -> Option<(Time, E)> {
         self.pop_before(Time::NEVER)
     }
 
-    /// Takes the earliest entry out of the heap or out of its bucket.
+    /// Unlinks the earliest entry from the heap or from its bucket.
     #[inline(always)]
     fn unlink_earliest(&mut self) -> Option<LinkId> {
         while self.due.is_empty() {
@@ -241,7 +239,7 @@ impl<E: Copy> Queue<E> {
         self.due.pop().map(|Reverse((.., id))| id)
     }
 
-    /// Returns the first bucket that held something, and its list.
+    /// Empties the first occupied bucket, and returns its index and its list.
     #[inline(always)]
     fn empty_first_bucket(&mut self) -> Option<(usize, LinkId)> {
         let word = self.occupied_words.trailing_zeros() as usize;
@@ -253,7 +251,7 @@ impl<E: Copy> Queue<E> {
         Some((bucket, first))
     }
 
-    /// Moves on to where a bucket begins, and gives its entries their places as seen from there.
+    /// Advances the current tick to the start of `bucket`, and redistributes its entries.
     #[inline(never)]
     fn spread(&mut self, bucket: usize, first: LinkId) {
         let lower_bits = (bucket as u32 >> DIGIT_BITS) * DIGIT_BITS;
@@ -272,8 +270,8 @@ impl<E: Copy> Queue<E> {
         }
     }
 
-    /// Lines up the next events, as far as they are near. If the present moved on to a distant one, all
-    /// that is pushed before it would go through the heap.
+    /// Moves the next events into `ahead`, as long as they are near. Advancing to a distant one
+    /// would send everything that is pushed before it through the heap.
     #[inline(always)]
     pub(crate) fn line_up(&mut self) {
         while self.ahead.len() < AHEAD
@@ -290,8 +288,8 @@ impl<E: Copy> Queue<E> {
         }
     }
 
-    /// Whether an entry differs from the present only in its lowest digit, or lies in the wider bucket
-    /// that follows.
+    /// Returns whether the next entry differs from the current tick only in the lowest digit, or
+    /// lies in the following wider bucket.
     #[inline(always)]
     fn is_next_near(&self) -> bool {
         const WORDS: u32 = (1 << DIGIT_BITS) / 64;
@@ -301,21 +299,20 @@ impl<E: Copy> Queue<E> {
             || self.buckets[1 << DIGIT_BITS | following] != LinkId::END
     }
 
-    /// The event that comes after `others` others, if it is lined up.
+    /// Returns the event that follows `others` others, if it is in `ahead`.
     #[inline(always)]
     pub(crate) fn lined_up(&self, others: usize) -> Option<E> {
         self.ahead.get(others).map(|entry| entry.event)
     }
 
-    /// Another event that is likely to come soon. It is a guess: some are left out, and one may have
-    /// happened already.
+    /// Guesses an event that is due soon. It skips some, and may return one that has already run.
     #[inline(always)]
     pub(crate) fn guess(&mut self) -> Option<E> {
         let mut scouts = self.scouts.iter_mut();
         scouts.find_map(|scout| Self::advance(scout, &self.entries))
     }
 
-    /// Returns the event at which a scout stands, and prefetches the entry to which it goes on.
+    /// Returns the event under a cursor, advances the cursor and prefetches its next entry.
     #[inline(always)]
     fn advance(scout: &mut LinkId, entries: &Pool<Entry<E>>) -> Option<E> {
         let link = entries.get(*scout)?;
@@ -324,22 +321,22 @@ impl<E: Copy> Queue<E> {
         Some(link.value.event)
     }
 
-    /// Bytes that `pending` events take, if all are due at once.
+    /// Returns the bytes that `pending` events take if all are due at once.
     pub(crate) fn memory(pending: usize) -> u64 {
         Pool::<Entry<E>>::memory(pending) + memory::of_list::<Due>(pending)
     }
 
-    /// How many events are pending.
+    /// Returns the number of pending events.
     pub fn len(&self) -> usize {
         (self.pushed - self.popped) as usize
     }
 
-    /// Whether nothing is pending.
+    /// Returns whether no event is pending.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Forgets everything but the memory it holds.
+    /// Removes all events and keeps the allocations.
     pub fn clear(&mut self) {
         self.entries.clear();
         self.ahead.clear();

@@ -12,17 +12,17 @@ pub struct Time(pub u64);
 pub struct Duration(pub u64);
 
 impl Time {
-    /// The run's start.
+    /// The start of the run.
     pub const ZERO: Time = Time(0);
-    /// Later than any time that a run can reach; the value of "never".
+    /// A time that no run reaches.
     pub const NEVER: Time = Time(u64::MAX);
 
-    /// The instant in nanoseconds since the run's start.
+    /// Returns the nanoseconds since the start of the run.
     pub const fn nanos(self) -> u64 {
         self.0
     }
 
-    /// The time from `earlier` to `self`; zero if `earlier` is later.
+    /// Returns the time from `earlier` to `self`, or zero if `earlier` is later.
     pub const fn since(self, earlier: Time) -> Duration {
         Duration(self.0.saturating_sub(earlier.0))
     }
@@ -52,12 +52,12 @@ impl Duration {
         Duration(n * 1_000_000_000)
     }
 
-    /// The span in nanoseconds.
+    /// Returns the duration in nanoseconds.
     pub const fn as_nanos(self) -> u64 {
         self.0
     }
 
-    /// `self` × `factor`, at most [`u64::MAX`] nanoseconds.
+    /// Multiplies by `factor`, saturating at [`u64::MAX`] nanoseconds.
     pub const fn times(self, factor: u64) -> Duration {
         Duration(self.0.saturating_mul(factor))
     }
@@ -110,10 +110,10 @@ const UNITS: [(&str, u64); 5] = [
 ];
 
 impl Duration {
-    /// Reads a duration such as `"150us"`, `"1.5ms"`, `"2s"` or `"1m"`; `"0"` needs no unit.
+    /// Parses a duration such as `"150us"`, `"1.5ms"`, `"2s"` or `"1m"`. `"0"` needs no unit.
     ///
     /// # Errors
-    /// A sentence that says what was found and what was expected.
+    /// Returns a message that says what was found and what was expected.
     pub fn parse(text: &str) -> Result<Duration, String> {
         if text == "0" {
             return Ok(Duration::ZERO);
@@ -164,7 +164,7 @@ impl Duration {
 }
 
 impl Duration {
-    /// The span in the largest unit that divides it, so that it is read back exactly.
+    /// Formats the duration in the largest unit that divides it, so that it parses back exactly.
     pub(crate) fn exact(self) -> String {
         let (unit, scale) = UNITS[1..]
             .iter()
@@ -175,8 +175,9 @@ impl Duration {
 }
 
 impl Duration {
-    /// Appends it in the largest unit that is not more than the span, with up to three decimals
-    /// (truncated): `1.25ms`. A trace has one in most lines, and this is faster than `Display`.
+    /// Appends the duration in the largest unit that fits, truncated to three decimals: `1.25ms`.
+    ///
+    /// Most trace lines contain one, and this is faster than `Display`.
     pub fn append_to(self, text: &mut String) {
         let (unit, scale) = UNITS[1..]
             .iter()
@@ -204,7 +205,7 @@ impl fmt::Display for Duration {
 }
 
 impl Time {
-    /// Appends it as seconds with microseconds, aligned for columns: `1.204113s`.
+    /// Appends the time in seconds with six decimals: `1.204113s`.
     pub fn append_to(self, text: &mut String) {
         if self == Time::NEVER {
             return text.push_str("never");
@@ -212,7 +213,7 @@ impl Time {
         let (mut digits, micros) = (itoa::Buffer::new(), self.0 / 1_000);
         text.push_str(digits.format(micros / 1_000_000));
         text.push('.');
-        // The one in front keeps the zeros behind it.
+        // The added million preserves the leading zeros.
         text.push_str(&digits.format(1_000_000 + micros % 1_000_000)[1..]);
         text.push('s');
     }

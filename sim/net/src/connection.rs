@@ -8,42 +8,41 @@ use super::path::{Fate, NONE, Route};
 use super::types::{HostId, TcpTimers};
 use rebound_engine::{Duration, LinkId, Pool, Time};
 
-/// Later segments that must get through before a lost one is sent again early: RACK and the
-/// classic three duplicate acknowledgements agree there (RFC 8985, RFC 5681).
+/// The number of later segments that must get through to trigger a fast retransmit. RACK and the
+/// classic three duplicate ACKs agree on it (RFC 8985, RFC 5681).
 const FAST_AFTER: u8 = 3;
 
-/// What travels in a pipe.
+/// The payload of a pipe item.
 #[derive(Copy, Clone)]
 pub(super) enum Content<M> {
-    /// A message.
     Message(M),
-    /// The orderly end.
+    /// An orderly close.
     Fin,
-    /// The abrupt end.
+    /// A reset.
     Rst,
 }
 
-/// When a segment travels. All that was written at the same instant is one segment.
+/// The times of a segment. Everything written at the same instant forms one segment.
 #[derive(Copy, Clone)]
 pub(super) struct Timing {
-    /// When it was written.
+    /// The time of the write.
     pub sent_at: Time,
-    /// When it was first transmitted: at once, unless it had to wait for an acknowledgement.
+    /// The first transmission. It equals `sent_at` unless Nagle's algorithm held the segment back.
     pub first_at: Time,
-    /// When the transmission that gets through is sent.
+    /// The transmission that gets through.
     pub transmitted_at: Time,
-    /// When that arrives, whatever is before it; [`Time::NEVER`] while a cut keeps it.
+    /// The arrival of that transmission, ignoring order. [`Time::NEVER`] while a cut blocks it.
     pub arrives_at: Time,
-    /// One-way delay.
+    /// The one-way delay.
     pub latency: Duration,
-    /// Times it was lost.
+    /// The number of lost transmissions.
     losses: u8,
-    /// Later segments that got through within one round trip, counted if it was lost once.
+    /// For a segment that was lost once: the later segments that got through within one round trip.
     later: u8,
 }
 
 impl Timing {
-    /// The times of a segment that is first sent at `at`.
+    /// Computes the times of a segment that is first sent at `at`.
     #[inline]
     pub fn new(at: Time, fate: Fate, timers: &TcpTimers) -> Timing {
         let transmitted_at = match fate.losses {
@@ -61,74 +60,71 @@ impl Timing {
         }
     }
 
-    /// Whether its first transmission gets through.
+    /// Returns whether the first transmission gets through.
     #[inline]
     pub fn at_once(&self) -> bool {
         self.losses == 0
     }
 
-    /// Whether a cut keeps it.
+    /// Returns whether a cut blocks it.
     #[inline]
     pub(crate) fn is_stuck(&self) -> bool {
         self.arrives_at == Time::NEVER
     }
 
-    /// Whether no transmission within `limit` of the first gets through, as things are.
+    /// Returns whether no transmission gets through within `limit` of the first, under the current
+    /// faults.
     #[inline]
     pub fn is_late(&self, limit: Duration) -> bool {
         self.is_stuck() || self.transmitted_at.since(self.first_at) > limit
     }
 
-    /// Whether it still waits for an acknowledgement at `at` before it is transmitted.
+    /// Returns whether Nagle's algorithm still holds it back at `at`.
     pub fn waits(&self, at: Time) -> bool {
         self.first_at > self.sent_at && self.first_at > at
     }
 
-    /// The last instant at which later segments can hasten it.
+    /// Returns the last instant at which later segments can trigger its fast retransmit.
     fn hastened_until(&self) -> Time {
         self.first_at + self.latency.times(2)
     }
 }
 
-/// Something in a pipe.
+/// A message, FIN or reset in flight.
 #[derive(Copy, Clone)]
 #[repr(C)] // What is written first is copied straight from the sender.
 pub(super) struct Item<M> {
-    /// What it is.
     pub content: Content<M>,
-    /// When it reaches the receiver in its turn; [`Time::NEVER`] while a cut keeps it or what
-    /// is before it.
+    /// The time of in-order delivery. [`Time::NEVER`] while a cut blocks it or an earlier item.
     pub deliver_at: Time,
-    /// When it travels.
     pub timing: Timing,
 }
 
-/// What is in all pipes of a network. Most pipes are empty most of the time.
+/// The items of all pipes. They share one arena because most pipes are empty most of the time.
 pub(super) type Items<M> = Pool<Item<M>>;
 
 /// One direction of a connection.
 pub(super) struct Pipe {
-    /// What has been sent and not been taken, oldest first: a list among the [`Items`].
+    /// The ends of the list of items in flight, oldest first.
     first: LinkId,
     last: LinkId,
-    /// What decides its segments' fates, from the handshake on.
+    /// The stream and profile for its segments. It is set by the handshake.
     pub route: Option<Route>,
-    /// When the pending event for the head is due; [`Time::NEVER`] if there is none.
+    /// The time of the pending arrival event, or [`Time::NEVER`].
     pub armed_at: Time,
-    /// When something was last sent.
+    /// The time of the latest write.
     pub last_sent_at: Time,
-    /// Until when a lost segment can be hastened by a later one.
+    /// The time until which a new segment can trigger a fast retransmit.
     hasten_until: Time,
-    /// When the oldest segment was sent whose acknowledgement a cut swallowed;
-    /// [`Time::NEVER`] if none was.
+    /// The send time of the oldest segment whose ACK a cut lost, or [`Time::NEVER`].
     pub unacknowledged_since: Time,
-    /// Whether an event for the end of the sender's retries is pending.
+    /// `true` if a [`RetriesOver`](crate::NetEvent::RetriesOver) event is pending.
     pub retries_armed: bool,
-    /// Whether its end has been sent: nothing follows.
+    /// `true` once a FIN or reset has been sent.
     pub ended: bool,
-    /// Whether its direction of the path is cut.
+    /// `true` while this direction of the path is cut.
     pub cut: bool,
-    /// Whether its direction of the path is clogged.
+    /// `true` while this direction of the path is clogged.
     pub clogged: bool,
 }
 
@@ -151,37 +147,35 @@ impl Default for Pipe {
 }
 
 impl Pipe {
-    /// The route of a pipe that is in use.
     #[inline]
     pub fn route(&self) -> Route {
         self.route
             .expect("a connection has routes from its first SYN on")
     }
 
-    /// Whether nothing is in it.
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.first == LinkId::END
     }
 
-    /// What is in it, oldest first.
+    /// Iterates over the items, oldest first.
     pub fn iter<'a, M>(&self, items: &'a Items<M>) -> impl Iterator<Item = &'a Item<M>> {
         items.iter(self.first).map(|(_, item)| item)
     }
 
-    /// The oldest of what is in it.
+    /// Returns the oldest item.
     #[inline]
     pub fn front<'a, M>(&self, items: &'a Items<M>) -> Option<&'a Item<M>> {
         items.get(self.first).map(|link| &link.value)
     }
 
-    /// The newest of what is in it.
+    /// Returns the newest item.
     #[inline]
     pub fn back<'a, M>(&self, items: &'a Items<M>) -> Option<&'a Item<M>> {
         items.get(self.last).map(|link| &link.value)
     }
 
-    /// Drops what follows `kept`, or all. Gives the number of items.
+    /// Drops the items after `kept`, or all of them, and returns their number.
     fn drop_after<M>(&mut self, items: &mut Items<M>, kept: Option<LinkId>) -> usize {
         let rest = kept.map_or(&mut self.first, |kept| &mut items[kept].next);
         let mut next = std::mem::replace(rest, LinkId::END);
@@ -194,7 +188,7 @@ impl Pipe {
         count
     }
 
-    /// Drops everything in it. Gives the number of items.
+    /// Drops all items and returns their number.
     pub fn empty<M>(&mut self, items: &mut Items<M>) -> usize {
         let count = self.drop_after(items, None);
         *self = Pipe {
@@ -207,8 +201,10 @@ impl Pipe {
         count
     }
 
-    /// Appends something; it is delivered no earlier than what precedes it. Returns when its
-    /// arrival is to be announced, if it is the head and no event is pending by then.
+    /// Appends an item, which is delivered no earlier than its predecessor.
+    ///
+    /// Returns the time for a new arrival event if the item is the head and no event is pending by
+    /// then.
     #[inline(always)]
     pub fn push<M>(
         &mut self,
@@ -245,7 +241,7 @@ impl Pipe {
         None
     }
 
-    /// Takes out the head, which must be there. It can be read until something is sent.
+    /// Removes the head, which must exist. Its slot stays readable until the next send.
     #[inline(always)]
     pub fn pop<M>(&mut self, items: &mut Items<M>) -> LinkId {
         let head = self.first;
@@ -261,7 +257,7 @@ impl Pipe {
         head
     }
 
-    /// When the head is to be delivered; [`Time::NEVER`] if nothing is, or a clog holds it.
+    /// Returns the delivery time of the head, or [`Time::NEVER`] if the pipe is empty or clogged.
     #[inline]
     pub fn due<M>(&self, items: &Items<M>) -> Time {
         match self.front(items) {
@@ -270,7 +266,8 @@ impl Pipe {
         }
     }
 
-    /// If one message is due `now` as was announced, and nothing else: when what follows it is.
+    /// If exactly one message is due `now`, as scheduled, returns the delivery time of its
+    /// successor.
     #[inline(always)]
     pub(crate) fn after_single<M>(&self, items: &Items<M>, now: Time) -> Option<Time> {
         let head = items.get(self.first)?;
@@ -282,14 +279,15 @@ impl Pipe {
             .then_some(next_at)
     }
 
-    /// Whether a segment sent at `at` may hasten an earlier one.
+    /// Returns whether a segment sent at `at` can count towards a fast retransmit.
     #[inline]
     pub(crate) fn may_hasten(&self, at: Time) -> bool {
         at <= self.hasten_until
     }
 
-    /// A segment sent at `at` gets through: what was lost once in the round trip before may be
-    /// sent again early, one round trip after it was lost. Whether delivery times changed.
+    /// Counts a segment, sent at `at`, that gets through. A segment that was lost once in the
+    /// previous round trip may then be retransmitted one round trip after its loss. Returns whether
+    /// any delivery time changed.
     #[cold]
     pub(crate) fn hasten<M>(&mut self, items: &mut Items<M>, at: Time) -> bool {
         let mut hastened = false;
@@ -316,8 +314,9 @@ impl Pipe {
         hastened
     }
 
-    /// What waits for an acknowledgement is transmitted at `at`, which is earlier, or as soon as it is
-    /// written: a process may yet be busy until then. Whether anything does.
+    /// Transmits the segments that Nagle's algorithm holds back at the earlier time `at`. A segment
+    /// that a busy process writes after `at` leaves when it is written. Returns whether there were
+    /// any.
     #[cold]
     pub(super) fn release<M>(&mut self, items: &mut Items<M>, at: Time) -> bool {
         let Some((first, _)) = items
@@ -349,8 +348,8 @@ impl Pipe {
         });
     }
 
-    /// The direction is cut at `now`: segments transmitted later do not arrive. With `all`, neither
-    /// do those in flight.
+    /// Cuts this direction at `now`: later transmissions never arrive. With `all`, neither do those
+    /// in flight.
     pub(crate) fn stick<M>(&mut self, items: &mut Items<M>, now: Time, all: bool) {
         items.for_each(self.first, |item| {
             if all || item.timing.transmitted_at > now {
@@ -360,8 +359,8 @@ impl Pipe {
         self.settle(items);
     }
 
-    /// The cut is over at `now`: the oldest segment that was kept is sent again at its next
-    /// retransmission, and what was lost behind it comes with it.
+    /// Ends a cut at `now`. The oldest blocked segment leaves with its next retransmission, and
+    /// those behind it follow at once.
     pub(crate) fn unstick<M>(&mut self, items: &mut Items<M>, now: Time, timers: &TcpTimers) {
         let mut resumed_at = None;
         items.for_each(self.first, |item| {
@@ -381,8 +380,8 @@ impl Pipe {
         self.settle(items);
     }
 
-    /// Drops what is not in flight at `at`: what has yet to be transmitted (again). Gives the
-    /// number of items.
+    /// Drops the items that still await a transmission or retransmission at `at`, and returns their
+    /// number.
     pub(crate) fn lose_unsent<M>(&mut self, items: &mut Items<M>, at: Time) -> usize {
         let unsent = |item: &Item<M>| item.timing.is_stuck() || item.timing.transmitted_at > at;
         let sent = items.iter(self.first).take_while(|(_, item)| !unsent(item));
@@ -395,14 +394,15 @@ impl Pipe {
         count
     }
 
-    /// When the oldest segment was sent that the sender knows no acknowledgement of (except those
-    /// still in flight); [`Time::NEVER`] if there is none.
+    /// Returns the send time of the oldest segment that is undelivered or whose ACK was lost, or
+    /// [`Time::NEVER`].
     pub(crate) fn oldest_unacknowledged<M>(&self, items: &Items<M>) -> Time {
         let first = self.front(items).map(|item| item.timing.sent_at);
         self.unacknowledged_since.min(first.unwrap_or(Time::NEVER))
     }
 
-    /// Whether something that was sent will not be acknowledged within `limit` as things are.
+    /// Returns whether some segment will not be acknowledged within `limit`, under the current
+    /// faults.
     pub(crate) fn is_in_trouble<M>(&self, items: &Items<M>, limit: Duration) -> bool {
         let late = |item: &Item<M>| item.timing.is_late(limit);
         self.unacknowledged_since != Time::NEVER || self.iter(items).any(late)
@@ -414,16 +414,16 @@ impl Pipe {
 pub(super) struct End {
     /// The process's cookie for the connection.
     pub cookie: u32,
-    /// The process is finished with it: it has closed it, or learned that it is closed.
+    /// The process has closed it, or has learned that it is closed.
     pub done: bool,
-    /// The kernel has forgotten it: it answers with a reset.
+    /// The kernel has no state for it, and answers with a reset.
     pub forgotten: bool,
     /// Retransmissions ran out, and the process does not know yet.
     pub timed_out: bool,
 }
 
 impl End {
-    /// Whether nothing more can be delivered to it.
+    /// Returns whether nothing more can be delivered to this end.
     pub(crate) fn is_gone(&self) -> bool {
         self.done || (self.forgotten && !self.timed_out)
     }
@@ -440,62 +440,59 @@ pub(super) enum Phase {
     Refusing,
     /// The SYN-ACK is on its way: the acceptor has the connection, the initiator not yet.
     Accepted,
-    /// Both have it.
+    /// Both ends have the connection.
     Established,
 }
 
-/// What the handshake waits for.
+/// The event for which a handshake waits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Wait {
-    /// For the SYN or its answer, in flight.
+    /// The arrival of the SYN or of its answer.
     Arrival,
-    /// For the end of a cut and the next SYN.
+    /// The end of a cut, and the next SYN.
     Cut,
-    /// For the end of a clog.
+    /// The end of a clog.
     Clog,
-    /// For nothing: every SYN is lost.
+    /// Nothing, because every SYN is lost or the handshake is complete.
     Nothing,
 }
 
-/// A handshake.
+/// The timing of a TCP handshake.
 #[derive(Copy, Clone)]
 pub(super) struct Handshake {
-    /// When the first SYN was sent.
+    /// The time of the first SYN.
     pub opened_at: Time,
-    /// When the SYN that gets through is sent.
+    /// The transmission of the SYN that gets through.
     pub transmitted_at: Time,
-    /// When it arrives.
+    /// The arrival of that SYN.
     pub arrives_at: Time,
-    /// One-way delays of SYN and answer.
+    /// The one-way delays of the SYN and of its answer.
     pub latencies: [Duration; 2],
-    /// What it waits for.
     pub wait: Wait,
-    /// Whether an event for its failure is pending.
+    /// `true` if a [`SynGivenUp`](crate::NetEvent::SynGivenUp) event is pending.
     pub armed: bool,
 }
 
-/// A place for connections. What each message needs comes first.
+/// A slot of the connection table. The fields that every message needs come first.
 #[repr(C, align(64))]
 pub(super) struct Connection {
-    /// How many it has had before.
+    /// The number of earlier connections in this slot.
     pub generation: u32,
-    /// How far the present one is.
     pub phase: Phase,
-    /// Its path.
+    /// The index of its path.
     pub path: u32,
-    /// The hosts of its two ends.
+    /// Indexed by side.
     pub hosts: [HostId; 2],
-    /// Its two ends.
+    /// Indexed by side.
     pub ends: [End; 2],
-    /// What each end sends.
+    /// Indexed by direction.
     pub pipes: [Pipe; 2],
-    /// What is acknowledged, if its initiator waits for that.
+    /// `Some` if the initiator has not set `TCP_NODELAY`.
     pub nagle: Option<Nagle>,
-    /// Its beginning.
     pub handshake: Handshake,
     /// The next older connection of the path.
     pub previous: u32,
-    /// The next younger connection of the path.
+    /// The next newer connection of the path.
     pub next: u32,
 }
 

@@ -1,8 +1,7 @@
-//! What goes wrong: processes that die, machines that go silent, paths that are cut, clogged, slow
-//! or lossy.
+//! Network faults: dead processes, hosts that are down, and cut, clogged, slow or lossy paths.
 //!
-//! Faults are counted per path and direction, so that overlapping ones nest. They walk the open
-//! connections of a path, and only those.
+//! Faults are counted per path and direction, so overlapping ones nest. Each visits only the open
+//! connections of its path.
 
 use super::connection::{Phase, Wait};
 use super::network::Network;
@@ -16,14 +15,15 @@ impl<M: Copy> Network<M> {
         self.listening[host.0 as usize] = up;
     }
 
-    /// Whether a process listens, for each server.
+    /// Returns, for each server, whether a process listens.
     pub fn listening(&self) -> &[bool] {
         &self.listening
     }
 
-    /// The process on `host` dies: its kernel aborts all its connections. Calls `gone` for each end
-    /// that it had not finished with. (A silent machine sends nothing, but its connections are
-    /// reported all the same.)
+    /// Aborts all connections of `host`, as its kernel does when the process dies.
+    ///
+    /// Calls `gone` for each end that was still open. A host that is down sends no resets, but its
+    /// connections are reported too.
     pub fn abort_all<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
@@ -46,10 +46,14 @@ impl<M: Copy> Network<M> {
         });
     }
 
-    /// A machine goes silent (`up` false): nothing gets in or out, and its kernel's memory is lost.
-    /// Or it comes back: data that then reaches it on an old connection is answered with a reset; a
-    /// peer that sends nothing learns nothing (half-open). Processes on the machine itself are not
-    /// notified; their ends are closed with [`abort_all`](Self::abort_all), or when it comes back.
+    /// Takes a host down or brings it back up.
+    ///
+    /// While it is down, nothing gets in or out, and its kernel loses all connection state.
+    /// Afterwards it answers data on an old connection with a reset, and an idle peer stays
+    /// half-open.
+    ///
+    /// Processes on the host are not notified. Their ends are closed by
+    /// [`abort_all`](Self::abort_all), or when the host comes back.
     pub fn set_host_up<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
@@ -113,9 +117,10 @@ impl<M: Copy> Network<M> {
         });
     }
 
-    /// Ends a cut. What it kept arrives with the next retransmission of the oldest segment (up
-    /// to as much later again as the cut has lasted, as TCP backs off); new SYNs likewise.
-    /// Connections with nothing in flight recover at once.
+    /// Ends a cut.
+    ///
+    /// Blocked segments and SYNs leave with their next retransmission. Because TCP backs off, that
+    /// can take as long again as the cut lasted. Idle connections recover at once.
     ///
     /// # Panics
     /// If that direction is not cut.
@@ -210,7 +215,7 @@ impl<M: Copy> Network<M> {
         self.paths.faults_mut(path).extra += extra;
     }
 
-    /// Takes `extra` away again.
+    /// Removes a delay that [`spike`](Self::spike) added.
     ///
     /// # Panics
     /// If it was not added.
@@ -221,8 +226,8 @@ impl<M: Copy> Network<M> {
         *present = *present - extra;
     }
 
-    /// Overrides the odds of loss of both directions' profiles for everything sent from now on, or
-    /// restores the profiles' odds.
+    /// Overrides the loss probability of both directions for future segments. `None` restores the
+    /// profiles' values.
     pub fn add_loss(&mut self, from: HostId, to: HostId, odds: Option<Odds>) {
         let path = self.paths.index(from, to);
         self.paths.faults_mut(path).loss = odds;
@@ -242,8 +247,7 @@ impl<M: Copy> Network<M> {
         });
     }
 
-    /// The kernel at `side` forgets a connection as its machine falls silent. The path has been
-    /// cut already.
+    /// Drops the kernel state at `side` as its host goes down. The path must be cut already.
     fn forget<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
@@ -260,7 +264,7 @@ impl<M: Copy> Network<M> {
             }
             Phase::Accepted | Phase::Established => {}
         }
-        // What it would have sent again is lost; what its peer has sent is not acknowledged.
+        // Its own retransmissions are lost, and the peer's segments stay unacknowledged.
         let connection = &mut self.connections[index];
         connection.ends[side.place()].forgotten = true;
         connection.ends[side.place()].timed_out = false;
@@ -271,7 +275,7 @@ impl<M: Copy> Network<M> {
         self.free_if_gone(index);
     }
 
-    /// Keeps what `sender` sends back: what is transmitted from now on, or all of it.
+    /// Blocks the future transmissions of `sender` or, with `all`, also those in flight.
     fn stick<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
@@ -288,7 +292,7 @@ impl<M: Copy> Network<M> {
         self.arm(agenda, index, sender.other());
     }
 
-    /// No direction is cut any more: the next SYN gets through.
+    /// Lets the next SYN through, once neither direction is cut.
     fn resume_syn<E: Copy + From<NetEvent>>(&mut self, agenda: &mut Agenda<E>, index: usize) {
         let id = self.id(index);
         let connection = &mut self.connections[index];

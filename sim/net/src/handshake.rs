@@ -1,7 +1,7 @@
-//! How connections are opened: SYNs, their answers, and what comes of it when none arrives.
+//! The TCP handshake: SYNs, their answers and connect timeouts.
 //!
-//! Whether a SYN or its answer is lost, it is the initiator that sends again; so a handshake
-//! is one transmission that gets through, computed at the start and moved by faults.
+//! The initiator retransmits whether the SYN or its answer is lost. So a handshake is modelled as
+//! the one transmission that gets through, which is computed at the start and moved by faults.
 
 use super::connection::{Handshake, Phase, Wait};
 use super::network::Network;
@@ -9,11 +9,11 @@ use super::types::{ConnId, ConnectFailure, Direction, HostId, NetEvent, Notice, 
 use rebound_engine::{Agenda, Time};
 
 impl<M: Copy> Network<M> {
-    /// Opens a connection: the first SYN leaves at `at`. [`Notice::Connected`] or
-    /// [`Notice::ConnectFailed`] follow unless the initiator closes before.
+    /// Opens a connection whose first SYN leaves at `at`. [`Notice::Connected`] or
+    /// [`Notice::ConnectFailed`] follows, unless the initiator closes first.
     ///
     /// # Panics
-    /// If `to` is no server.
+    /// If `to` is not a server.
     pub fn connect<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
@@ -67,13 +67,13 @@ impl<M: Copy> Network<M> {
         id
     }
 
-    /// Says that a connection which was just opened is that of `host`. It stays on the path of the
-    /// host that opened it, as the connections of several processes on one machine share a path.
+    /// Attributes a new connection to `host`. It stays on the path of the host that opened it, just
+    /// as processes on one machine share a path.
     pub fn attribute(&mut self, conn: ConnId, host: HostId) {
         self.connections[conn.index as usize].hosts[Side::Initiator.place()] = host;
     }
 
-    /// Lets the handshake wait, and fail if it waits for too long.
+    /// Suspends the handshake, and schedules its timeout.
     pub(super) fn await_syn<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,

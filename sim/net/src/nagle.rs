@@ -1,36 +1,37 @@
-//! Nagle's rule, at an initiator that has not set `TCP_NODELAY`: what it writes while something small
-//! has yet to be acknowledged waits for that (RFC 896; `tcp_nagle_test`, Linux).
+//! Nagle's algorithm and delayed ACKs, for an initiator that has not set `TCP_NODELAY`.
 //!
-//! Acknowledgements of small segments are delayed where the receiver has answered lately: they wait
-//! for its next answer, to go with it, for [`TcpTimers::delayed_ack`] at most. After one that no
-//! answer came for, they go at once again (`inet_csk_in_pingpong_mode`). So the second of two
-//! messages that are not answered may be that much later. Measured on Linux 6.18.
+//! A write is held back while a small segment is unacknowledged (RFC 896; `tcp_nagle_test`, Linux).
+//!
+//! A receiver that has replied recently delays its ACK by up to [`TcpTimers::delayed_ack`], to
+//! piggyback it on the next reply. After one ACK without a reply, it acknowledges at once again
+//! (`inet_csk_in_pingpong_mode`). So the second of two unanswered messages can be late by that
+//! delay. Measured on Linux 6.18.
 
 use super::connection::{Connection, Items, Pipe, Timing};
 use super::network::Network;
 use super::types::{ConnId, Side, TcpTimers};
 use rebound_engine::{Duration, Time};
 
-/// What the initiator's kernel waits for, and the acceptor's.
+/// The ACK state of both kernels, for the initiator's segments.
 #[derive(Copy, Clone)]
 pub(super) struct Nagle {
-    /// When the latest segment arrives.
+    /// The arrival of the latest segment.
     arrives_at: Time,
-    /// When that is known to be acknowledged, at the latest.
+    /// The latest time at which the initiator gets its ACK.
     acknowledged_at: Time,
-    /// When its acknowledgement goes by itself; [`Time::NEVER`] if it is not delayed.
+    /// The expiry of the delayed-ACK timer, or [`Time::NEVER`] if the ACK is not delayed.
     goes_at: Time,
-    /// When the segment before it arrives, whose acknowledgement it may be waiting for.
+    /// The arrival of the previous segment, for whose ACK the latest one may be waiting.
     before_arrives_at: Time,
-    /// Whether the acceptor has answered since an acknowledgement went by itself.
+    /// `true` if the acceptor has replied since its delayed-ACK timer last expired.
     answers: bool,
 }
 
-/// How something that is written begins its way.
+/// The segment in which a write travels.
 pub(super) enum Begins {
-    /// In a segment of its own, at this time.
+    /// A new segment, first transmitted at this time.
     At(Time),
-    /// In the segment before it, which has these times.
+    /// The previous segment, which has these times.
     With(Timing),
 }
 
@@ -47,7 +48,7 @@ impl Default for Nagle {
 }
 
 impl Nagle {
-    /// For a message that is written at `at`.
+    /// Returns the segment for a message that is written at `at`.
     pub fn begins<M>(&self, pipe: &Pipe, items: &Items<M>, at: Time) -> Begins {
         match pipe.back(items) {
             Some(last) if last.timing.waits(at) => {
@@ -59,7 +60,7 @@ impl Nagle {
         }
     }
 
-    /// For the end of the connection, which waits for nothing and takes along what does.
+    /// Returns the segment for a FIN or reset, which is never held back and flushes earlier writes.
     pub fn ends<M>(
         &mut self,
         pipe: &mut Pipe,
@@ -71,7 +72,7 @@ impl Nagle {
         Begins::At(at)
     }
 
-    /// What waits is transmitted at `at`. Whether anything does.
+    /// Transmits the held-back segments at `at`, and returns whether there were any.
     fn release<M>(
         &mut self,
         pipe: &mut Pipe,
@@ -86,7 +87,7 @@ impl Nagle {
         released
     }
 
-    /// The latest segment arrives in its turn at `arrives_at`.
+    /// Computes the ACK of the latest segment, which is delivered at `arrives_at`.
     fn expect(&mut self, arrives_at: Time, timing: Timing, timers: &TcpTimers) {
         let (arrives_at, back) = if timers.proxied {
             (timing.first_at, Duration::ZERO)
@@ -105,8 +106,8 @@ impl Nagle {
         self.goes_at = if delayed { goes_at } else { Time::NEVER };
     }
 
-    /// The acceptor's kernel sends something at `at`, which is back at `back_at`, and acknowledges all
-    /// that has come. Whether what waited for that goes out.
+    /// Handles a piggybacked ACK that the acceptor sends at `at` and that arrives at `back_at`.
+    /// Returns whether it releases held-back segments.
     fn answered<M>(
         &mut self,
         pipe: &mut Pipe,
@@ -147,8 +148,8 @@ impl<M: Copy> Network<M> {
 }
 
 impl Connection {
-    /// `side` has just put a new segment with these times into its pipe. Whether the initiator's kernel
-    /// now transmits something earlier, since the acceptor's acknowledges what came before.
+    /// Updates the ACK state after `side` has sent a new segment. Returns whether that makes the
+    /// initiator transmit earlier.
     #[cold]
     pub(super) fn acknowledges<M>(
         &mut self,
@@ -166,7 +167,7 @@ impl Connection {
         let Some(nagle) = &mut self.nagle else {
             return false;
         };
-        // Behind a cut everything is late, whatever has waited for what.
+        // Behind a cut, ACK timing makes no difference.
         if arrives_at == Time::NEVER {
             return false;
         }

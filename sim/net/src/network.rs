@@ -1,18 +1,18 @@
-//! The network: connections opened, used and closed.
+//! The network's connection table: opening, receiving and closing.
 //!
-//! The world reports what processes do, passes on the network's events, and gets notices back.
-//! Everything about a segment is drawn when it is sent; faults then adjust the computed times (see
-//! `faults`). In steady state nothing is allocated: places of connections, and of what is in their
-//! pipes, are used again, and generations make old identities harmless.
+//! The world reports what processes do, passes on the network's events, and gets notices back. A
+//! segment's delay and losses are drawn when it is sent, and faults adjust the computed times
+//! afterwards (see `faults`). The steady state allocates nothing: connection slots and pipe items
+//! are reused, and generations make stale IDs harmless.
 //!
-//! Simplifications, all at the edge of a connection's life:
-//! - A reset is repeated like a segment that was lost. (A real one is sent once; but the peer
-//!   would meet another with whatever it sends next, and a dying process's kernel often sends
-//!   a FIN, which is repeated.)
-//! - Data that reaches an end that has closed normally is dropped silently; its peer learns of the
-//!   close from the FIN.
+//! The simplifications all concern the start or end of a connection:
+//! - A reset is retransmitted like a lost segment. A real one is sent once, but the peer would
+//!   provoke another with its next send, and the kernel of a dying process often sends a FIN, which
+//!   is retransmitted.
+//! - Data that reaches a normally closed end is dropped silently. The peer learns of the close from
+//!   the FIN.
 //! - The acceptor has a connection as soon as the SYN arrives whose answer gets through.
-//! - Acknowledgements matter only when a cut loses them: then retries may run out.
+//! - ACKs matter only when a cut loses them, because retries can then run out.
 
 use super::connection::{Connection, Content, Items, Phase};
 use super::path::{NONE, Paths};
@@ -24,30 +24,31 @@ use rebound_engine::{Agenda, Chooser, Time, memory};
 
 /// TCP connections between hosts, carrying messages of type `M`.
 ///
-/// After an end has received [`Arrival::Closed`], and after its own [`close`](Self::close) or
-/// [`abort`](Self::abort), its process has finished with the connection: nothing more arrives
-/// there, and what it still sends is dropped.
+/// An end is finished after it has received [`Received::Closed`], or after its own
+/// [`close`](Self::close) or [`abort`](Self::abort). Nothing more arrives there, and its sends are
+/// dropped.
 pub struct Network<M> {
     pub(super) connections: Vec<Connection>,
     pub(super) items: Items<M>,
-    /// Places of `connections` that this run has used.
+    /// The number of slots in `connections` that this run has used.
     pub(super) used: u32,
-    /// Places that this run has used and freed.
+    /// The slots that this run has used and freed.
     free: Vec<u32>,
     pub(super) paths: Paths,
     pub(super) timers: TcpTimers,
-    /// Whether a process listens, per server.
+    /// Indexed by server: `true` if a process listens.
     pub(super) listening: Vec<bool>,
-    /// Whether the machine is silent, per host.
+    /// Indexed by host: `true` if the host is down.
     pub(super) silent: Vec<bool>,
     open: u64,
     pub(super) in_flight: u64,
 }
 
 impl<M: Copy> Network<M> {
-    /// A network of the hosts `names`, the first `servers` of which accept connections while
-    /// the others only open them. Names must differ: they name the random streams. Every path has
-    /// the first profile until [`assign`](Self::assign) changes it.
+    /// Creates a network of the hosts `names`. Only the first `servers` accept connections.
+    ///
+    /// The names identify the random streams, so they must differ. Every path has the first profile
+    /// until [`assign`](Self::assign) changes it.
     ///
     /// # Panics
     /// If there is no profile.
@@ -72,20 +73,22 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// Gives the path from `from` to `to` its profiles, by place in those of
-    /// [`new`](Self::new): `forward` for what `from` sends on connections that it opens to
-    /// `to`, `backward` for what comes back. Holds for connections that are opened afterwards, and
-    /// survives [`reset`](Self::reset).
+    /// Sets the profiles of the path from `from` to `to`, as indices into those given to
+    /// [`new`](Self::new). `forward` applies to what `from` sends, and `backward` to what comes
+    /// back.
+    ///
+    /// This affects only new connections, and survives [`reset`](Self::reset).
     ///
     /// # Panics
-    /// If a host or a profile does not exist, or `to` is no server.
+    /// If a host or a profile does not exist, or `to` is not a server.
     pub fn assign(&mut self, from: HostId, to: HostId, forward: usize, backward: usize) {
         let path = self.paths.index(from, to);
         self.paths.assign(path, forward, backward);
     }
 
-    /// Starts a new run: no connections and no faults, every server listens. Memory, profiles
-    /// and streams stay. The agenda must have been reset as well.
+    /// Starts a new run without connections or faults, in which every server listens.
+    ///
+    /// Allocations, profiles and streams are kept. The scheduler must be reset too.
     pub fn reset(&mut self) {
         let Network {
             connections,
@@ -118,8 +121,7 @@ impl<M: Copy> Network<M> {
         *in_flight = 0;
     }
 
-    /// Bytes that the connections of this run take, each with the draws of its path, and what is in
-    /// flight.
+    /// Returns the bytes that this run's connections, their random streams and their segments take.
     pub fn memory(&self) -> u64 {
         const DRAWS: u64 = 2 * 512;
         let connections = self.used as usize;
@@ -128,10 +130,10 @@ impl<M: Copy> Network<M> {
             + connections as u64 * DRAWS
     }
 
-    /// Looks through all connections, which is meant for the end of a run.
+    /// Recounts all connections and segments. This is slow, and meant for the end of a run.
     ///
     /// # Panics
-    /// If what is counted is not what there is.
+    /// If a counter is wrong.
     pub fn assert_invariants(&self) {
         let mut open = 0;
         let mut in_flight = 0;
@@ -149,38 +151,36 @@ impl<M: Copy> Network<M> {
         assert_eq!(in_flight, self.in_flight, "what is in flight is counted");
     }
 
-    /// How many connections there are, from the first SYN until both ends have finished.
+    /// Returns the number of connections between their first SYN and the close of both ends.
     pub fn open_connections(&self) -> u64 {
         self.open
     }
 
-    /// How many messages and connection ends are in flight.
+    /// Returns the number of messages, FINs and resets in flight.
     pub fn in_flight(&self) -> u64 {
         self.in_flight
     }
 
-    /// Whether `conn` still has its place: some end may still send or receive something.
+    /// Returns whether either end of `conn` can still send or receive.
     pub fn is_open(&self, conn: ConnId) -> bool {
         self.live(conn).is_some()
     }
 
-    /// Stores a caller-defined cookie for one end of a connection; zero for the acceptor until it
-    /// is set. No effect if the connection is gone.
+    /// Stores a caller-defined cookie for one end of a connection, unless the connection is gone.
+    /// The acceptor's cookie starts at zero.
     pub fn set_cookie(&mut self, conn: ConnId, side: Side, cookie: u32) {
         if let Some(index) = self.live(conn) {
             self.connections[index].ends[side.place()].cookie = cookie;
         }
     }
 
-    /// The cookie of one end of a connection; still available after it has gone, until its slot is
-    /// reused.
+    /// Returns the cookie of one end. It stays readable until the connection's slot is reused.
     #[inline]
     pub fn cookie(&self, conn: ConnId, side: Side) -> u32 {
         self.connections[conn.index as usize].ends[side.place()].cookie
     }
 
-    /// Of what arrives at an end of a connection: the host that it comes from, the host there, and
-    /// the cookie there.
+    /// Returns the peer's host, the host at `side`, and the cookie at `side`.
     #[inline]
     pub fn receiver(&self, conn: ConnId, side: Side) -> (HostId, HostId, u32) {
         let connection = &self.connections[conn.index as usize];
@@ -189,15 +189,14 @@ impl<M: Copy> Network<M> {
         (hosts[side.other().place()], hosts[side.place()], cookie)
     }
 
-    /// The host at an end of a connection; still available after it has gone, until its slot is
-    /// reused.
+    /// Returns the host at one end. It stays readable until the connection's slot is reused.
     #[inline]
     pub fn host(&self, conn: ConnId, side: Side) -> HostId {
         self.connections[conn.index as usize].hosts[side.place()]
     }
 
-    /// Whether what `side` sends now begins its way: the connection is there, and that end has
-    /// neither finished nor forgotten it.
+    /// Returns whether a send from `side` would be transmitted: the connection exists, and that end
+    /// has neither closed nor forgotten it.
     #[inline]
     pub fn can_send(&self, conn: ConnId, side: Side) -> bool {
         self.live(conn).is_some_and(|index| {
@@ -206,8 +205,8 @@ impl<M: Copy> Network<M> {
         })
     }
 
-    /// Closes normally from `side`: the peer learns of it after all data that was sent, and nothing
-    /// more is delivered to `side`. During the handshake this is an abort.
+    /// Closes `side` with a FIN, which arrives after all sent data. Nothing more is delivered to
+    /// `side`. During the handshake this aborts.
     pub fn close<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
@@ -264,8 +263,8 @@ impl<M: Copy> Network<M> {
         self.finish(index, side, true);
     }
 
-    /// Something in the middle resets an established connection: everything in flight is lost, and
-    /// each end learns of it after its one-way delay. A handshake is not affected.
+    /// Resets an established connection as a middlebox would. Everything in flight is lost, and
+    /// each end gets a reset after its one-way delay. A handshake is not affected.
     pub(crate) fn cut_connection<E: Copy + From<NetEvent>>(
         &mut self,
         agenda: &mut Agenda<E>,
@@ -286,8 +285,8 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// Handles one of the network's events. `None` if there is nothing to report: the event was
-    /// superseded by others.
+    /// Handles a network event. Returns `None` if there is nothing to report, for example because
+    /// the event was superseded.
     #[inline]
     pub fn handle<E: Copy + From<NetEvent>>(
         &mut self,
@@ -323,9 +322,11 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// [`handle`](Self::handle) of a [`NetEvent::Arrives`] and [`take`](Self::take) in one faster
-    /// step, if a single message is there and nothing is wrong. Otherwise nothing has changed, and
-    /// the event is yet to be handled.
+    /// The fast path: [`handle`](Self::handle) of a [`NetEvent::Arrives`] and
+    /// [`receive`](Self::receive) in one step. Returns the send time and the message.
+    ///
+    /// It applies if exactly one message is due on a healthy connection. Otherwise it changes
+    /// nothing and returns `None`, and the caller must still handle the event.
     #[inline(always)]
     pub fn take_single<E: Copy + From<NetEvent>>(
         &mut self,
@@ -366,9 +367,10 @@ impl<M: Copy> Network<M> {
         (item.timing.sent_at, message)
     }
 
-    /// Takes what has arrived at an end, and says whether there may be more. After
-    /// [`Notice::Arrivals`] the world calls this until there is not (or it closes the end): only
-    /// then is what comes later announced.
+    /// Takes the next arrival at an end, and reports whether more may be due.
+    ///
+    /// After [`Notice::Arrivals`], call this until it returns `None` or [`More::No`], or close the
+    /// end. Later arrivals are announced only after that.
     #[inline]
     pub fn take<E: Copy + From<NetEvent>>(
         &mut self,
@@ -415,7 +417,7 @@ impl<M: Copy> Network<M> {
         Some((Arrival::Closed(how), More::No))
     }
 
-    /// The place of a connection that is not gone.
+    /// Returns the slot of `conn`, unless the connection is gone.
     #[inline]
     pub(super) fn live(&self, conn: ConnId) -> Option<usize> {
         let index = conn.index as usize;
@@ -424,7 +426,7 @@ impl<M: Copy> Network<M> {
         live.then_some(index)
     }
 
-    /// The identity of the connection in a place.
+    /// Returns the ID of the connection in a slot.
     pub(super) fn id(&self, index: usize) -> ConnId {
         ConnId {
             index: index as u32,
@@ -432,8 +434,8 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// Ensures that an event is pending for the head of what goes to `side`, and no later
-    /// than it is due.
+    /// Schedules an arrival event for the head of the pipe to `side`, unless one is pending for
+    /// that time.
     #[inline(never)]
     pub(super) fn arm<E: Copy + From<NetEvent>>(
         &mut self,
@@ -455,7 +457,8 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// The process at `side` has finished with the connection; with `forgotten`, so has its kernel.
+    /// Marks the process at `side` as finished with the connection. With `forgotten`, so is its
+    /// kernel.
     pub(super) fn finish(&mut self, index: usize, side: Side, forgotten: bool) {
         let connection = &mut self.connections[index];
         let end = &mut connection.ends[side.place()];
@@ -470,7 +473,7 @@ impl<M: Copy> Network<M> {
         self.free_if_gone(index);
     }
 
-    /// Frees a place if nothing more can be delivered to either end.
+    /// Frees a slot if nothing more can be delivered to either end.
     pub(super) fn free_if_gone(&mut self, index: usize) {
         let [initiator, acceptor] = &self.connections[index].ends;
         if initiator.is_gone() && acceptor.is_gone() {
@@ -478,7 +481,7 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// Takes a place for a new connection of a path.
+    /// Allocates a slot for a new connection, and appends it to the list of `path`.
     pub(super) fn occupy(&mut self, path: u32) -> u32 {
         let index = self.free.pop().unwrap_or(self.used);
         if index == self.used {
@@ -504,8 +507,9 @@ impl<M: Copy> Network<M> {
         index
     }
 
-    /// The list is aligned, so each time it grows it is copied to new pages. Once it is long it gets
-    /// room for a storm, which takes no memory until it is used.
+    /// Grows the table. It is over-aligned, so each growth copies it to new pages. A long table
+    /// therefore reserves room for a connection storm, which takes no physical memory until it is
+    /// used.
     #[cold]
     fn add_place(&mut self) {
         const MANY: usize = 512;
@@ -515,7 +519,7 @@ impl<M: Copy> Network<M> {
         self.connections.push(Connection::default());
     }
 
-    /// Frees the place of a connection.
+    /// Frees a slot and unlinks it from its path.
     pub(super) fn free(&mut self, index: usize) {
         let connection = &mut self.connections[index];
         assert_ne!(connection.phase, Phase::Free, "a place is freed once");

@@ -1,28 +1,29 @@
-//! What happens in the network, as a run's trace tells it.
+//! The network's trace events.
 
 use rebound_engine::{Time, hashed};
 
 use super::types::{Closing, ConnId, ConnectFailure, HostId};
 
-/// A message that begins its way. What is never [`Note::Delivered`] afterwards is lost, or was
-/// still on its way at the end of the run; messages of one connection and sender arrive in the
-/// order in which they are sent.
+/// A message at the moment when it is sent.
+///
+/// If no [`TcpEvent::Delivered`] follows, it was lost or was still in flight at the end of the run.
+/// Messages of one connection and sender arrive in the order in which they were sent.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Sending<M> {
-    /// When it is sent: never earlier than the latest note, a little later if its sender is
-    /// still busy.
+    /// The send time. It is after the latest trace event if the sender is still busy, and never
+    /// before.
     pub at: Time,
     /// The connection.
     pub conn: ConnId,
-    /// Its sender.
+    /// The sender.
     pub from: HostId,
-    /// Its receiver.
+    /// The receiver.
     pub to: HostId,
-    /// What it is.
+    /// The message.
     pub message: M,
 }
 
-/// Something that happens to connections and messages.
+/// A trace event of a connection or a message.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)] // A tag of its own is read faster than one in a niche.
 pub enum Note<M> {
@@ -30,51 +31,51 @@ pub enum Note<M> {
     Dialled {
         /// The connection.
         conn: ConnId,
-        /// Who.
+        /// The initiator.
         from: HostId,
-        /// Whom.
+        /// The acceptor.
         to: HostId,
     },
     /// A connection attempt succeeded, as its initiator sees it.
     Connected {
         /// The connection.
         conn: ConnId,
-        /// Who.
+        /// The initiator.
         from: HostId,
-        /// Whom.
+        /// The acceptor.
         to: HostId,
     },
     /// A connection attempt failed.
     ConnectFailed {
-        /// Who.
+        /// The initiator.
         from: HostId,
-        /// Whom.
+        /// The host that it dialled.
         to: HostId,
-        /// Why.
+        /// The reason.
         why: ConnectFailure,
     },
     /// A message arrived.
     Delivered {
         /// The connection.
         conn: ConnId,
-        /// Its sender.
+        /// The sender.
         from: HostId,
-        /// Its receiver.
+        /// The receiver.
         to: HostId,
-        /// What it was.
+        /// The message.
         message: M,
-        /// When it was sent.
+        /// The send time.
         sent_at: Time,
     },
-    /// An end learns that the connection is over.
+    /// One end learns that the connection has ended.
     Closed {
         /// The connection.
         conn: ConnId,
-        /// The other end.
+        /// The peer.
         from: HostId,
-        /// Who learns it.
+        /// The end that learns of it.
         to: HostId,
-        /// How it ended.
+        /// The reason.
         how: Closing,
     },
 }

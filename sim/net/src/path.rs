@@ -1,48 +1,47 @@
-//! Paths: who can connect to whom, the properties of the path, and its current faults.
+//! Paths between hosts: their latency and loss profiles, and their current faults.
 //!
-//! Paths are dense (every host to every server), so a path holds only what every path needs.
-//! Faults live in a side table with an entry per path that has had one in this run; entry zero
-//! means no fault.
+//! There is a path from every host to every server, so each is kept small. Faults live in a side
+//! table, with an entry for each path that has had one in this run. Entry zero means no fault.
 
 use super::timers::{MOST_LOSSES, losses};
 use super::types::{ConnId, Direction, HostId, PathProfile};
 use rebound_engine::{Chooser, Duration, Odds, StreamId, StreamName, Topic, prefetch};
 
-/// The place of no connection.
+/// The index of no connection.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// What choices call the delays and the losses of a path's segments, by direction.
+/// The choice topics of a segment's delay and losses, indexed by direction.
 const DELAYS: [&str; 2] = ["forward-delay", "backward-delay"];
 const LOSSES: [&str; 2] = ["forward-losses", "backward-losses"];
 
 /// An ordered pair of hosts.
 #[derive(Clone)]
 pub(super) struct Path {
-    /// Each direction's stream of delays, once something has been sent.
+    /// Each direction's delay stream, registered on first use.
     latencies: [Option<StreamId>; 2],
-    /// Each direction's stream of losses, once something could have been lost.
+    /// Each direction's loss stream, registered once a loss is possible.
     losses: [Option<StreamId>; 2],
     /// Each direction's profile.
     profiles: [u16; 2],
     /// Its entry in the table of faults.
     faults: u32,
-    /// The first of its connections, in the order in which they were opened.
+    /// The oldest of its connections, which form a doubly linked list.
     pub first: u32,
-    /// The last of them.
+    /// The newest of its connections.
     pub last: u32,
 }
 
-/// What is wrong with a path.
+/// The active faults of a path.
 #[derive(Copy, Clone)]
 pub(super) struct PathFaults {
     path: u32,
-    /// Cuts of each direction that are in force.
+    /// The number of active cuts in each direction.
     pub cuts: [u32; 2],
-    /// Clogs of each direction that are in force.
+    /// The number of active clogs in each direction.
     pub clogs: [u32; 2],
     /// Additional one-way delay.
     pub extra: Duration,
-    /// Odds of loss that override the profile's.
+    /// A loss probability that overrides the profile's.
     pub loss: Option<Odds>,
 }
 
@@ -57,34 +56,32 @@ impl PathFaults {
         }
     }
 
-    /// Whether this direction is cut.
     pub fn is_cut(&self, direction: Direction) -> bool {
         self.cuts[direction.place()] > 0
     }
 
-    /// Whether this direction is clogged.
     pub(crate) fn is_clogged(&self, direction: Direction) -> bool {
         self.clogs[direction.place()] > 0
     }
 }
 
-/// What never changes about a direction of a path. Each pipe has a copy, at hand for its segments.
+/// The constant properties of one direction of a path. Each pipe has a copy, which saves a lookup.
 #[derive(Copy, Clone)]
 pub(super) struct Route {
     pub latencies: StreamId,
     profile: u16,
 }
 
-/// The random fate of a segment.
+/// The random draws for one segment.
 #[derive(Copy, Clone)]
 pub(super) struct Fate {
-    /// Its one-way delay, each time it is sent.
+    /// Its one-way delay, the same for every transmission.
     pub latency: Duration,
-    /// How many times in a row it is lost.
+    /// The number of consecutive lost transmissions.
     pub losses: u32,
 }
 
-/// All paths.
+/// The table of all paths.
 pub(super) struct Paths {
     names: Vec<String>,
     servers: u32,
@@ -94,8 +91,8 @@ pub(super) struct Paths {
 }
 
 impl Paths {
-    /// The paths from each of `names` to each of the first `servers`. Streams between servers
-    /// are registered at once, those of clients when they are first used.
+    /// Creates the paths from each of `names` to each of the first `servers`. Streams between
+    /// servers are registered at once, and those of clients on first use.
     pub fn new(
         names: &[String],
         servers: u32,
@@ -127,17 +124,16 @@ impl Paths {
         paths
     }
 
-    /// How many hosts accept connections.
+    /// Returns the number of hosts that accept connections.
     pub fn servers(&self) -> u32 {
         self.servers
     }
 
-    /// How many hosts there are.
     pub fn hosts(&self) -> u32 {
         self.names.len() as u32
     }
 
-    /// The place of the path between two hosts.
+    /// Returns the index of the path between two hosts.
     pub fn index(&self, from: HostId, to: HostId) -> u32 {
         assert!(
             to.0 < self.servers && from.0 < self.hosts(),
@@ -148,17 +144,14 @@ impl Paths {
         from.0 * self.servers + to.0
     }
 
-    /// A path.
     pub fn path(&self, path: u32) -> &Path {
         &self.paths[path as usize]
     }
 
-    /// A path, to change it.
     pub(crate) fn path_mut(&mut self, path: u32) -> &mut Path {
         &mut self.paths[path as usize]
     }
 
-    /// Gives a path its profiles.
     pub fn assign(&mut self, path: u32, forward: usize, backward: usize) {
         assert!(
             forward.max(backward) < self.profiles.len(),
@@ -168,7 +161,6 @@ impl Paths {
             .map(|profile| u16::try_from(profile).expect("fewer than 65,536 profiles"));
     }
 
-    /// What is wrong with a path.
     #[inline]
     pub fn faults(&self, path: u32) -> &PathFaults {
         &self.faults[self.paths[path as usize].faults as usize]
@@ -182,7 +174,7 @@ impl Paths {
         }
     }
 
-    /// The faults of a path, mutable.
+    /// Returns the faults of a path, and allocates its entry if it has none.
     pub(crate) fn faults_mut(&mut self, path: u32) -> &mut PathFaults {
         let entry = &mut self.paths[path as usize].faults;
         if *entry == 0 {
@@ -192,14 +184,14 @@ impl Paths {
         &mut self.faults[*entry as usize]
     }
 
-    /// Forgets all faults.
+    /// Removes all faults.
     pub fn heal(&mut self) {
         for faults in self.faults.drain(1..) {
             self.paths[faults.path as usize].faults = 0;
         }
     }
 
-    /// The route of a path's direction.
+    /// Returns the route of one direction, and registers its stream if necessary.
     pub fn route(&mut self, path: u32, direction: Direction, chooser: &mut Chooser) -> Route {
         let place = direction.place();
         let latencies = self.path(path).latencies[place];
@@ -209,8 +201,8 @@ impl Paths {
         }
     }
 
-    /// Draws the fate of a connection's next segment. Delays and losses are drawn from streams of
-    /// their own, and losses only while there are any, so that a fault does not change any delay.
+    /// Draws the delay and the losses of a connection's next segment. They use separate streams, so
+    /// that a loss fault shifts no delay.
     #[inline(always)]
     pub fn draw(
         &mut self,
@@ -265,7 +257,7 @@ impl Paths {
         stream
     }
 
-    /// The streams of a direction's delays and losses.
+    /// Returns the names of a direction's delay and loss streams.
     fn stream_names(&self, path: u32, direction: Direction) -> [StreamName; 2] {
         let from = &self.names[(path / self.servers) as usize];
         let to = &self.names[(path % self.servers) as usize];

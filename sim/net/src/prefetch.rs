@@ -1,4 +1,4 @@
-//! What a connection is about to need of the memory.
+//! Cache prefetching for connections. It cannot change a run.
 
 use std::mem::offset_of;
 
@@ -8,14 +8,14 @@ use super::types::{ConnId, Side};
 use rebound_engine::{Chooser, prefetch};
 
 impl<M> Network<M> {
-    /// [Prefetches](prefetch) what each message needs of a connection, which may be gone.
+    /// Prefetches the fields of a connection that every message needs. The connection may be gone.
     #[inline(always)]
     pub fn prefetch(&self, conn: ConnId) {
         let connection = &self.connections[conn.index as usize];
         prefetch::beginning(connection, offset_of!(Connection, handshake));
     }
 
-    /// Prefetches the delay of what `side` sends next. It reads the connection.
+    /// Prefetches the draw for the next segment that `side` sends. It reads the connection.
     #[inline(always)]
     pub fn prefetch_sending(&self, conn: ConnId, side: Side, chooser: &Chooser) {
         let connection = &self.connections[conn.index as usize];
@@ -25,13 +25,13 @@ impl<M> Network<M> {
         }
     }
 
-    /// Prefetches the room for the next message, whoever sends it.
+    /// Prefetches the arena node for the next message of any sender.
     #[inline(always)]
     pub fn prefetch_room(&self) {
         self.items.prefetch_free();
     }
 
-    /// Prefetches what arrives at `side` next. It reads the connection.
+    /// Prefetches the next arrival at `side`. It reads the connection.
     #[inline(always)]
     pub fn prefetch_arrival(&self, conn: ConnId, side: Side) {
         let pipes = &self.connections[conn.index as usize].pipes;

@@ -1,4 +1,4 @@
-//! When nobody answers: retries that run out, and ends that know nothing of a connection.
+//! Retransmission timeouts, and resets from ends that have forgotten a connection.
 
 use super::connection::Content;
 use super::network::Network;
@@ -6,8 +6,8 @@ use super::types::{ConnId, NetEvent, Notice, Side};
 use rebound_engine::{Agenda, Time};
 
 impl<M: Copy> Network<M> {
-    /// Ensures that an event is pending for the time when the retries of `side` run out, if what it
-    /// sent at `sent_at` stays without acknowledgement.
+    /// Schedules the timeout of a segment that `side` sent at `sent_at`, unless a timeout is
+    /// pending.
     #[cold]
     pub(super) fn arm_retries<E: Copy + From<NetEvent>>(
         &mut self,
@@ -25,7 +25,7 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// What was sent to `side` at `sent_at` has arrived, but a cut loses the acknowledgement.
+    /// Records that a segment reached `side`, but that a cut loses its ACK.
     #[cold]
     pub(super) fn lose_acknowledgement<E: Copy + From<NetEvent>>(
         &mut self,
@@ -40,8 +40,7 @@ impl<M: Copy> Network<M> {
         self.arm_retries(agenda, index, sender, sent_at);
     }
 
-    /// Something reaches an end that knows nothing of the connection: it answers with a reset
-    /// (but never to a reset).
+    /// Answers a segment for a forgotten connection with a reset. A reset gets no answer.
     #[cold]
     pub(super) fn answer_with_reset<E: Copy + From<NetEvent>>(
         &mut self,

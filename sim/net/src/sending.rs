@@ -1,5 +1,4 @@
-//! How what is sent begins its way: in a segment of its own or with what went before, and with which
-//! fate.
+//! The send path: coalescing of writes into segments, and the draws for each segment.
 
 use super::connection::{Content, Phase, Timing};
 use super::nagle::Begins;
@@ -8,8 +7,8 @@ use super::types::{ConnId, NetEvent, Side};
 use rebound_engine::{Agenda, Time};
 
 impl<M: Copy> Network<M> {
-    /// Sends a message from `side`, at `at`, which may lie a little ahead (the end of a
-    /// server's turn). What one end sends at the same instant travels in one segment.
+    /// Sends a message from `side` at `at`, which may be slightly in the future, such as the end of
+    /// a server's turn. Messages that one end sends at the same instant travel in one segment.
     #[inline(always)]
     pub fn send<E: Copy + From<NetEvent>>(
         &mut self,
@@ -39,7 +38,7 @@ impl<M: Copy> Network<M> {
         if !alone || pipe.cut || pipe.ended || peer.done || connection.nagle.is_some() {
             return self.transmit(agenda, at, index, side, Content::Message(*message));
         }
-        // As with most messages, there is nothing that it could join, wait for or hasten.
+        // The fast path: no segment to join, no ACK to wait for, and no fast retransmit to trigger.
         let path = (connection.path, conn);
         let fate = self
             .paths
@@ -54,7 +53,7 @@ impl<M: Copy> Network<M> {
         }
     }
 
-    /// Puts something into the pipe that `side` sends by.
+    /// The general send path, for messages, FINs and resets.
     #[inline(never)]
     pub(super) fn transmit<E: Copy + From<NetEvent>>(
         &mut self,

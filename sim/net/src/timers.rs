@@ -1,4 +1,4 @@
-//! When TCP sends again: how many times a segment is lost, and how long each loss costs.
+//! TCP retransmission timers, and the number of times that a segment is lost.
 //!
 //! The rules are those of Linux 6.18 as measured with its defaults, which follow RFC 6298
 //! (retransmission timeout, doubling) and RFC 8985 (RACK and the tail-loss probe).
@@ -12,8 +12,8 @@ const RTO_MAX: Duration = Duration::secs(120);
 /// A segment is lost at most this many times in a row.
 pub(super) const MOST_LOSSES: u32 = 20;
 
-/// How many times in a row a segment is lost, by one draw `raw`: at least `n` times with
-/// probability oddsⁿ. Raising the odds never lowers the number that a draw gives.
+/// Maps the draw `raw` to a number of consecutive losses: at least `n` with probability pⁿ. Raising
+/// p never lowers the result for a given draw.
 #[inline]
 pub(super) fn losses(raw: u64, odds: Odds) -> u32 {
     if raw >= odds.raw() {
@@ -34,9 +34,9 @@ fn more_losses(raw: u64, odds: Odds) -> u32 {
 }
 
 impl TcpTimers {
-    /// When, counted from its first transmission, a segment is sent again: R, 2R, 4R, 8R …
-    /// with R = `rto_min` + one round trip. (The gaps are R, R, 2R, 4R: the first
-    /// retransmission is the tail-loss probe, which does not back off. Linux 6.18, measured.)
+    /// Returns the retransmission times after the first transmission: R, 2R, 4R, 8R …, where R is
+    /// `rto_min` plus one round trip. The gaps are R, R, 2R, 4R, because the first retransmission
+    /// is the tail-loss probe, which does not back off (measured on Linux 6.18).
     fn retransmissions(&self, latency: Duration) -> impl Iterator<Item = Duration> {
         let first = (self.rto_min + latency.times(2)).max(Duration::nanos(1));
         let mut at = first;
@@ -48,7 +48,7 @@ impl TcpTimers {
         }))
     }
 
-    /// When, counted from its first transmission, a segment is sent for the `n`th time again.
+    /// Returns the time from the first transmission to the `n`th retransmission.
     #[cold]
     pub(super) fn retransmission(&self, latency: Duration, n: u32) -> Duration {
         match n.checked_sub(1) {
@@ -60,16 +60,16 @@ impl TcpTimers {
         }
     }
 
-    /// The first retransmission of a segment that is not before `elapsed`, both counted from when it
-    /// was first sent.
+    /// Returns the first retransmission at or after `elapsed`. Both count from the first
+    /// transmission.
     pub fn retransmission_after(&self, latency: Duration, elapsed: Duration) -> Duration {
         self.retransmissions(latency)
             .find(|at| *at >= elapsed)
             .expect("retransmissions are endless")
     }
 
-    /// When, counted from the first, SYNs are sent again: 1, 2, 3, 4, 5, 7, 11, 19, 35, 67 s
-    /// by default (Linux 6.18, measured up to 35 s); and at last when the kernel gives up.
+    /// Returns the times of the SYN retransmissions after the first SYN, followed by the timeout.
+    /// The defaults are 1, 2, 3, 4, 5, 7, 11, 19, 35 and 67 s (Linux 6.18, measured up to 35 s).
     fn syn_retransmissions(&self) -> impl Iterator<Item = Duration> {
         let mut at = Duration::ZERO;
         let linear = self.syn_linear_timeouts + 1;
@@ -80,8 +80,8 @@ impl TcpTimers {
         })
     }
 
-    /// When, counted from the first, the SYN is sent for the `n`th time again; `None` if the
-    /// kernel gives up before.
+    /// Returns the time from the first SYN to its `n`th retransmission, or `None` if the kernel
+    /// gives up first.
     pub(super) fn syn_retransmission(&self, n: u32) -> Option<Duration> {
         match n.checked_sub(1) {
             None => Some(Duration::ZERO),
@@ -90,8 +90,8 @@ impl TcpTimers {
         }
     }
 
-    /// The first retransmission of a SYN that is not before `elapsed`, if there is one; both counted
-    /// from the first SYN.
+    /// Returns the first SYN retransmission at or after `elapsed`, if any. Both count from the
+    /// first SYN.
     pub fn syn_retransmission_after(&self, elapsed: Duration) -> Option<Duration> {
         let count = self.syn_linear_timeouts + self.syn_retries;
         self.syn_retransmissions()
@@ -99,7 +99,7 @@ impl TcpTimers {
             .find(|at| *at >= elapsed)
     }
 
-    /// How long after the first SYN a connect fails without an answer: 131 s by default.
+    /// Returns the time from the first SYN to the connect timeout: 131 s by default.
     pub(super) fn syn_given_up(&self) -> Duration {
         self.syn_retransmissions().last().unwrap_or(Duration::ZERO)
     }

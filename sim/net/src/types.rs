@@ -8,19 +8,19 @@ pub struct HostId(pub u32);
 
 hashed!(struct HostId(number));
 
-/// A connection; the generation distinguishes it from an earlier one in the same slot.
+/// The ID of a connection. The generation distinguishes it from earlier ones in the same slot.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ConnId {
-    /// Its place.
+    /// Its slot in the connection table.
     pub index: u32,
-    /// How many connections have had that place before.
+    /// The number of earlier connections in that slot.
     pub generation: u32,
 }
 
 hashed!(struct ConnId { index, generation });
 
 impl ConnId {
-    /// A number that no other connection of the run has.
+    /// Returns a number that is unique within the run.
     #[inline]
     pub(super) const fn number(self) -> u64 {
         (self.generation as u64) << 32 | self.index as u64
@@ -37,7 +37,7 @@ pub enum Side {
 }
 
 impl Side {
-    /// The other end.
+    /// Returns the other end.
     pub const fn other(self) -> Side {
         match self {
             Side::Initiator => Side::Acceptor,
@@ -45,7 +45,7 @@ impl Side {
         }
     }
 
-    /// The direction in which this end sends.
+    /// Returns the direction in which this end sends.
     #[inline]
     pub const fn sends(self) -> Direction {
         match self {
@@ -54,7 +54,7 @@ impl Side {
         }
     }
 
-    /// Its place in a pair.
+    /// Returns the index into an array of two ends.
     #[inline]
     pub(super) const fn place(self) -> usize {
         match self {
@@ -69,15 +69,15 @@ impl Side {
 pub enum Direction {
     /// From the host that opens connections to the one that accepts them.
     Forward,
-    /// Back.
+    /// From the accepting host back to the opening one.
     Backward,
 }
 
 impl Direction {
-    /// Both.
+    /// Both directions.
     pub const BOTH: [Direction; 2] = [Direction::Forward, Direction::Backward];
 
-    /// The other one.
+    /// Returns the opposite direction.
     #[inline]
     pub const fn other(self) -> Direction {
         match self {
@@ -86,7 +86,7 @@ impl Direction {
         }
     }
 
-    /// The end that sends in this direction.
+    /// Returns the end that sends in this direction.
     #[inline]
     pub const fn sender(self) -> Side {
         match self {
@@ -95,7 +95,7 @@ impl Direction {
         }
     }
 
-    /// Its place in a pair.
+    /// Returns the index into an array of two directions.
     #[inline]
     pub(super) const fn place(self) -> usize {
         match self {
@@ -105,7 +105,7 @@ impl Direction {
     }
 }
 
-/// How a connection ended, as one end sees it.
+/// The reason why a connection ended, as one end sees it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Closing {
     /// The other end closed normally (FIN), after all its data.
@@ -124,12 +124,12 @@ hashed!(
     }
 );
 
-/// Why a connection could not be opened.
+/// The reason why a connection attempt failed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ConnectFailure {
-    /// Nobody listens there: a reset after one round trip.
+    /// No process listens, so a reset came back after one round trip.
     Refused,
-    /// No answer to any SYN.
+    /// No SYN was answered.
     TimedOut,
 }
 
@@ -140,22 +140,22 @@ hashed!(
     }
 );
 
-/// What the network has pending in the queue.
+/// An event that the network has scheduled.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum NetEvent {
     /// The SYN reaches the acceptor's host.
     SynArrives(ConnId),
     /// The answer to the SYN (SYN-ACK or RST) reaches the initiator.
     SynAnswered(ConnId),
-    /// No answer came to any SYN.
+    /// The initiator gives up, because no SYN was answered.
     SynGivenUp(ConnId),
-    /// Something reaches this end.
+    /// A segment reaches this end.
     Arrives(ConnId, Side),
     /// This end's retransmissions may have run out.
     RetriesOver(ConnId, Side),
 }
 
-/// What the network reports to the world after an event.
+/// The network's report to the world after an event.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
     /// The acceptor's kernel has completed the handshake: the process may accept.
@@ -164,7 +164,7 @@ pub enum Notice {
     Connected(ConnId),
     /// The initiator's connect failed; the connection is gone.
     ConnectFailed(ConnId, ConnectFailure),
-    /// Something is there to be taken at this end, with `Network::take`.
+    /// This end has data or a close to [receive](crate::Network::receive).
     Arrivals(ConnId, Side),
 }
 
@@ -182,12 +182,12 @@ pub enum Arrival {
     Closed(Closing),
 }
 
-/// Whether there may be more to take at once.
+/// A hint whether another arrival is due at the same instant.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum More {
-    /// Nothing more is there now.
+    /// Nothing more is due.
     No,
-    /// To be asked again.
+    /// The caller must receive again.
     Perhaps,
 }
 
@@ -196,7 +196,7 @@ pub enum More {
 pub struct PathProfile {
     /// One-way delay of a segment.
     pub latency: Distribution,
-    /// Odds that a segment is lost, each time it is sent.
+    /// The probability that a segment is lost, on each transmission.
     pub loss: Odds,
 }
 
@@ -216,16 +216,15 @@ pub struct TcpTimers {
     /// How long unacknowledged data is retransmitted before the connection is aborted
     /// (`tcp_retries2` 15): 924.6 s.
     pub retries_limit: Duration,
-    /// How long a small segment's acknowledgement waits for something that goes back and can take it
-    /// along (`TCP_DELACK_MIN`). Zero, for messages that fill more than one segment: every second
-    /// one is acknowledged at once.
+    /// The longest time that the ACK of a small segment waits to be piggybacked (`TCP_DELACK_MIN`).
+    /// Use zero for messages of several segments, where every second one is acknowledged at once.
     pub delayed_ack: Duration,
-    /// Whether a proxy beside the sender acknowledges what it sends, however far the receiver is.
+    /// `true` if a proxy beside the sender acknowledges its segments, however far the receiver is.
     pub proxied: bool,
 }
 
 impl TcpTimers {
-    /// [`delayed_ack`](Self::delayed_ack) where messages fit into one segment: 40 ms.
+    /// The [`delayed_ack`](Self::delayed_ack) for messages that fit in one segment: 40 ms.
     pub const DELAYED_ACK: Duration = Duration::millis(40);
 }
 

@@ -12,7 +12,6 @@ use rebound_engine::Time;
 use rebound_scenario::results::{ChainHop, Redirection};
 use rebound_scenario::scenario::Plan;
 
-/// The check.
 pub(super) struct Bounce {
     plan: Arc<Plan>,
     max_hops: u32,
@@ -49,7 +48,7 @@ impl Check for Bounce {
 }
 
 impl Bounce {
-    /// Judges a client's chain; `issued` is absent if the command is unfinished.
+    /// Reports `chain` if it is too long. `issued` is `None` if the command is unfinished.
     fn judge(
         &self,
         at: Time,
@@ -82,7 +81,7 @@ impl Bounce {
         });
     }
 
-    /// A chain in the form that reports use.
+    /// Converts a chain for the report. Hops that differ only in time share one `Redirection`.
     fn in_words(&self, hops: &[Hop]) -> Vec<ChainHop> {
         let mut different: Vec<(&Hop, Arc<Redirection>)> = Vec::new();
         let told = hops.iter().map(|hop| {

@@ -1,4 +1,4 @@
-//! The redirects in a row that commands have met: what `bounce` judges, and every report counts.
+//! Redirect chains of open commands. `bounce` judges them, and every report counts them.
 
 use std::collections::VecDeque;
 
@@ -8,7 +8,7 @@ use rebound_engine::{Time, memory, prefetch};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, Belief, CommandKind, NodeId, RedirectKind};
 
-/// A redirect that was met.
+/// One redirect that a command received.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Hop {
     pub(super) at: Time,
@@ -20,7 +20,7 @@ pub(super) struct Hop {
 }
 
 impl Hop {
-    /// Whether they differ only in their times.
+    /// Returns whether two hops differ only in time.
     pub(super) fn is_like(&self, other: &Hop) -> bool {
         let what = |hop: &Hop| (hop.from, hop.to, hop.via, hop.bounce, hop.belief);
         what(self) == what(other)
@@ -36,30 +36,28 @@ pub(super) struct Chain {
 }
 
 impl Chain {
-    /// Whether there are more redirects than are allowed.
     pub(super) fn is_longer_than(&self, max_hops: u32) -> bool {
         self.hops.len() > max_hops as usize
     }
 }
 
-/// Where a command's chain is among a client's, or where it would be.
+/// Binary-searches a client's chains for that of `command`.
 fn place(chains: &VecDeque<Chain>, command: u32) -> Result<usize, usize> {
     chains.binary_search_by_key(&command, |chain| chain.command)
 }
 
-/// The redirects of all commands that have no end yet.
+/// The redirect chains of all open commands.
 pub(super) struct Chains {
     max_hops: u32,
-    /// By client, in the order of commands.
+    /// Indexed by client, and sorted by command number.
     open: Vec<VecDeque<Chain>>,
-    /// Redirects in them.
+    /// The total number of hops in `open`.
     redirects: usize,
-    /// The chain of the command that ended last, if that met a redirect; `None` after the end of
-    /// one that met none.
+    /// The chain of the command that ended last, or `None` if that command was not redirected.
     ended: Option<Chain>,
-    /// Memory of chains that have ended.
+    /// Allocations of finished chains, for reuse.
     spare: Vec<Vec<Hop>>,
-    /// By client: whether one of its commands met more than are allowed.
+    /// Indexed by client: `true` if one of its commands exceeded `max_hops`.
     flagged: Vec<bool>,
 }
 
@@ -85,7 +83,7 @@ impl Chains {
         self.flagged.fill(false);
     }
 
-    /// Bytes that the open ones take.
+    /// Returns the bytes that the open chains use.
     pub(super) fn memory(&self) -> u64 {
         memory::of_list::<Hop>(self.redirects)
     }
@@ -105,7 +103,7 @@ impl Chains {
         }
     }
 
-    /// Takes note that a client follows a redirect, or that a command has ended.
+    /// Extends a chain on a redirect, and closes it when its command ends.
     #[inline(always)]
     pub(super) fn observe(&mut self, now: Time, event: &Event) {
         match *event {
@@ -193,20 +191,20 @@ impl Chains {
         self.spare.extend(self.ended.take().map(|chain| chain.hops));
     }
 
-    /// The run has ended: the chains of unfinished commands are as long as they will be.
+    /// Flags the clients whose chains are still open and too long at the end of the run.
     pub(super) fn end(&mut self) {
         for (chains, flagged) in self.open.iter().zip(&mut self.flagged) {
             *flagged |= (chains.iter()).any(|chain| chain.is_longer_than(self.max_hops));
         }
     }
 
-    /// The redirects of the command that ended last, if it met any.
+    /// Returns the chain of the command that ended last, if it was redirected.
     #[inline]
     pub(super) fn ended(&self) -> Option<&Chain> {
         self.ended.as_ref()
     }
 
-    /// Redirects of commands that have no end, by client.
+    /// Returns the chains of unfinished commands, in client order.
     pub(super) fn unfinished(&self) -> impl Iterator<Item = (ClientId, &Chain)> {
         (0..).zip(&self.open).flat_map(|(client, chains)| {
             let client = ClientId(client);
@@ -214,8 +212,7 @@ impl Chains {
         })
     }
 
-    /// Redirects, and those that led back, of each command that has been redirected and has no
-    /// end.
+    /// Returns the number of hops and of bounces in each open chain.
     pub(super) fn open(&self) -> impl Iterator<Item = (u32, u32)> {
         self.open.iter().flatten().map(|chain| {
             let bounces = chain.hops.iter().filter(|hop| hop.bounce).count();
@@ -223,7 +220,7 @@ impl Chains {
         })
     }
 
-    /// Clients with a command that was redirected more often than allowed.
+    /// Returns the number of clients with a command that exceeded `max_hops`.
     pub(super) fn flagged(&self) -> u64 {
         self.flagged.iter().filter(|flagged| **flagged).count() as u64
     }

@@ -1,25 +1,24 @@
-//! What nodes became in a run, in order: few records, from which the cause of what was found at its
-//! end is told.
+//! A log of role changes and election events, from which checks derive the cause of a finding.
 
 use super::primaries::Standing;
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
 use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, Note as NodeNote};
 
-/// What a node became.
+/// The state that a node entered.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Became {
-    /// A primary; a process that starts as one, too.
+    /// It was promoted, or started as a primary.
     Primary,
-    /// A replica.
+    /// It was demoted, or started as a replica.
     Replica,
-    /// One that hands over by FORCE to a target that lacks something.
+    /// It began a `FAILOVER FORCE` to a target that had not caught up.
     Forced,
-    /// Its process died, or its machine went down.
+    /// Its process died, or its host went down.
     Dead,
 }
 
-/// A node became something.
+/// One entry of the [`RoleLog`].
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Moment {
     pub(super) at: Time,
@@ -27,7 +26,7 @@ pub(super) struct Moment {
     pub(super) became: Became,
 }
 
-/// All such moments of a run, and what decided who serves in its cluster.
+/// The role changes and cluster election events of a run, in order of time.
 #[derive(Default)]
 pub(super) struct Chronicle {
     moments: Vec<Moment>,
@@ -35,7 +34,6 @@ pub(super) struct Chronicle {
 }
 
 impl Chronicle {
-    /// Takes note of a record that is about nodes.
     pub(super) fn observe(&mut self, at: Time, event: &Event) {
         let (node, became) = if let Some((node, standing)) = Standing::after(event) {
             let became = match standing {
@@ -56,33 +54,34 @@ impl Chronicle {
             }
             return;
         };
-        // A node says what it is whenever its link changes, too.
+        // A node also reports its role whenever its replication link changes.
         if self.of(node).next_back().map(|last| last.became) != Some(became) {
             self.moments.push(Moment { at, node, became });
         }
     }
 
-    /// What a node became, in order.
+    /// Returns the role changes of `node`, oldest first.
     pub(super) fn of(&self, node: NodeId) -> impl DoubleEndedIterator<Item = &Moment> {
         self.moments
             .iter()
             .filter(move |moment| moment.node == node)
     }
 
-    /// What nodes became between these times. What a process starts as is no change.
+    /// Returns the changes after `since`, up to and including `until`. The initial roles are thus
+    /// excluded.
     pub(super) fn changes(&self, since: Time, until: Time) -> impl Iterator<Item = &Moment> {
         let all = self.moments.iter();
         all.filter(move |moment| since < moment.at && moment.at <= until)
     }
 
-    /// Whether a node was a primary until this time.
+    /// Returns whether `node` was a primary just before `at`.
     pub(super) fn was_primary_before(&self, node: NodeId, at: Time) -> bool {
         let before = self.of(node).take_while(|moment| moment.at < at);
         let last = before.last();
         last.is_some_and(|last| last.became == Became::Primary)
     }
 
-    /// Who ceased to be a primary at this time.
+    /// Returns the change by which a node stopped being a primary at exactly `at`.
     pub(super) fn resigned(&self, at: Time) -> Option<&Moment> {
         self.moments.iter().find(|moment| {
             moment.at == at
@@ -91,13 +90,13 @@ impl Chronicle {
         })
     }
 
-    /// Who became a primary at this time.
+    /// Returns the change by which a node became a primary at exactly `at`.
     pub(super) fn promoted(&self, at: Time) -> Option<&Moment> {
         let mut all = self.moments.iter();
         all.find(|moment| moment.at == at && moment.became == Became::Primary)
     }
 
-    /// Whether a node was a primary from the one time to the other.
+    /// Returns whether `node` was a primary throughout the period.
     pub(super) fn was_primary(&self, node: NodeId, since: Time, until: Time) -> bool {
         let mut last = None;
         for moment in self.of(node).take_while(|moment| moment.at < until) {
@@ -109,7 +108,7 @@ impl Chronicle {
         last.is_some_and(|last| last.at <= since && last.became == Became::Primary)
     }
 
-    /// What happened in elections between these times, in order, and to which node.
+    /// Returns the election events of a period, including both ends, each with its node.
     pub(super) fn elections(
         &self,
         since: Time,
@@ -119,14 +118,14 @@ impl Chronicle {
         self.elections.iter().filter(within)
     }
 
-    /// How many nodes have voted for this one in an epoch.
+    /// Returns the number of votes for `to` in `epoch`.
     pub(super) fn votes(&self, to: NodeId, epoch: u64) -> usize {
         let vote = ClusterEvent::Voted { to, epoch };
         let votes = self.elections.iter().filter(|(_, _, what)| *what == vote);
         votes.count()
     }
 
-    /// The last epoch before this one in which anybody has voted for the node.
+    /// Returns the latest epoch below `before` in which `node` received a vote.
     pub(super) fn last_voted(&self, node: NodeId, before: u64) -> Option<u64> {
         let epochs = self.elections.iter().filter_map(|(_, _, what)| {
             let ClusterEvent::Voted { to, epoch } = *what else {
@@ -142,14 +141,13 @@ impl Chronicle {
         self.elections.clear();
     }
 
-    /// Bytes that it takes.
     pub(super) fn memory(&self) -> u64 {
         memory::of_list::<Moment>(self.moments.len())
             + memory::of_list::<(Time, NodeId, ClusterEvent)>(self.elections.len())
     }
 }
 
-/// Whether it is about an election, or a node that takes slots.
+/// Returns whether the event is part of an election, or gives slots to `node`.
 fn decides_who_serves(node: NodeId, what: ClusterEvent) -> bool {
     match what {
         ClusterEvent::Failed { .. }

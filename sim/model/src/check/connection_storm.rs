@@ -10,7 +10,6 @@ use rebound_engine::Time;
 use rebound_net::{HostId, Note as NetNote};
 use rebound_scenario::scenario::Plan;
 
-/// The check.
 pub(super) struct ConnectionStorm {
     plan: Arc<Plan>,
     hosts: Vec<Rush>,

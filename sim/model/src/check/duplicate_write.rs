@@ -1,8 +1,8 @@
-//! `duplicate-write`: a command was carried out twice on the same data.
+//! `duplicate-write`: a command was executed twice on the same dataset.
 //!
-//! A client that has had no reply cannot know whether its command was carried out. If it was, and is
-//! sent again, it takes effect again. A write whose first execution is in a history that was given up
-//! is no such write.
+//! A client that got no reply cannot know whether its command was executed. If it was, a retry
+//! takes effect again. A retry is no duplicate if the first execution has been discarded, for
+//! example by a full resync.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, NodeId, Note as NodeNote, WriteId};
 
-/// A write that was carried out again.
+/// One repeated execution of a write.
 #[derive(Copy, Clone, Debug)]
 struct Repeated {
     at: Time,
@@ -25,22 +25,21 @@ struct Repeated {
     changed: bool,
 }
 
-/// Whose write was repeated, which, and as which of the run's repetitions.
+/// The client, the write, and the sequence number of the repetition within the run.
 type Place = (ClientId, WriteId, u64);
 
-/// Repetitions in the order in which they happened.
+/// Sorts repetitions by the order in which they happened.
 fn in_order(repeated: impl Iterator<Item = (Place, Repeated)>) -> Vec<Repeated> {
     let mut all: Vec<_> = repeated.collect();
     all.sort_by_key(|((.., number), _)| *number);
     all.into_iter().map(|(_, one)| one).collect()
 }
 
-/// The check.
 pub(super) struct DuplicateWrite {
     plan: Arc<Plan>,
-    /// Of commands that have no end yet.
+    /// The repetitions of open commands.
     repeated: BTreeMap<Place, Repeated>,
-    /// How many the run has had.
+    /// The number of repetitions so far.
     count: u64,
 }
 
@@ -103,7 +102,7 @@ impl Check for DuplicateWrite {
         }
     }
 
-    /// A repetition of a command without an end: nobody knows yet that there was one.
+    /// Reports the repetitions of commands that never ended.
     fn end(&mut self, _ending: &Ending<'_>, _known: &Known, findings: &mut Findings) {
         for repeated in &in_order(std::mem::take(&mut self.repeated).into_iter()) {
             let cause = cause(&[*repeated]);
@@ -130,7 +129,7 @@ fn cause(all: &[Repeated]) -> Cause {
 }
 
 impl DuplicateWrite {
-    /// A command has ended, perhaps with repetitions of its writes.
+    /// Reports the repetitions, if any, of a command that has ended.
     #[cold]
     fn judge(
         &mut self,
@@ -158,7 +157,7 @@ impl DuplicateWrite {
         )
     }
 
-    /// What happened, and what that did to the data.
+    /// Describes the repetitions and their effect on the dataset.
     fn why(&self, kind: CommandKind, all: &[Repeated]) -> String {
         let effect = if !all.iter().any(|one| one.changed) {
             "The data were as it had left them, so nothing changed."

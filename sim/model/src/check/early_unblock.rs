@@ -1,4 +1,4 @@
-//! `early-unblock`: a blocked command was thrown out before there was a new primary.
+//! `early-unblock`: a blocked command got `-UNBLOCKED` before there was a new primary.
 
 use std::sync::Arc;
 
@@ -10,19 +10,18 @@ use rebound_net::{HostId, Note as NetNote};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ErrorKind, Message, NodeId, Reply};
 
-/// A node's time as a primary.
+/// A period during which a node was a primary.
 #[derive(Copy, Clone, Debug)]
 struct Reign {
     node: NodeId,
     from: Time,
-    /// Absent while it lasts.
+    /// `None` while the node is still a primary.
     until: Option<Time>,
 }
 
-/// The check.
 pub(super) struct EarlyUnblock {
     plan: Arc<Plan>,
-    /// All of the run: what a reply tells was true when it was sent, which is in the past.
+    /// All terms of the run. A reply is judged by its send time, so past terms are needed too.
     reigns: Vec<Reign>,
 }
 
@@ -58,7 +57,7 @@ impl Check for EarlyUnblock {
 }
 
 impl EarlyUnblock {
-    /// The primaries have changed.
+    /// Ends and begins terms to match the current `primaries`.
     fn change(&mut self, now: Time, primaries: &[NodeId]) {
         let lasting = |reign: &Reign, node| reign.until.is_none() && reign.node == node;
         for reign in &mut self.reigns {
@@ -77,7 +76,7 @@ impl EarlyUnblock {
         }
     }
 
-    /// A message arrived.
+    /// Reports an `-UNBLOCKED` reply that was sent while its shard had no other primary.
     fn delivered(
         &mut self,
         now: Time,

@@ -1,4 +1,4 @@
-//! What came of the elections of a shard that had no primary.
+//! Sentences that explain why the elections of a shard produced no primary.
 
 use super::Known;
 use super::chronicle::Became;
@@ -7,7 +7,7 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, NodeId};
 
-/// A shard, and when it had no primary.
+/// The elections of one shard during a period without a primary.
 pub(super) struct Elections<'a> {
     pub(super) plan: &'a Plan,
     pub(super) known: &'a Known,
@@ -16,11 +16,11 @@ pub(super) struct Elections<'a> {
     pub(super) until: Time,
 }
 
-/// Several tries of one replica are told up to this many.
+/// The most election attempts that are described for one replica.
 const TOLD: usize = 3;
 
 impl Elections<'_> {
-    /// What each of its replicas did about it, and why it failed, a sentence each.
+    /// Describes what each replica of the shard did. Each sentence has a leading space.
     pub(super) fn in_words(&self) -> String {
         let chronicle = &self.known.chronicle;
         let shards = self.known.primaries.shards();
@@ -38,7 +38,7 @@ impl Elections<'_> {
         self.known.chronicle.elections(self.since, self.until)
     }
 
-    /// What a replica did.
+    /// Describes the election attempts of one replica.
     fn of(&self, node: NodeId) -> String {
         let name = self.plan.node_name(node);
         let tries: Vec<u64> = self
@@ -63,7 +63,7 @@ impl Elections<'_> {
         told
     }
 
-    /// How a replica's election ended.
+    /// Describes the outcome of one election.
     fn election(&self, node: NodeId, epoch: u64) -> String {
         let mut votes = 0;
         let mut refused = Vec::new();
@@ -97,7 +97,7 @@ impl Elections<'_> {
         format!("did not win the election of epoch {epoch}: {votes}{refused}")
     }
 
-    /// Why a replica never asked for votes.
+    /// Explains why a replica never requested votes.
     fn did_not_stand(&self, node: NodeId) -> String {
         let name = self.plan.node_name(node);
         let moments = self.known.chronicle.of(node);

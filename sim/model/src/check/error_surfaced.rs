@@ -10,7 +10,7 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};
 
-/// One kind of error: how often, and where first.
+/// The occurrences of one error code.
 #[derive(Clone, Debug)]
 struct Kind {
     code: &'static str,
@@ -22,7 +22,6 @@ struct Kind {
     last_at: Time,
 }
 
-/// The check.
 pub(super) struct ErrorSurfaced {
     plan: Arc<Plan>,
     kinds: Vec<Kind>,
@@ -96,7 +95,7 @@ impl ErrorSurfaced {
         findings: &mut Findings,
     ) {
         let Some(code) = outcome.code() else { return };
-        // An application that uses a key in two ways gets it with or without a failover.
+        // An application that uses one key as two types gets these with or without a failover.
         let own_fault = matches!(
             outcome,
             CommandOutcome::Error(ErrorKind::WrongType | ErrorKind::NotHyperLogLog)

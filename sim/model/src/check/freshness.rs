@@ -1,10 +1,9 @@
-//! Reads that return a value which was overwritten before they were issued: what `stale-read`
-//! reports and `compare` counts.
+//! Detection of stale reads, which `stale-read` reports and `compare` counts.
 //!
-//! Writes have an order only as far as one had ended when the other was issued; a read is stale
-//! if a write to its key was acknowledged before it was issued, and had been issued after the write
-//! of the returned value had ended. So nothing is called stale that two overlapping writes could
-//! explain.
+//! Two writes are ordered only if one ended before the other was issued. A read is stale if a write
+//! to its key was acknowledged before the read was issued, and that write is ordered after the
+//! write whose value was returned. So a read that two overlapping writes could explain is never
+//! stale.
 
 use super::history::{CommandRef, Scope, Step};
 use crate::trace::Event;
@@ -13,40 +12,39 @@ use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, Value, WriteId, Writes};
 
-/// A write, by its place among all of the run.
+/// One write of the run. Its [`WriteId`] is its index.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Written {
-    /// When its command was issued.
+    /// The time at which its command was issued.
     pub(crate) issued: Time,
-    /// When that ended, served; never if it has not, or not like this: then it may take effect
-    /// at any time, or not at all.
+    /// The time of its acknowledgement. [`Time::NEVER`] means that it has none, so it may take
+    /// effect at any time or not at all.
     pub(crate) ended: Time,
-    /// The command.
     pub(crate) command: CommandRef,
     key: u32,
 }
 
-/// A write that was acknowledged.
+/// An acknowledged write, linked to the earlier ones of its key.
 #[derive(Copy, Clone, Debug)]
 struct Acknowledged {
     at: Time,
     write: WriteId,
-    /// Of this one and those of its key before it, the one that was issued last.
+    /// The last-issued write among this one and the earlier ones of its key.
     newest: WriteId,
-    /// The one of its key before it, by place; [`NO_PLACE`] for the first.
+    /// The index of the key's previous acknowledged write, or [`NO_INDEX`].
     before: u32,
 }
 
 const NO_PLACE: u32 = u32::MAX;
 
-/// What is known of a key.
+/// The write history of one key.
 #[derive(Copy, Clone, Debug)]
 struct Key {
-    /// The latest acknowledged write, by place.
+    /// The index of the latest acknowledged write.
     latest: u32,
-    /// Removals without an end: any of them may be why there is no value.
+    /// The number of unacknowledged deletions. Any of them can explain a missing value.
     removals_open: u32,
-    /// When the latest removal ended, if there was one.
+    /// The time at which the latest deletion was acknowledged.
     removed: Option<Time>,
 }
 
@@ -56,24 +54,24 @@ const UNTOUCHED: Key = Key {
     removed: None,
 };
 
-/// A read that returned an old value.
+/// A read that returned an overwritten value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Stale {
-    /// The command.
+    /// The client, the command's number and its kind.
     pub command: CommandRef,
-    /// Who replied.
+    /// The address of the node that replied.
     pub from: Addr,
-    /// What was read.
+    /// The key that was read.
     pub key: u32,
-    /// What it received.
+    /// The value that was returned.
     pub value: Value,
-    /// When the read was issued.
+    /// The time at which the read was issued.
     pub issued: Time,
     /// The first acknowledged write that overwrote the value.
     pub overwritten_by: WriteId,
 }
 
-/// The history, as far as it is needed to tell fresh from stale.
+/// Finds stale reads in a stream of trace events.
 #[derive(Debug)]
 pub struct Freshness {
     scope: Scope,
@@ -83,8 +81,10 @@ pub struct Freshness {
 }
 
 impl Freshness {
-    /// Of a plan's runs. Clients that said `READONLY` read what may be old on purpose, and count
-    /// only if the plan says so.
+    /// Creates a detector for runs of `plan`.
+    ///
+    /// Clients that sent `READONLY` accept old values, so their reads count only if the plan says
+    /// so.
     pub fn new(plan: &Plan) -> Freshness {
         Freshness {
             scope: Scope::new(plan, plan.checks.stale_read.readonly_clients),
@@ -94,26 +94,24 @@ impl Freshness {
         }
     }
 
-    /// Prepares for a new run; memory is kept.
+    /// Prepares for a new run and keeps the allocations.
     pub(crate) fn reset(&mut self) {
         self.writes.clear();
         self.keys.clear();
         self.acknowledged.clear();
     }
 
-    /// Bytes that it takes.
     pub(crate) fn memory(&self) -> u64 {
         memory::of_list::<Written>(self.writes.len())
             + memory::of_list::<Key>(self.keys.len())
             + memory::of_list::<Acknowledged>(self.acknowledged.len())
     }
 
-    /// A write of the run.
     pub(crate) fn written(&self, write: WriteId) -> Option<&Written> {
         self.writes.get(write.0 as usize)
     }
 
-    /// Takes note of an event; the stale read that it is, if it is one.
+    /// Processes an event, and returns the stale read that it completes, if any.
     #[inline]
     pub fn observe(&mut self, now: Time, event: &Event) -> Option<Stale> {
         match Step::of(now, event)? {
@@ -220,7 +218,7 @@ impl Freshness {
             Value::Text(write) => Some(self.written(write)?.ended),
             Value::Number(_) | Value::List(_) | Value::Stream(_) => return None,
         };
-        // There was no value at first.
+        // `written` is `None` for a key that never had a value. Any write overwrites that.
         let overwrites = |write: WriteId| {
             let issued = self.writes[write.0 as usize].issued;
             written.is_none_or(|written| issued > written)
@@ -228,7 +226,7 @@ impl Freshness {
         if !overwrites(latest.newest) || !self.scope.reader(command.0) || !self.scope.key(key) {
             return None;
         }
-        // The first that overwrote it says for how long it had been old.
+        // The earliest overwriting write determines how long the value had been stale.
         let mut first = latest.newest;
         let mut older = Some(latest);
         while let Some(acknowledged) = older {

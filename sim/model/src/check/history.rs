@@ -1,5 +1,4 @@
-//! What the checks over the history of reads and writes have in common: which events are steps of
-//! it, whose reads count, and which keys.
+//! The read and write history that `stale-read` and `linearizability` share, and its scope.
 
 use crate::trace::Event;
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange, WrittenKeys};
@@ -7,13 +6,13 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, Value};
 
-/// A command: whose it is, its number with its client, and what it is.
+/// A command: its client, its sequence number within that client, and its kind.
 pub(crate) type CommandRef = (ClientId, u32, CommandKind);
 
-/// A step of the history of reads and writes.
+/// One event of the read and write history.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum Step {
-    /// A command was issued, which may write.
+    /// A command was issued. It may write.
     Issued {
         command: CommandRef,
         writes: WriteRange,
@@ -27,7 +26,7 @@ pub(super) enum Step {
         value: Value,
         issued: Time,
     },
-    /// A command that read nothing was served, and may have written.
+    /// A command other than `GET` was served. It may have written.
     Served {
         writes: WriteRange,
         from: Addr,
@@ -36,7 +35,7 @@ pub(super) enum Step {
 }
 
 impl Step {
-    /// The step that an event is, if it is one.
+    /// Converts a trace event, if it belongs to the history.
     #[inline]
     pub(super) fn of(now: Time, event: &Event) -> Option<Step> {
         match *event {
@@ -111,17 +110,17 @@ impl Step {
     }
 }
 
-/// Whose reads, and which keys, a check over the history looks at.
+/// The readers and keys that a history check covers.
 #[derive(Clone, Debug)]
 pub(super) struct Scope {
-    /// By client.
+    /// Indexed by client: `true` if its reads count.
     readers: Vec<bool>,
-    /// Keys that the operator writes, in order: their history is not the applications' alone.
+    /// The keys that the operator writes, sorted. The clients' history of them is incomplete.
     foreign: Vec<u32>,
 }
 
 impl Scope {
-    /// All clients but, unless `readonly_clients` count, those that said `READONLY`.
+    /// Covers all clients. Those that sent `READONLY` count only with `readonly_clients`.
     pub(super) fn new(plan: &Plan, readonly_clients: bool) -> Scope {
         let readers = plan.groups.iter().flat_map(|group| {
             let counts = readonly_clients || !group.policy.readonly;
@@ -138,13 +137,11 @@ impl Scope {
         }
     }
 
-    /// Whether a client's reads count.
     #[inline]
     pub(super) fn reader(&self, client: ClientId) -> bool {
         self.readers[client.0 as usize]
     }
 
-    /// Whether a key is looked at.
     #[inline]
     pub(super) fn key(&self, key: u32) -> bool {
         self.foreign.is_empty() || self.foreign.binary_search(&key).is_err()

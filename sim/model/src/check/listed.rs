@@ -1,6 +1,6 @@
-//! Names in a row, as a sentence has them.
+//! Lists of names in English sentences.
 
-/// `a`, `a and b`, `a, b and c`.
+/// Joins names as `a`, `a and b`, or `a, b and c`.
 pub(super) fn listed<S: AsRef<str>>(names: &[S]) -> String {
     let Some((last, others)) = names.split_last() else {
         return String::new();

@@ -1,8 +1,8 @@
-//! `lost-message`: a subscriber did not hear what was published while it took itself for subscribed.
+//! `lost-message`: a subscriber missed a message that was published while it believed it was
+//! subscribed.
 //!
-//! An application takes itself for subscribed from the confirmation of its `SUBSCRIBE` until its
-//! library tells it that the connection is over. A library that subscribes again by itself tells it
-//! nothing.
+//! An application believes so from the confirmation of its `SUBSCRIBE` until its library reports
+//! that the connection is lost. A library that resubscribes by itself reports nothing.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,42 +16,41 @@ use rebound_engine::{Duration, Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, MessageId, NodeId, Note as NodeNote};
 
-/// A message that a node has taken.
+/// A `PUBLISH` that a node accepted.
 #[derive(Copy, Clone, Debug)]
 struct Published {
     at: Time,
     by: NodeId,
 }
 
-/// An application that takes itself for subscribed.
+/// A subscription, as the application sees it.
 #[derive(Clone, Debug)]
 struct Listener {
     client: ClientId,
     channel: u32,
-    /// The command by which it first subscribed.
+    /// The number of the command that first subscribed.
     command: u32,
     since: Time,
-    /// When it was told that the subscription is over.
+    /// The time at which the library reported the subscription lost.
     until: Option<Time>,
-    /// From when on which server sent it messages; none while its library had lost the connection.
+    /// Each change of the serving node, with its time. `None` means that the connection was lost.
     stays: Vec<(Time, Option<Addr>)>,
-    /// The places of the messages that it has heard among those of its channel.
+    /// The received messages, as indices into the channel's list.
     heard: Vec<u32>,
 }
 
-/// The check.
 pub(super) struct LostMessage {
     plan: Arc<Plan>,
     within: Duration,
-    /// By channel, in the order in which nodes took them.
+    /// By channel, in the order in which nodes accepted them.
     published: BTreeMap<u32, Vec<Published>>,
-    /// The channel of each message, and its place there.
+    /// The channel of each message, and its index in that channel's list.
     places: BTreeMap<MessageId, (u32, u32)>,
-    /// How many messages all listeners have heard.
+    /// The number of messages that all subscribers have received.
     heard: usize,
-    /// Who listens now, by client and channel.
+    /// The active subscriptions, by client and channel.
     listening: BTreeMap<(ClientId, u32), Listener>,
-    /// Who has been told that it is over.
+    /// The subscriptions that were reported lost.
     ended: Vec<Listener>,
 }
 
@@ -123,7 +122,7 @@ impl Check for LostMessage {
             if outcome == CommandOutcome::Served {
                 self.subscribed(now, (client, channel), command, from);
             } else {
-                // A library that could not subscribe again has said so.
+                // The library failed to resubscribe, and has told the application.
                 self.lost(now, (client, channel), false);
             }
         }
@@ -217,12 +216,12 @@ impl LostMessage {
 }
 
 impl Listener {
-    /// Since when, and by which server, it is sent messages at this time.
+    /// Returns the entry of `servers` that was in effect at `at`.
     fn stay(&self, at: Time) -> Option<&(Time, Option<Addr>)> {
         self.stays.iter().rfind(|(since, _)| *since < at)
     }
 
-    /// The first of these places whose message it has not heard, and how many there are.
+    /// Returns the first index in `owed` that was not received, and how many were not.
     fn missed(&mut self, mut owed: Range<u32>) -> Option<(u32, usize)> {
         self.heard.retain(|place| owed.contains(place));
         self.heard.sort_unstable();

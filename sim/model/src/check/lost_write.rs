@@ -1,8 +1,8 @@
 //! `lost-write`: a write was acknowledged and is gone at the end of the run.
 //!
-//! Gone means: no node that is a primary then has it; where there is no primary, no node at all.
-//! (Where there are two, a write that only one of them has is not lost yet: `two-primaries` reports
-//! it.) In a cluster this applies to each shard.
+//! A write is gone if no primary has it then or, if there is no primary, no node at all. In a
+//! cluster this applies to each shard. A write that only one of two primaries has is not lost yet:
+//! `two-primaries` reports that case.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, NodeId, Value, WriteId};
 
-/// Writes that were acknowledged to an application.
+/// The writes of one acknowledged command.
 #[derive(Copy, Clone, Debug)]
 struct Acknowledged {
     at: Time,
@@ -24,7 +24,6 @@ struct Acknowledged {
     by: Addr,
 }
 
-/// The check.
 pub(super) struct LostWrite {
     plan: Arc<Plan>,
     acknowledged: Vec<Acknowledged>,
@@ -121,7 +120,7 @@ impl Check for LostWrite {
 }
 
 impl LostWrite {
-    /// So many of an acknowledged command's writes are lost.
+    /// Builds the finding for a command of which `lost` writes are gone.
     fn found(
         &self,
         cause: Cause,

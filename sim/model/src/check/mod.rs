@@ -1,7 +1,7 @@
-//! The checks: invariants and liveness properties watched during a run.
+//! The checks: safety and liveness properties that are evaluated during a run.
 //!
-//! Each says which records it listens to, looks at them as they come and keeps little. [`Checks`]
-//! brings them the records, in the world and beside real servers alike.
+//! Each check subscribes to some kinds of trace events and processes them as a stream. [`Checks`]
+//! dispatches the events, for simulated and real servers alike.
 
 mod bounce;
 mod chains;
@@ -77,20 +77,20 @@ use rebound_scenario::results::{
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, Data, Dropped, NodeId};
 
-/// Something that a check found, before it is put into words for a report.
+/// A finding with typed fields, before it is formatted for a report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
-    /// Why, in a word; it tells the check.
+    /// The cause, which also identifies the check.
     pub cause: Cause,
-    /// When.
+    /// The time of the violation.
     pub at: Time,
-    /// Whose command, its number and what it is.
+    /// The affected command: its client, its number and its kind.
     pub command: Option<(ClientId, u32, CommandKind)>,
-    /// A client without a particular command.
+    /// The affected client, if no particular command is.
     pub client: Option<ClientId>,
-    /// The redirects that it met.
+    /// The redirects that the command received.
     pub chain: Vec<ChainHop>,
-    /// What happened and why.
+    /// The explanation, in full sentences.
     pub why: String,
     /// The node that the finding is about.
     pub node: Option<NodeId>,
@@ -101,7 +101,7 @@ pub struct Found {
 }
 
 impl Found {
-    /// A finding that is about no client.
+    /// Creates a finding that concerns no client.
     pub(crate) fn of_nodes(cause: Cause, at: Time, why: String) -> Found {
         Found {
             cause,
@@ -128,7 +128,7 @@ impl Found {
         Found { period, ..self }
     }
 
-    /// A finding that is about a command.
+    /// Creates a finding that concerns a command.
     fn of_command(
         cause: Cause,
         at: Time,
@@ -142,12 +142,12 @@ impl Found {
     }
 }
 
-/// What checks have found: how often, and the first few in words.
+/// The findings of a run: counts for each cause, and the first few in full.
 #[derive(Debug)]
 pub(crate) struct Findings {
-    /// By cause, of which a run has few.
+    /// One entry per cause. A run has few causes, so a linear search is fine.
     alike: Vec<Alike>,
-    /// How many of one cause are kept.
+    /// The number of findings that are kept in full for each cause.
     kept: u64,
 }
 
@@ -165,13 +165,13 @@ impl Default for Findings {
 struct Alike {
     cause: Cause,
     total: u64,
-    /// Whom they are about, one bit per client.
+    /// The affected clients, one bit each.
     harmed: Vec<u64>,
     kept: Vec<Found>,
 }
 
 impl Findings {
-    /// Reports something. The words are asked for only if they are kept.
+    /// Counts a finding. Calls `found`, which formats it, only if it is kept.
     pub(crate) fn add(&mut self, cause: Cause, found: impl FnOnce() -> Found) {
         let kept = self.kept;
         let alike = self.alike(cause);
@@ -181,7 +181,7 @@ impl Findings {
         }
     }
 
-    /// Notes that a finding of this cause is about this client, among others perhaps.
+    /// Marks `client` as affected by `cause`.
     pub(crate) fn harmed(&mut self, cause: Cause, client: ClientId) {
         let all = &mut self.alike(cause).harmed;
         let (word, bit) = (client.0 as usize / 64, client.0 % 64);
@@ -205,18 +205,16 @@ impl Findings {
         &mut self.alike[place]
     }
 
-    /// The findings of a check, by cause.
     fn of(&self, check: CheckId) -> impl Iterator<Item = &Alike> {
         let all = self.alike.iter();
         all.filter(move |alike| alike.cause.check() == check)
     }
 
-    /// How many findings a check has.
     fn total(&self, check: CheckId) -> u64 {
         self.of(check).map(|alike| alike.total).sum()
     }
 
-    /// How many clients its findings are about.
+    /// Returns the number of distinct clients that a check's findings affect.
     fn clients(&self, check: CheckId) -> u64 {
         let mut all: Vec<u64> = Vec::new();
         for alike in self.of(check) {
@@ -227,7 +225,6 @@ impl Findings {
         ones(&all)
     }
 
-    /// The causes of what was found.
     fn causes(&self) -> Causes<CauseCount> {
         let mut causes = Causes::new();
         for alike in &self.alike {
@@ -242,8 +239,8 @@ impl Findings {
         causes
     }
 
-    /// What was kept, the most important check's and cause's first, and each one's in order of time.
-    /// The counts stay.
+    /// Removes the kept findings, sorted by the severity of check and cause, then by time. The
+    /// counts stay.
     fn take(&mut self) -> Vec<Found> {
         let kept = self.alike.iter_mut().map(|alike| &mut alike.kept);
         let mut kept: Vec<Found> = kept.flat_map(std::mem::take).collect();
@@ -256,72 +253,71 @@ fn ones(words: &[u64]) -> u64 {
     words.iter().map(|word| u64::from(word.count_ones())).sum()
 }
 
-/// A command without an end when the run ended.
+/// A command that was still open when the run ended.
 #[derive(Clone, Debug)]
 pub struct Unfinished {
-    /// Whose command, its number and what it is.
+    /// Its client, its number and its kind.
     pub command: (ClientId, u32, CommandKind),
-    /// When it was issued.
+    /// The time at which it was issued.
     pub issued_at: Time,
-    /// What it waits for; absent if it has ended since.
+    /// The event that it waits for, or `None` if it has ended since.
     pub waits: Option<Waits>,
-    /// The same in words.
+    /// `waits` as a phrase that follows "it".
     pub reason: String,
 }
 
-/// A node when the run ended.
+/// The state of a node at the end of a run.
 pub struct NodeAtEnd<'a> {
-    /// Its data; of a dead process, what it had when it died.
+    /// Its dataset. For a dead process, the dataset at its death.
     pub data: &'a Data,
-    /// What it has had and lost.
+    /// The data that it discarded during the run.
     pub dropped: &'a [Dropped],
-    /// Whether it is a primary.
+    /// `true` if it is a primary.
     pub is_primary: bool,
-    /// Whether its process exists.
+    /// `true` if its process is running.
     pub is_alive: bool,
 }
 
-/// How a run ended, for checks that look at the end.
+/// The final state of a run, for the checks that judge it.
 pub struct Ending<'a> {
-    /// When the run ended.
+    /// The time at which the run ended.
     pub at: Time,
-    /// When everything healed.
+    /// The time at which all faults healed.
     pub healed_at: Time,
-    /// Each node; none where nobody can look into them.
+    /// The nodes in order. Empty if their state cannot be inspected.
     pub nodes: Vec<NodeAtEnd<'a>>,
     /// The oldest unfinished command of each client that has one.
     pub unfinished: Vec<Unfinished>,
 }
 
-/// A check of one run after another.
+/// A check. One value is reused for all runs of a plan.
 trait Check {
-    /// The records that it looks at.
+    /// The events that `observe` receives.
     const LISTENS: Topics;
 
-    /// Of a plan's runs.
     fn new(plan: &Arc<Plan>) -> Self;
 
-    /// Whether runs of this plan can have what it looks for.
+    /// Returns whether the check can find anything in runs of `plan`.
     fn concerns(_plan: &Plan) -> bool {
         true
     }
 
-    /// Takes note of a record. What is known has it already.
+    /// Processes an event. `shared` has seen it already.
     fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings);
 
-    /// The run has ended.
+    /// Judges the final state of the run.
     fn end(&mut self, _ending: &Ending<'_>, _known: &Known, _findings: &mut Findings) {}
 
     /// Prepares for a new run.
     fn reset(&mut self);
 
-    /// Bytes that it takes, if it keeps more the longer a run is.
+    /// Returns the bytes of any state that grows with the length of the run.
     fn memory(&self) -> u64 {
         0
     }
 }
 
-/// What several checks ask for, or a report counts even if no check does.
+/// State that several checks read, or that the report needs even if those checks are off.
 struct Known {
     primaries: Primaries,
     chronicle: Chronicle,
@@ -370,26 +366,26 @@ impl Known {
     }
 }
 
-/// Lists the checks: the name of the field that configures one in `CheckConfig`, the check,
-/// which is called as its id is. All that is done with every check is made from this list.
+/// Generates [`Checks`] from pairs of a `CheckConfig` field and a type named like its `CheckId`.
+/// The dispatch is static, so each call site compiles only the checks that subscribe to its kind of
+/// event.
 macro_rules! checks {
     ($($field:ident: $Check:ident;)*) => {
         /// All checks of a run.
         pub struct Checks {
             $(
-                /// Absent if it is turned off.
+                /// `None` if the check is turned off.
                 $field: Option<$Check>,
             )*
             known: Known,
-            /// What at least one check looks at.
+            /// The union of all subscriptions.
             wanted: Topics,
-            /// What they have found so far.
             pub(crate) findings: Findings,
         }
 
         impl Checks {
-            /// Those that a plan enables and that `judged` says can be judged where the records
-            /// come from.
+            /// Creates the checks that `plan` enables. `judged` excludes those that the source of
+            /// the events cannot support.
             pub fn new(plan: &Arc<Plan>, judged: impl Fn(CheckId) -> bool) -> Checks {
                 let mut wanted = Known::LISTENS;
                 $(
@@ -409,7 +405,8 @@ macro_rules! checks {
                 }
             }
 
-            /// [`observe`](Self::observe), compiled for the topic that the caller names.
+            /// Like [`observe`](Self::observe), but specialized for a `topic` that is known at the
+            /// call site.
             #[inline(always)]
             pub(crate) fn observe_about(&mut self, topic: Topic, now: Time, event: &Event) {
                 self.known.observe(now, event, topic);
@@ -418,7 +415,7 @@ macro_rules! checks {
                 })*
             }
 
-            /// The run has ended.
+            /// Lets every check judge the final state of the run.
             pub fn end(&mut self, ending: &Ending<'_>) {
                 self.known.chains.end();
                 $(if let Some(check) = &mut self.$field {
@@ -426,7 +423,7 @@ macro_rules! checks {
                 })*
             }
 
-            /// Bytes that they take.
+            /// Returns the bytes that the checks use.
             pub(crate) fn memory(&self) -> u64 {
                 let mut bytes = self.known.chains.memory()
                     + self.known.chronicle.memory()
@@ -448,8 +445,8 @@ macro_rules! checks {
             }
         }
 
-        /// No id is without its check; `BudgetExceeded` is what a run says, or any check that
-        /// cannot decide, and the world reports `ServerCrash`.
+        /// Fails to compile if a `CheckId` has no check. The runner and undecided checks report
+        /// `BudgetExceeded`, and the world reports `ServerCrash`.
         const _: fn(CheckId) = |check| match check {
             $(CheckId::$Check)|* | CheckId::BudgetExceeded | CheckId::ServerCrash => {}
         };
@@ -478,7 +475,7 @@ checks! {
 }
 
 impl Checks {
-    /// Takes note of a record.
+    /// Passes an event to the checks that subscribe to it.
     #[inline]
     pub fn observe(&mut self, now: Time, event: &Event) {
         let topic = Topic::of(event);
@@ -487,7 +484,7 @@ impl Checks {
         }
     }
 
-    /// Whether anything looks at records of a topic.
+    /// Returns whether anything subscribes to `topic`.
     #[inline(always)]
     pub(crate) fn wants(&self, topic: Topic) -> bool {
         self.wanted.has(topic)
@@ -499,27 +496,28 @@ impl Checks {
         self.known.chains.prefetch(client, depth);
     }
 
-    /// Keeps this many findings of one cause, until the next run.
+    /// Sets the number of findings that are kept in full for each cause, until the next run.
     pub(crate) fn keep(&mut self, findings: u64) {
         self.findings.kept = findings;
     }
 
-    /// How many findings a check has.
+    /// Returns the number of findings of `check`.
     pub fn total(&self, check: CheckId) -> u64 {
         self.findings.total(check)
     }
 
-    /// How many clients a check's findings are about; zero if they are about nodes.
+    /// Returns the number of clients that the findings of `check` affect. It is zero for checks of
+    /// nodes.
     pub fn clients(&self, check: CheckId) -> u64 {
         self.findings.clients(check)
     }
 
-    /// The causes of what was found, with how often and to how many clients.
+    /// Returns the number of findings and of affected clients for each cause.
     pub fn causes(&self) -> Causes<CauseCount> {
         self.findings.causes()
     }
 
-    /// What was found, the first few of each cause, the most important check's first.
+    /// Removes and returns the first few findings of each cause, the most severe check first.
     pub fn take_found(&mut self) -> Vec<Found> {
         let mut kept = self.findings.take();
         for found in &mut kept {
@@ -528,13 +526,12 @@ impl Checks {
         kept
     }
 
-    /// Redirects, and those that led back, of each command that has been redirected and has no
-    /// end.
+    /// Returns the number of hops and of bounces of each redirected command that is still open.
     pub(crate) fn open_chains(&self) -> impl Iterator<Item = (u32, u32)> {
         self.known.chains.open()
     }
 
-    /// Clients with a command that was redirected more often than allowed.
+    /// Returns the number of clients with a command that was redirected more often than allowed.
     pub(crate) fn flagged_clients(&self) -> u64 {
         self.known.chains.flagged()
     }

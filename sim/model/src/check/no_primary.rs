@@ -1,4 +1,4 @@
-//! `no-primary`: no node accepts writes for longer than a bound. In a cluster: no node of a shard.
+//! `no-primary`: no node, or in a cluster no node of one shard, accepts writes for too long.
 
 use std::sync::Arc;
 
@@ -12,25 +12,24 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::NodeId;
 
-/// A time in which nobody serves a shard.
+/// A period in which no primary serves a shard.
 #[derive(Clone, Debug)]
 struct Outage {
     shard: usize,
     since: Time,
     until: Time,
-    /// Whether it lasts to the end of the run.
+    /// `true` if it lasts until the end of the run.
     lasts: bool,
-    /// The primary that was up all that time and took the cluster for failed.
+    /// A primary that was up throughout, but considered the cluster down.
     idle: Option<NodeId>,
 }
 
-/// The check.
 pub(super) struct NoPrimary {
     plan: Arc<Plan>,
     allowed: Duration,
-    /// By shard, whose numbers have gaps: since when nobody serves it.
+    /// Indexed by shard (the numbers have gaps): the start of its current outage.
     since: Vec<Option<Time>>,
-    /// What lasted longer than allowed.
+    /// The outages that lasted longer than `allowed`.
     outages: Vec<Outage>,
 }
 
@@ -76,7 +75,8 @@ impl Check for NoPrimary {
             .sort_by_key(|outage| (outage.since, outage.shard));
         let (idle, own): (Vec<&Outage>, Vec<&Outage>) =
             (self.outages.iter()).partition(|outage| outage.idle.is_some());
-        // What others suffer from is told once, with the first that it comes from.
+        // An outage by `CLUSTERDOWN` is a symptom. Report it once, with the first outage that it
+        // overlaps.
         let source = |idle: &Outage| own.iter().position(|outage| outage.overlaps(idle));
         for (place, outage) in own.iter().enumerate() {
             let cause = self.cause(outage, known);
@@ -103,7 +103,8 @@ impl Outage {
 }
 
 impl NoPrimary {
-    /// Nobody has served a shard in this time; the run ends with it if it `lasts`.
+    /// Records a finished outage if it was too long. `lasts` means that the end of the run finished
+    /// it.
     fn over(&mut self, shard: usize, (since, until): (Time, Time), lasts: bool, known: &Known) {
         if until.since(since) > self.allowed {
             let mut its = known.primaries.shards().nodes_before(until, shard);
@@ -117,7 +118,7 @@ impl NoPrimary {
         }
     }
 
-    /// How an outage began.
+    /// Classifies an outage by how it began.
     fn cause(&self, outage: &Outage, known: &Known) -> Cause {
         let resigned = known.chronicle.resigned(outage.since);
         match resigned.map(|moment| moment.became) {
@@ -127,7 +128,8 @@ impl NoPrimary {
         }
     }
 
-    /// Of a shard that had no primary, and of the others that had one which served nobody meanwhile.
+    /// Builds the finding for a shard without a primary. `suffered` lists the other shards that
+    /// answered `CLUSTERDOWN` meanwhile.
     fn found(&self, cause: Cause, outage: &Outage, suffered: &[&Outage], known: &Known) -> Found {
         let Outage {
             shard,
@@ -168,7 +170,8 @@ impl NoPrimary {
             .during(since, until)
     }
 
-    /// Of primaries that were up, and took the cluster for failed though each shard had one.
+    /// Builds the finding for primaries that considered the cluster down although every shard had
+    /// one.
     fn all_idle(&self, outages: &[&Outage]) -> Found {
         let since = outages[0].since;
         let why = format!(
@@ -192,7 +195,7 @@ impl NoPrimary {
         listed(&names)
     }
 
-    /// How long, from what on, and until what.
+    /// Describes the length of an outage and the events at its two ends.
     fn span(&self, outage: &Outage, known: &Known) -> String {
         let Outage { since, until, .. } = *outage;
         let from = known.chronicle.resigned(since).map(|moment| {

@@ -17,9 +17,9 @@ use rebound_server::valkey::{Addr, LinkState, NodeId, Note};
 #[derive(Copy, Clone, Debug)]
 struct Link {
     primary: Addr,
-    /// Since when the replica has followed `primary`.
+    /// The time at which the replica began to follow `primary`.
     since: Time,
-    /// Since when the link has not been up.
+    /// The time since which the link has not been up.
     down_since: Option<Time>,
 }
 
@@ -27,7 +27,7 @@ pub(super) struct OrphanedReplica {
     plan: Arc<Plan>,
     /// By node. Primaries and dead nodes have none.
     links: Vec<Option<Link>>,
-    /// When the last fault began or ended.
+    /// The time at which the last fault began or ended.
     last_fault: Time,
 }
 

@@ -1,5 +1,4 @@
-//! Which nodes are primaries: what the checks of two, of none and of redirects look at. In a
-//! cluster each shard has its own.
+//! The current primaries of each shard, for the checks of primaries and redirects.
 
 use super::shards::{Shard, Shards};
 use crate::trace::{Event, FaultKind};
@@ -7,19 +6,19 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Note as NodeNote, Role};
 
-/// What a node is, to those who would use it.
+/// A node's role, or the fact that it is down.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Standing {
     /// A primary that is up.
     Primary,
     /// A replica that is up.
     Replica,
-    /// Its process is dead, or its machine has fallen silent.
+    /// Its process is dead, or its host is down.
     Gone,
 }
 
 impl Standing {
-    /// What a node is after this record, if that is what the record is about.
+    /// Returns the node whose status `event` reports, and that status.
     pub(super) fn after(event: &Event) -> Option<(NodeId, Standing)> {
         match *event {
             Event::Node(node, NodeNote::Role { role, .. }) => match role {
@@ -51,11 +50,11 @@ impl Standing {
     }
 }
 
-/// What is known of a node.
+/// The tracked state of one node.
 #[derive(Copy, Clone, Debug)]
 struct Known {
     standing: Standing,
-    /// In a cluster: it takes the cluster for failed, so it serves nobody.
+    /// In a cluster: it considers the cluster down, so it serves no commands.
     down: bool,
     /// In a cluster: it has paused writes for a manual failover.
     paused: bool,
@@ -81,30 +80,30 @@ impl Known {
     }
 }
 
-/// Whether a node gets slots: another's, or some that are moved to it, for which it takes an epoch.
+/// Returns whether `node` gains slots: by failover, or by a migration for which it bumps its epoch.
 fn takes_slots(node: NodeId, what: ClusterEvent) -> bool {
     matches!(what, ClusterEvent::SlotsMoved { to, .. } if to == node)
         || matches!(what, ClusterEvent::EpochTaken { .. })
 }
 
-/// The primaries of each shard.
+/// Tracks the primaries of each shard from trace events.
 pub struct Primaries {
     nodes: Vec<Known>,
     shards: Shards,
-    /// By shard: whether it has slots. Nobody misses the primary of one that has none.
+    /// Indexed by shard. A shard without slots needs no primary.
     has_slots: Vec<bool>,
-    /// The same at the start.
+    /// `has_slots` at the start of a run.
     had_slots: Vec<bool>,
     standing: Vec<NodeId>,
-    /// Those of the shard that changed last that accept writes now.
+    /// The nodes of the `changed` shard that accept writes.
     accepting: Vec<NodeId>,
-    /// The shard whose primaries the last record has changed, if it did.
+    /// The shard whose primaries the last event changed.
     changed: Option<Shard>,
     is_cluster: bool,
 }
 
 impl Primaries {
-    /// Those of a run of `plan` before anything has happened.
+    /// Creates a tracker for the start of a run of `plan`.
     pub fn new(plan: &Plan) -> Primaries {
         let alone = |node| plan.cluster.as_ref().is_some_and(|all| all.is_alone(node));
         let nodes = (0..plan.nodes.len() as u16).map(NodeId);
@@ -129,7 +128,7 @@ impl Primaries {
         self.changed = None;
     }
 
-    /// Takes note of a record that is about nodes.
+    /// Processes a role, cluster or fault event.
     pub fn observe(&mut self, now: Time, event: &Event) {
         self.changed = self.change(now, event);
         if let Some(shard) = self.changed {
@@ -143,12 +142,12 @@ impl Primaries {
         }
     }
 
-    /// The shard whose primaries a record changes, if it changes one's.
+    /// Applies an event, and returns the shard whose primaries it changes.
     fn change(&mut self, now: Time, event: &Event) -> Option<Shard> {
         if let Some((node, left)) = self.shards.leaves(now, event) {
-            // It joins another as a replica, and says so next.
+            // The node joins another shard as a replica. Its role event follows.
             let standing = &mut self.nodes[usize::from(node.0)].standing;
-            // A primary can do so only without slots.
+            // A primary can leave its shard only if that has no slots.
             self.has_slots[left] &= *standing != Standing::Primary;
             *standing = Standing::Replica;
             self.list_standing();
@@ -186,7 +185,7 @@ impl Primaries {
             .extend(nodes.filter(|node| self.nodes[usize::from(node.0)].serves()));
     }
 
-    /// What a node is after something that happened in its cluster, if that matters here.
+    /// Returns the state of `node` after a cluster event, or `None` if the event is irrelevant.
     #[cold]
     fn in_cluster(&self, node: NodeId, what: ClusterEvent) -> Option<Known> {
         let before = self.nodes[usize::from(node.0)];
@@ -225,36 +224,34 @@ impl Primaries {
         }
     }
 
-    /// The shard whose primaries the last record about nodes has changed, if it did, and those of
-    /// its nodes that accept writes now, in the nodes' order.
+    /// Returns the shard whose primaries the last event changed, if any, and its nodes that accept
+    /// writes, in node order.
     pub fn changed(&self) -> Option<(Shard, &[NodeId])> {
         Some((self.changed?, &self.accepting))
     }
 
-    /// Whether nobody serves the slots of a shard.
+    /// Returns whether `shard` has slots and no serving primary.
     pub(super) fn lacks_one(&self, shard: Shard) -> bool {
         let its = |node: &NodeId| self.shards.of(*node) == shard;
         self.has_slots[shard] && !self.standing.iter().any(its)
     }
 
-    /// The primaries of a node's shard that are up, in the nodes' order.
+    /// Returns the serving primaries of `node`'s shard, in node order.
     pub(super) fn beside(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
         let shard = self.shards.of(node);
         let its = move |node: &NodeId| self.shards.of(*node) == shard;
         self.standing.iter().copied().filter(its)
     }
 
-    /// The primaries that are up, in the nodes' order.
+    /// Returns all serving primaries, in node order.
     pub(super) fn standing(&self) -> &[NodeId] {
         &self.standing
     }
 
-    /// Which shard each node belongs to.
     pub(super) fn shards(&self) -> &Shards {
         &self.shards
     }
 
-    /// What a node is.
     pub(super) fn of(&self, node: NodeId) -> Standing {
         self.nodes[usize::from(node.0)].standing
     }

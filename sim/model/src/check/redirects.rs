@@ -1,5 +1,4 @@
-//! Why a command went on being redirected: what its redirects, and the nodes' roles and slots at
-//! those times, show.
+//! Diagnosis of a redirect chain, from its hops and from the roles and slot owners at the time.
 
 use super::chains::Hop;
 use super::chronicle::{Became, Moment};
@@ -11,16 +10,16 @@ use rebound_server::valkey::{
     ClusterEvent, Command, FailoverState, HashSlot, NodeId, RedirectKind, Role,
 };
 
-/// A command's redirects.
+/// A command's redirect chain, with the state needed to explain it.
 pub(super) struct Redirects<'a> {
     pub(super) plan: &'a Plan,
     pub(super) known: &'a Known,
     pub(super) hops: &'a [Hop],
-    /// When the command was issued; absent for one that is unfinished.
+    /// The time at which the command was issued, or `None` if it is unfinished.
     pub(super) issued: Option<Time>,
 }
 
-/// Who owned a slot, from when on, and under which epoch.
+/// One owner of a slot. The initial owner has no epoch.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) struct Owner {
     node: NodeId,
@@ -28,27 +27,27 @@ pub(super) struct Owner {
     epoch: Option<u64>,
 }
 
-/// Why they went on.
+/// The reason why a command kept being redirected.
 pub(super) enum Why<'a> {
-    /// A name to which this redirect led was the node's own.
+    /// This redirect named a DNS name that resolved to the redirecting node.
     OwnName(&'a Hop),
-    /// This node had demoted itself, and that one had not promoted itself yet.
+    /// The first node had demoted itself, and the second had not promoted itself yet.
     HandOver(NodeId, NodeId),
-    /// These were replicas of each other.
+    /// The two nodes were replicas of each other.
     MutualReplicas(NodeId, NodeId),
-    /// Nodes became something meanwhile.
+    /// Roles changed while the command was being redirected.
     RoleChanges(Vec<Moment>),
-    /// Each was a replica.
+    /// Every redirecting node was a replica.
     ReplicaChain,
-    /// The slot was being moved from this node.
+    /// The slot was migrating away from this node.
     SlotMigration(HashSlot, NodeId),
-    /// These held each other for the owner of the slot.
+    /// Each of the two nodes considered the other the owner of the slot.
     OwnersDisagree(HashSlot, NodeId, NodeId),
-    /// Slots were being moved by hand, this one perhaps among them.
+    /// The scenario moves slots by `CLUSTER SETSLOT`, possibly this one.
     SetSlot(HashSlot),
-    /// This redirect led to a node that did not own the slot any more.
+    /// This redirect named a node that no longer owned the slot.
     LateNews(HashSlot, &'a Hop, Owner),
-    /// None was wrong when it was given; who took the slot last, if anybody did.
+    /// Every redirect was correct when it was sent. Holds the slot's latest new owner, if any.
     SlotMoved(HashSlot, Option<Owner>),
 }
 
@@ -70,7 +69,6 @@ impl Why<'_> {
 }
 
 impl<'a> Redirects<'a> {
-    /// Why they went on, as their nodes' roles and slots show it.
     pub(super) fn why(&self) -> Why<'a> {
         if let Some(hop) = self.led_back() {
             return Why::OwnName(hop);
@@ -84,7 +82,7 @@ impl<'a> Redirects<'a> {
         }
     }
 
-    /// How many there were, and why.
+    /// Describes the length of the chain and its diagnosis.
     pub(super) fn in_words(&self, why: &Why<'_>) -> String {
         let hops = self.hops;
         let counted = match hops.iter().filter(|hop| hop.bounce).count() {
@@ -180,7 +178,7 @@ impl<'a> Redirects<'a> {
         self.plan.addresses.node(hop.to)
     }
 
-    /// A redirect to a name by which the client came back to the same node.
+    /// Finds a redirect to a name that led the client back to the same node.
     fn led_back(&self) -> Option<&'a Hop> {
         let mut pairs = self.hops.windows(2);
         let pair = pairs
@@ -188,7 +186,7 @@ impl<'a> Redirects<'a> {
         pair.map(|pair| &pair[0])
     }
 
-    /// Two redirects in a row of nodes that sent the client to each other.
+    /// Returns the consecutive hops in which two nodes redirected to each other.
     fn there_and_back(&self) -> impl Iterator<Item = (&'a Hop, &'a Hop)> {
         let pairs = self.hops.windows(2).map(|pair| (&pair[0], &pair[1]));
         pairs.filter(|(one, other)| {
@@ -203,13 +201,13 @@ impl<'a> Redirects<'a> {
             return Some(Why::HandOver(old.from, new.from));
         }
         let is_replica = |hop: &Hop| hop.belief.role == Role::Replica;
-        // If the first was promoted meanwhile, the second sent the client to the primary.
+        // If the first node was promoted in between, the second one redirected correctly.
         let is_promoted = self.known.chronicle.was_primary_before(one.from, other.at);
         (is_replica(one) && is_replica(other) && !is_promoted)
             .then_some(Why::MutualReplicas(one.from, other.from))
     }
 
-    /// No two nodes were replicas of each other: the roles that changed meanwhile, if any did.
+    /// Diagnoses a chain in which no two nodes were replicas of each other.
     fn as_roles_changed(&self) -> Why<'a> {
         let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
         let since = self.issued.unwrap_or(first);
@@ -239,15 +237,16 @@ impl<'a> Redirects<'a> {
         }
     }
 
-    /// The first redirect to a node that did not own the slot any more when it was given, or that
-    /// there was none.
+    /// Looks for the first redirect to a node that no longer owned the slot when the redirect was
+    /// sent.
     fn who_was_wrong(&self, slot: HashSlot) -> Why<'a> {
         let owners = self.owners(slot);
         let mut given_since = self.issued.unwrap_or(self.hops[0].at);
         for hop in self.hops {
             let owned = |owner: &&Owner| owner.since <= hop.at;
             let at_follow = owners.iter().rev().find(owned);
-            // It had been given at some time since the command was issued, or redirected before.
+            // A hop has the time of its arrival. The node sent it at some point since the previous
+            // hop, so any owner in that interval is a correct target.
             let meanwhile = owners
                 .iter()
                 .filter(|owner| owned(owner) && owner.since > given_since);
@@ -265,7 +264,7 @@ impl<'a> Redirects<'a> {
         Why::SlotMoved(slot, owners.iter().rfind(taken).copied())
     }
 
-    /// The slot's owners, one after the other. A failover moves all slots of a shard.
+    /// Returns the successive owners of `slot`. A failover moves all slots of a shard.
     fn owners(&self, slot: HashSlot) -> Vec<Owner> {
         let Some(cluster) = &self.plan.cluster else {
             return Vec::new();

@@ -1,27 +1,25 @@
-//! More of something within an interval than is allowed: what `connection-storm` and
-//! `thundering-herd` look for.
+//! A sliding-window rate limit, for `connection-storm` and `thundering-herd`.
 
 use std::collections::VecDeque;
 
 use rebound_engine::{Duration, Time};
 
-/// What has happened lately, and whether it has been too much.
+/// The recent occurrences of an event. It reports an excess once per run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rush {
-    /// The latest times, as many as are allowed.
+    /// The times of the latest occurrences, at most as many as the limit.
     latest: VecDeque<Time>,
     reported: bool,
 }
 
 impl Rush {
-    /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
         self.latest.clear();
         self.reported = false;
     }
 
-    /// It happens once more. The first time that this is more than `most` times within an interval
-    /// of `within`: how long they took.
+    /// Records an occurrence. The first time that there are more than `most` in less than `within`,
+    /// returns the time that they spanned.
     pub(super) fn another(&mut self, now: Time, most: u32, within: Duration) -> Option<Duration> {
         if self.reported {
             return None;

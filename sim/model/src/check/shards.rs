@@ -1,14 +1,14 @@
-//! Which shard each node belongs to: at first the scenario's, then the one that it has joined.
+//! Shard membership over time. It starts as in the scenario, and changes when a node joins a shard.
 
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 
-/// A shard's number: that of the primary with which it was formed. All standalone servers are one.
+/// A shard's number: the index of its first primary. All standalone servers form one shard.
 pub type Shard = usize;
 
-/// A node has joined a shard.
+/// A node's move to another shard.
 #[derive(Copy, Clone, Debug)]
 struct Joined {
     at: Time,
@@ -16,7 +16,7 @@ struct Joined {
     shard: Shard,
 }
 
-/// The shards of all nodes.
+/// The current and past shards of all nodes.
 pub(super) struct Shards {
     first: Vec<Shard>,
     now: Vec<Shard>,
@@ -39,7 +39,7 @@ impl Shards {
         self.joined.clear();
     }
 
-    /// The shard that a node leaves with this record, if it does.
+    /// Applies a `ShardJoined` event, and returns the node and the shard that it left.
     pub(super) fn leaves(&mut self, at: Time, event: &Event) -> Option<(NodeId, Shard)> {
         let Event::Node(node, NodeNote::Cluster(ClusterEvent::ShardJoined { formed_by })) = *event
         else {
@@ -51,25 +51,24 @@ impl Shards {
         Some((node, left))
     }
 
-    /// The shard of a node now, or at the end of the run.
+    /// Returns the current shard of `node`.
     pub(super) fn of(&self, node: NodeId) -> Shard {
         self.now[usize::from(node.0)]
     }
 
-    /// The shard of a node just before a time.
+    /// Returns the shard of `node` just before `at`.
     pub(super) fn before(&self, at: Time, node: NodeId) -> Shard {
         let mut joined = self.joined.iter().rev();
         let last = joined.find(|joined| joined.node == node && joined.at < at);
         last.map_or(self.first[usize::from(node.0)], |joined| joined.shard)
     }
 
-    /// The nodes of a shard just before a time.
+    /// Returns the nodes of `shard` just before `at`.
     pub(super) fn nodes_before(&self, at: Time, shard: Shard) -> impl Iterator<Item = NodeId> {
         let nodes = (0..self.now.len() as u16).map(NodeId);
         nodes.filter(move |node| self.before(at, *node) == shard)
     }
 
-    /// Bytes that they take.
     pub(super) fn memory(&self) -> u64 {
         memory::of_list::<Joined>(self.joined.len())
     }

@@ -12,11 +12,10 @@ use rebound_server::valkey::{
     Belief, CommandKind, GateVerdict, NodeId, Note as NodeNote, Role, Value,
 };
 
-/// The check.
 pub(super) struct StaleRead {
     plan: Arc<Plan>,
     freshness: Freshness,
-    /// Who let each client's last read pass, and what it believed of itself.
+    /// Indexed by client: the node that admitted its last read, and that node's replication status.
     served_by: Vec<Option<(NodeId, Belief)>>,
 }
 
@@ -58,7 +57,7 @@ impl Check for StaleRead {
 }
 
 impl StaleRead {
-    /// A node has looked at a request.
+    /// Remembers the node that admits a read.
     fn gate(&mut self, event: &Event) {
         if let &Event::Node(
             node,
@@ -76,7 +75,7 @@ impl StaleRead {
         }
     }
 
-    /// A command was issued or has ended, or one of the values of an `MGET` is there.
+    /// Passes an event to the detector, and reports a stale read.
     fn step(&mut self, now: Time, event: &Event, findings: &mut Findings) {
         if let Some(stale) = self.freshness.observe(now, event) {
             let cause = match self.belief(&stale).map(|belief| belief.role) {
@@ -92,8 +91,8 @@ impl StaleRead {
         }
     }
 
-    /// What the node that answered took itself for. What lets a command pass is all in one turn with
-    /// what answers it.
+    /// Returns the replication status of the node that replied. A node admits and answers a read in
+    /// the same turn, so the status at the gate applies.
     fn belief(&self, stale: &Stale) -> Option<Belief> {
         let (served_by, belief) = self.served_by[stale.command.0.0 as usize]?;
         (Some(served_by) == self.plan.addresses.node(stale.from)).then_some(belief)

@@ -1,4 +1,4 @@
-//! `stale-redirect`: a client followed a redirect to a node that was no primary.
+//! `stale-redirect`: a client followed a redirect to a node that was not a primary.
 
 use std::sync::Arc;
 
@@ -10,11 +10,10 @@ use rebound_client::Note as ClientNote;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 
-/// The check.
 pub(super) struct StaleRedirect {
     plan: Arc<Plan>,
     most: u64,
-    /// How many there have been.
+    /// The number of stale redirects so far.
     met: u64,
 }
 
@@ -52,7 +51,7 @@ impl Check for StaleRedirect {
         else {
             return;
         };
-        // Where a name leads is not said when it is followed.
+        // The event does not say to which node a DNS name resolves.
         if self.plan.led_at(to).is_some() {
             return;
         }

@@ -12,7 +12,6 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::CommandKind;
 use rebound_server::valkey::NodeId;
 
-/// The check.
 pub(super) struct StuckClient {
     plan: Arc<Plan>,
     within: Duration,
@@ -20,7 +19,7 @@ pub(super) struct StuckClient {
 }
 
 impl StuckClient {
-    /// A command has ended, and took longer than is allowed once faults are over.
+    /// Reports a finished command that took too long after the faults had healed.
     #[cold]
     fn judge(
         &self,
@@ -108,7 +107,7 @@ fn cause(waits: Option<Waits>) -> Cause {
 }
 
 impl StuckClient {
-    /// Which nodes died and are not back.
+    /// Describes the nodes that died and have not restarted.
     fn dead(&self, known: &Known) -> String {
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
         nodes

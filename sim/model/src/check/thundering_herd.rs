@@ -10,7 +10,6 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{NodeId, Note as NodeNote};
 
-/// The check.
 pub(super) struct ThunderingHerd {
     plan: Arc<Plan>,
     nodes: Vec<Rush>,

@@ -1,44 +1,41 @@
-//! What checks listen to.
+//! The kinds of trace events to which checks subscribe.
 
 use crate::trace::Event;
 use rebound_client::Note as ClientNote;
 use rebound_net::Note as NetNote;
 use rebound_server::valkey::{Message, Note as NodeNote};
 
-/// Kinds of records, as far as checks tell them apart. Most records are of the first two, and few
-/// checks want those.
+/// A class of trace events. Most events are `Delivered` or `Gate`, and few checks need those.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Topic {
     /// A message arrived.
     Delivered,
-    /// A node looked at a request.
+    /// A node admitted, postponed, redirected or rejected a request.
     Gate,
-    /// A connection is being opened.
+    /// A connection attempt began.
     Dialled,
-    /// A node's role or failover, what it knows of its cluster, or a fault: what decides who is a
-    /// primary.
+    /// A role, failover, cluster or fault event: anything that can change the set of primaries.
     Nodes,
     /// A command was issued.
     Issued,
-    /// One of the values that an `MGET` has read.
+    /// An `MGET` returned one of its values.
     Element,
-    /// A command has ended.
+    /// A command ended.
     Ended,
-    /// A client follows a redirect.
+    /// A client followed a redirect.
     Hop,
-    /// A node carried out a write again.
+    /// A node executed a write again.
     Repeated,
-    /// A published message, or a subscription that is over.
+    /// A message was published or received, or a subscription was lost.
     PubSub,
     /// A reply to the operator, or an event of a Sentinel.
     Control,
-    /// All else. No check wants it so far.
+    /// Any other event. No check subscribes to it.
     Other,
 }
 
 impl Topic {
-    /// What a record is about.
     #[inline(always)]
     pub(super) fn of(event: &Event) -> Topic {
         match event {
@@ -90,12 +87,11 @@ impl Topic {
     }
 }
 
-/// Several topics.
+/// A bit set of [`EventKind`]s.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Topics(u16);
 
 impl Topics {
-    /// These.
     pub(super) const fn of(topics: &[Topic]) -> Topics {
         let mut bits = 0;
         let mut index = 0;
@@ -106,12 +102,10 @@ impl Topics {
         Topics(bits)
     }
 
-    /// These and those.
     pub(super) const fn and(self, others: Topics) -> Topics {
         Topics(self.0 | others.0)
     }
 
-    /// Whether a topic is among them.
     #[inline(always)]
     pub(super) const fn has(self, topic: Topic) -> bool {
         self.0 & 1 << topic as u16 != 0

@@ -1,5 +1,4 @@
-//! `two-in-one-epoch`: two nodes have the same config epoch, which is to say who of them is right
-//! about slots.
+//! `two-in-one-epoch`: two nodes have the same config epoch, so it cannot settle their slot claims.
 
 use std::sync::Arc;
 
@@ -10,16 +9,16 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 
-/// How a node comes by an epoch.
+/// The way in which a node obtained a config epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum How {
-    /// It was elected.
+    /// It won an election.
     Won,
-    /// It gave it to itself: `TAKEOVER`, `SETSLOT`, or a collision.
+    /// It bumped the epoch itself: after `TAKEOVER`, `SETSLOT`, or an epoch collision.
     Taken,
 }
 
-/// A node has an epoch of its own.
+/// A node's acquisition of a config epoch.
 #[derive(Copy, Clone, Debug)]
 struct Claim {
     at: Time,
@@ -28,7 +27,6 @@ struct Claim {
     how: How,
 }
 
-/// The check.
 pub(super) struct TwoInOneEpoch {
     plan: Arc<Plan>,
     claims: Vec<Claim>,

@@ -1,4 +1,4 @@
-//! `two-primaries`: two nodes accept writes at one instant. In a cluster: two of one shard.
+//! `two-primaries`: two nodes, in a cluster two of one shard, accept writes at the same time.
 
 use std::sync::Arc;
 
@@ -12,29 +12,28 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::NodeId;
 
-/// A time in which a shard has several primaries.
+/// A period in which a shard has several primaries.
 #[derive(Clone, Debug)]
 struct Together {
     since: Time,
-    /// Who is a primary now.
+    /// The current primaries.
     now: Vec<NodeId>,
-    /// Who was one in that time, in the order in which they joined.
+    /// Every node that was a primary during the period, in order of appearance.
     all: Vec<NodeId>,
-    /// The most at one instant.
+    /// The largest number of simultaneous primaries.
     most: usize,
-    /// The node whose promotion began it.
+    /// The node whose promotion began the period.
     newcomer: Option<NodeId>,
 }
 
-/// The check.
 pub(super) struct TwoPrimaries {
     plan: Arc<Plan>,
     allowed: Duration,
-    /// By shard, of which there are no more than nodes.
+    /// Indexed by shard. There are no more shards than nodes.
     together: Vec<Option<Together>>,
-    /// Whether any shard has several.
+    /// `true` while any shard has several primaries.
     any: bool,
-    /// By node: writes that clients had acknowledged by it since its shard has had several.
+    /// Indexed by node: the writes that it acknowledged since its shard has had several primaries.
     acknowledged: Vec<u64>,
 }
 
@@ -75,7 +74,7 @@ impl Check for TwoPrimaries {
 }
 
 impl TwoPrimaries {
-    /// A command has ended while some shard has several primaries.
+    /// Counts the acknowledged writes of a command that ended.
     #[cold]
     fn acknowledge(&mut self, event: &Event) {
         if let Event::Client(
@@ -93,7 +92,7 @@ impl TwoPrimaries {
         }
     }
 
-    /// A shard's primaries have changed.
+    /// Begins, extends or ends the overlap of `shard` after its primaries changed.
     fn change(
         &mut self,
         now: Time,
@@ -123,7 +122,7 @@ impl TwoPrimaries {
         self.judge(now, &together, &until, findings);
     }
 
-    /// A shard has several primaries: these.
+    /// Records that `shard` has several `primaries`.
     fn more(&mut self, now: Time, shard: usize, primaries: &[NodeId], newcomer: Option<NodeId>) {
         let acknowledged = &mut self.acknowledged;
         let together = self.together[shard].get_or_insert_with(|| Together {
@@ -175,7 +174,7 @@ impl TwoPrimaries {
         });
     }
 
-    /// Whose writes clients had acknowledged in that time.
+    /// Describes how many writes each of `nodes` acknowledged during the overlap.
     fn who_wrote(&self, nodes: &[NodeId]) -> String {
         let writes = |node: &NodeId| self.acknowledged[usize::from(node.0)];
         if nodes.iter().all(|node| writes(node) == 0) {

@@ -1,5 +1,4 @@
-//! `undone-migration`: slots that had moved to another shard are taken back by a node that has not
-//! heard of it.
+//! `undone-migration`: a node that missed a slot migration takes the slots back.
 
 use std::sync::Arc;
 
@@ -12,7 +11,7 @@ use rebound_server::valkey::{
     ClusterEvent, Command, MigrationStep, NodeId, Note as NodeNote, SetSlot, SlotRange,
 };
 
-/// A target has taken slots.
+/// A completed migration, as its target reported it.
 #[derive(Copy, Clone, Debug)]
 struct Taken {
     at: Time,
@@ -21,7 +20,6 @@ struct Taken {
     slots: SlotRange,
 }
 
-/// The check.
 pub(super) struct UndoneMigration {
     plan: Arc<Plan>,
     taken: Vec<Taken>,
@@ -56,7 +54,7 @@ impl Check for UndoneMigration {
 }
 
 impl UndoneMigration {
-    /// Whether an operator gives one of these slots to a node by `CLUSTER SETSLOT`.
+    /// Returns whether the operator assigns one of `slots` to `to` with `CLUSTER SETSLOT`.
     fn is_moved_by_hand(&self, slots: SlotRange, to: NodeId) -> bool {
         self.plan.operators_commands().any(|command| {
             matches!(*command, Command::ClusterSetSlot(slot, SetSlot::Node(node))

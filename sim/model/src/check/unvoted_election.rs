@@ -1,5 +1,4 @@
-//! `unvoted-election`: a node wins an election without the votes of a majority. Only clusters have
-//! elections of that kind.
+//! `unvoted-election`: a cluster node wins an election without the votes of a majority.
 
 use std::sync::Arc;
 
@@ -10,10 +9,9 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 
-/// The check.
 pub(super) struct UnvotedElection {
     plan: Arc<Plan>,
-    /// Shards that vote; none if slots are moved by hand, since then it is not known how many do.
+    /// The number of voting shards. It is unknown if the scenario moves slots.
     shards: Option<usize>,
 }
 
@@ -81,7 +79,7 @@ fn counted(votes: usize) -> String {
     }
 }
 
-/// How many shards have slots, and so a vote, as long as nobody moves any.
+/// Returns the number of shards that have slots and therefore vote, unless slots are moved.
 fn voting_shards(plan: &Plan) -> Option<usize> {
     let slots = &plan.cluster.as_ref()?.slots;
     (!plan.moves_slots()).then(|| slots.iter().filter(|own| !own.is_empty()).count())

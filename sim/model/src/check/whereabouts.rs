@@ -1,5 +1,5 @@
-//! What became of a write that was lost: who had it, who was promoted without it, and what took its
-//! history's place.
+//! The provenance of a lost write: the nodes that had it, discarded it, or were promoted without
+//! it.
 
 use super::chronicle::Became;
 use super::{Cause, Ending, Known, NodeAtEnd};
@@ -7,33 +7,33 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Dropped, NodeId, Replaced, WriteId};
 
-/// The nodes of one shard, and a write that was acknowledged and is lost.
+/// A lost write, with the state needed to trace it through the nodes of its shard.
 pub(super) struct Whereabouts<'a> {
     pub(super) plan: &'a Plan,
     pub(super) known: &'a Known,
     pub(super) ending: &'a Ending<'a>,
-    /// Who acknowledged it, if that is a node.
+    /// The node that acknowledged it, if the address belongs to one.
     pub(super) by: Option<NodeId>,
     pub(super) at: Time,
     pub(super) write: WriteId,
 }
 
-/// What happened to the write at a node.
+/// The fate of the write on one node.
 enum Fact<'a> {
-    /// Other data took the place of what had it.
+    /// The node discarded the dataset that contained it.
     Dropped(&'a Dropped),
-    /// It died with it, and is not back.
+    /// The node died with it, and has not restarted.
     Died,
-    /// It has it at the end, and is a replica.
+    /// The node still has it, but is a replica.
     Keeps,
-    /// It had been a primary since then, and never had it.
+    /// The node was already a primary when the write was acknowledged, and never had it.
     NeverHad,
-    /// It became a primary without it; this node had handed over by FORCE.
+    /// The node was promoted without it. `by_force` is the node that ran `FAILOVER FORCE`, if any.
     Promoted { by_force: Option<NodeId> },
 }
 
 impl Whereabouts<'_> {
-    /// What the first that happened to the write makes of it.
+    /// Derives the cause from the earliest fact.
     pub(super) fn cause(&self) -> Cause {
         match self.facts().min_by_key(|(at, _, _)| *at) {
             Some((_, _, Fact::Dropped(dropped))) => match dropped.how {
@@ -55,7 +55,7 @@ impl Whereabouts<'_> {
         }
     }
 
-    /// Returns the times of the first and the last thing that happened to the write.
+    /// Returns the times of the earliest and the latest fact.
     pub(super) fn period(&self) -> (Time, Time) {
         let times = || self.facts().map(|(at, _, _)| at);
         (
@@ -64,7 +64,7 @@ impl Whereabouts<'_> {
         )
     }
 
-    /// What happened to the write, in order of time, a sentence each.
+    /// Describes the facts in order of time. Each sentence has a leading space.
     pub(super) fn in_words(&self) -> String {
         let mut facts: Vec<_> = self.facts().collect();
         facts.sort_by_key(|(at, _, _)| *at);
@@ -74,7 +74,7 @@ impl Whereabouts<'_> {
             .collect()
     }
 
-    /// What happened to it at the shard's nodes, and when.
+    /// Returns the facts of all nodes in the write's shard, with their times.
     fn facts(&self) -> impl Iterator<Item = (Time, NodeId, Fact<'_>)> {
         let nodes = (0..).map(NodeId).zip(&self.ending.nodes);
         let shards = self.known.primaries.shards();
@@ -132,7 +132,7 @@ impl Whereabouts<'_> {
         format!("{name} discarded it at {at}, {how}: its offset went from {before} to {after}")
     }
 
-    /// A node that has it still, and is of no use.
+    /// Returns the fact for a node that still has the write.
     fn left(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, Fact<'_>)> {
         if !node.data.has(self.write) {
             return None;
@@ -144,7 +144,7 @@ impl Whereabouts<'_> {
         Some((died.at, Fact::Died))
     }
 
-    /// A primary of the end that never had it.
+    /// Returns the fact for a final primary that never had the write.
     fn promoted(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, Fact<'_>)> {
         let had = node.dropped.iter().any(|dropped| dropped.has(self.write));
         if had || !node.is_primary || !node.is_alive {
@@ -161,12 +161,12 @@ impl Whereabouts<'_> {
         Some((at, fact))
     }
 
-    /// Whether who acknowledged the write died before another was promoted.
+    /// Returns whether the acknowledging node died before the promotion.
     fn died_before(&self, promoted: Time) -> bool {
         self.became(Became::Dead, promoted).is_some()
     }
 
-    /// Who acknowledged the write, if it became this after that, and before another was promoted.
+    /// Returns the acknowledging node if it entered `became` between the write and the promotion.
     fn became(&self, became: Became, promoted: Time) -> Option<NodeId> {
         let by = self.by?;
         let mut moments = self.known.chronicle.of(by);

@@ -1,4 +1,4 @@
-//! What is traced.
+//! The types of trace events.
 
 use rebound_client::{self as client, ClientId};
 use rebound_engine::{Time, hashed};
@@ -7,19 +7,19 @@ use rebound_server::sentinel::{self, SentinelId};
 use rebound_server::valkey::{self, Message, NodeId};
 use strum::VariantArray;
 
-/// Something that happened, and when.
+/// A trace event with its time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// When.
+    /// The virtual time of the event.
     pub at: Time,
-    /// What.
+    /// The event.
     pub event: Event,
 }
 
-/// A sink may keep millions of them.
+/// A sink may keep millions of events, so each must fit in a cache line.
 const _: () = assert!(size_of::<Event>() <= 64);
 
-/// A fault, or its end.
+/// The kind of a fault, or of its end.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, VariantArray)]
 #[repr(u8)]
 #[allow(missing_docs)] // explained where they are made, in `net` and in the scenario format
@@ -37,7 +37,7 @@ pub enum FaultKind {
     HostDown,
     HostUp,
     Healed,
-    /// Which end of a process a `Crash` is, if it ended in order.
+    /// An orderly exit. It appears only in the `of` field of a `Crash`.
     Shutdown,
 }
 
@@ -47,35 +47,35 @@ impl FaultKind {
 
 hashed!(list FaultKind);
 
-/// One thing that happened, by who says so.
+/// A trace event, by its source.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// Something happened in the network.
+    /// An event of the network.
     Net(rebound_net::Note<Message>),
-    /// A server did something.
+    /// An event of a server.
     Node(NodeId, valkey::Note),
-    /// A client did something.
+    /// An event of a client.
     Client(ClientId, client::Note),
-    /// A Sentinel sees or decides something.
+    /// An event of a Sentinel.
     Sentinel {
-        /// Which.
+        /// The Sentinel that reports it.
         by: SentinelId,
-        /// What.
+        /// The kind of event.
         what: sentinel::Note,
-        /// About whom.
+        /// The node or Sentinel that it concerns.
         about: sentinel::Party,
-        /// Its `current_epoch`.
+        /// The reporting Sentinel's `current_epoch`.
         epoch: u32,
     },
     /// A fault begins or ends.
     Fault {
-        /// What.
+        /// The kind of fault, or of its end.
         kind: FaultKind,
-        /// Which fault it is or, for an end, which one ends. Not in the trace's hash.
+        /// The fault itself or, for an end, the fault that ends. It is not part of the trace hash.
         of: FaultKind,
-        /// Where from.
+        /// The host that opens the path's connections.
         from: HostId,
-        /// Where to, the same host for faults of a node.
+        /// The host that accepts them. For a fault of a node, it equals `from`.
         to: HostId,
     },
 }

@@ -1,4 +1,4 @@
-//! The trace's hash: XXH3-128 over the records' bytes, streamed.
+//! The trace hash: a streaming XXH3-128 over the bytes of all records.
 
 use rebound_engine::{Hashed, MOST_BYTES, Time};
 use rebound_net::{ConnId, HostId};
@@ -8,12 +8,14 @@ use super::event::Event;
 use rebound_client::{self as client, ClientId};
 use rebound_server::valkey::{self, Message, NodeId};
 
-/// Bytes gathered before they are hashed: longer input hashes faster per byte, and eight blocks of
-/// the hash (256 bytes each) leave nothing over.
+/// The size of the input buffer. Longer inputs hash faster per byte, and this is exactly eight of
+/// XXH3's 256-byte blocks.
 const GATHERED: usize = 2_048;
 
-/// Hashes records as they come. What of a record is hashed is said beside its types; different
-/// records, and different sequences of them, have different bytes.
+/// A running hash of a trace.
+///
+/// Each event type defines its bytes through [`Hashed`]. Different sequences of records have
+/// different bytes.
 pub struct TraceHash {
     state: Xxh3,
     gathered: [u8; GATHERED + MOST_BYTES],
@@ -31,23 +33,23 @@ impl Default for TraceHash {
 }
 
 impl TraceHash {
-    /// Starts again.
+    /// Restarts the hash.
     pub fn reset(&mut self) {
         self.state.reset();
         self.used = 0;
     }
 
-    /// Takes in one record.
+    /// Adds one record.
     pub fn absorb(&mut self, at: Time, event: &Event) {
         self.absorb_parts(at, &(), &(), event);
     }
 
-    /// Absorbs a line of a real server's log.
+    /// Adds a line of a real server's log.
     pub(crate) fn absorb_log(&mut self, at: Time, host: HostId, line: &str) {
         self.absorb_parts(at, &u8::MAX, &host, &xxh3_64(line.as_bytes()));
     }
 
-    /// The same as of an [`Event::Net`] with this note.
+    /// Equivalent to `absorb` of an [`Event::Net`], without building one.
     #[inline(always)]
     pub(crate) fn absorb_net(&mut self, at: Time, note: &rebound_net::Note<Message>) {
         self.absorb_parts(at, &0_u8, &(), note);
@@ -72,13 +74,13 @@ impl TraceHash {
         self.absorb_parts(at, &0_u8, &rest, message);
     }
 
-    /// The same as of an [`Event::Node`] with this note.
+    /// Equivalent to `absorb` of an [`Event::Node`], without building one.
     #[inline(always)]
     pub(crate) fn absorb_node(&mut self, at: Time, id: NodeId, note: &valkey::Note) {
         self.absorb_parts(at, &1_u8, &id, note);
     }
 
-    /// The same as of an [`Event::Client`] with this note.
+    /// Equivalent to `absorb` of an [`Event::Client`], without building one.
     #[inline(always)]
     pub(crate) fn absorb_client(&mut self, at: Time, id: ClientId, note: &client::Note) {
         self.absorb_parts(at, &2_u8, &id, note);
@@ -92,7 +94,8 @@ impl TraceHash {
         who: &impl Hashed,
         what: &impl Hashed,
     ) {
-        // Fewer than `GATHERED` are used. The remainder tells the compiler so, and that there is room.
+        // `used` is always below `BUFFER_BYTES`. The remainder proves that to the compiler, which
+        // drops the bounds checks.
         if let Some(bytes) = self.gathered[self.used % GATHERED..].first_chunk_mut() {
             let next = at.put(bytes, 0);
             let next = variant.put(bytes, next);
@@ -104,7 +107,7 @@ impl TraceHash {
         }
     }
 
-    /// The hash of all that was absorbed.
+    /// Returns the hash of all records so far.
     pub fn finish(&mut self) -> u128 {
         self.state.update(&self.gathered[..self.used]);
         self.used = 0;
@@ -206,8 +209,8 @@ mod tests {
         bytes[..end].to_vec()
     }
 
-    /// Every kind of record, with small values and those at the borders of their widths: if two have
-    /// the same bytes, or one's begin another's, they are the same.
+    /// Generates every kind of record with small and boundary values. No encoding may equal
+    /// another, or be a prefix of one.
     #[test]
     fn different_records_have_different_bytes() {
         let mut chooser = Chooser::default();
@@ -221,7 +224,7 @@ mod tests {
                 at: Time(draw(2)),
                 event: Event::any(&mut draw),
             };
-            // The kind of event, and what is in it: the names of variants, without numbers.
+            // Stripping the digits leaves the names of the variants.
             let told = format!("{:?}", record.event);
             kinds.insert(told.replace(|c: char| c.is_ascii_digit(), ""));
             if let Some(other) = all.insert(bytes(&record), record) {

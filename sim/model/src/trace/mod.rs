@@ -1,4 +1,4 @@
-//! The trace: what happened in a run, as a stream of small records that is hashed as it flows.
+//! The trace of a run: a stream of small events that is hashed as it is produced.
 
 mod event;
 mod hash;
@@ -11,44 +11,44 @@ use rebound_server::valkey::Message;
 pub use event::{Event, FaultKind, Record};
 pub use hash::TraceHash;
 
-/// A message of a run that begins its way.
+/// A message at the moment when it is sent.
 pub type Sending = rebound_net::Sending<Message>;
 
-/// What a [`Sink`] wants to know of. It is asked once in each run.
+/// The level of detail that a [`Sink`] receives. It is read once per run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Wants {
-    /// Nothing, which costs nothing.
+    /// No records. Tracing then costs nothing.
     Nothing,
-    /// Records.
+    /// All records.
     Records,
-    /// Records, and messages when they are sent. These are no records, and not in the trace's hash:
-    /// all that arrives is.
+    /// All records, and each message when it is sent. Sends are not part of the trace hash, which
+    /// covers deliveries.
     Sendings,
 }
 
 /// Receives the records of a run.
 pub trait Sink {
-    /// What it wants to know of.
+    /// Returns the level of detail to receive.
     fn wants(&self) -> Wants {
         Wants::Records
     }
 
-    /// How many findings of one cause the report is to have in words; all are counted.
+    /// Returns how many findings per cause the report keeps in full. All findings are counted.
     fn findings(&self) -> u64 {
         Finding::KEPT_PER_CAUSE
     }
 
-    /// Takes note of `record`.
+    /// Receives one record.
     fn record(&mut self, record: &Record);
 
-    /// Takes note of a message that is sent, if it wants to.
+    /// Receives a message as it is sent, at the level [`TraceLevel::Sendings`].
     fn sent(&mut self, _: &Sending) {}
 
     /// Receives a line of a real server's log. The line is raw text from the server.
     fn log(&mut self, _at: Time, _host: HostId, _line: &str) {}
 }
 
-/// A run's sink, and what it wants. The model is compiled for all sinks at once.
+/// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
 pub(crate) struct Listener<'a> {
     sink: &'a mut dyn Sink,
     wants: Wants,
@@ -60,13 +60,11 @@ impl<'a> Listener<'a> {
         Listener { sink, wants }
     }
 
-    /// Whether it wants to know of anything.
     #[inline(always)]
     pub(crate) fn wants_records(&self) -> bool {
         self.wants != Wants::Nothing
     }
 
-    /// Whether it wants to know of messages when they are sent.
     #[inline(always)]
     pub(crate) fn wants_sendings(&self) -> bool {
         self.wants == Wants::Sendings
@@ -95,7 +93,7 @@ impl<'a> Listener<'a> {
     }
 }
 
-/// Keeps nothing.
+/// A sink that discards the trace.
 #[derive(Debug, Default)]
 pub struct NoTrace;
 
@@ -107,7 +105,7 @@ impl Sink for NoTrace {
     fn record(&mut self, _: &Record) {}
 }
 
-/// Keeps everything.
+/// Collects the whole trace.
 impl Sink for Vec<Record> {
     fn record(&mut self, record: &Record) {
         self.push(*record);

@@ -1,12 +1,12 @@
-//! What applications feel: how long their commands take, and how long they go unserved.
+//! Client-side metrics: the latency of commands, and outages.
 //!
 //! An **outage** of a client's reads or writes lasts from the issue of a command to the end of the
-//! next one of that kind that the same shard serves. A command that is served "at once", within the
-//! highest latency of a healthy system, starts no outage. A redirected or postponed command never
-//! counts as served at once, however fast it was.
+//! next one of that kind that the same shard serves. A command that is served *promptly*, within
+//! the highest latency of a healthy system, starts no outage. A redirected or postponed command is
+//! never prompt, however fast it was.
 //!
-//! A blocking pop waits for an element, which is no outage; only the time that no node has it
-//! waiting is.
+//! A blocking pop that waits on a node for an element is no outage. Only the time during which it
+//! is blocked on no node is.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -22,39 +22,39 @@ use rebound_scenario::results::{GroupTally, ServiceKind};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, Note as NodeNote};
 
-/// Round trips of a healthy client's first command: to connect, to say who it is, to learn who
-/// serves it, and the command.
+/// The round trips of a healthy client's first command: TCP handshake, client handshake, discovery
+/// of the primary, and the command itself.
 const ROUND_TRIPS: u64 = 4;
 
-/// The applications of a run.
+/// The latencies and outages of all clients in a run.
 #[derive(Debug)]
 pub(super) struct Applications {
     plan: Arc<Plan>,
     groups: Vec<GroupTally>,
-    /// By group: what a command takes at most where nothing is wrong.
+    /// Indexed by group: the highest latency of a healthy system.
     at_once: Vec<Duration>,
     clients: Vec<Application>,
-    /// By client.
+    /// Parallel to `clients`.
     briefs: Vec<Brief>,
 }
 
-/// All that most commands need to know of an application. Sixteen share a line of the cache.
+/// The per-client state that the fast path reads. Sixteen fit in a cache line.
 #[derive(Copy, Clone, Debug)]
 struct Brief {
     group: u16,
-    /// None of its open commands was postponed or had to wait, and it has no outage.
+    /// `true` if it has no outage, and none of its open commands was postponed or queued.
     is_untroubled: bool,
 }
 
-/// One client's application.
+/// The per-client state that only the slow path needs.
 #[derive(Debug, Default)]
 struct Application {
-    /// By [`ServiceKind`].
+    /// Indexed by [`ServiceKind`].
     lines: [Outages; ServiceKind::ALL.len()],
-    /// Numbers of commands that a server has postponed and that have no end yet, in order.
+    /// The sorted numbers of open commands that a server has postponed.
     postponed: VecDeque<u32>,
-    /// Commands without an end that the application could not issue when it wanted them: how long
-    /// they had waited. In the order of their numbers.
+    /// Open commands that the application had to queue before issuing, with their waiting times.
+    /// Sorted by number.
     queued: VecDeque<(u32, Duration)>,
     pops: Pops,
 }
@@ -99,12 +99,12 @@ impl Applications {
         }
     }
 
-    /// What each group felt, once the run has ended.
+    /// Returns the metrics of each group. They are complete once the run has ended.
     pub(super) fn groups(&self) -> &[GroupTally] {
         &self.groups
     }
 
-    /// Each client's longest outage of a kind, in nanoseconds, once the run has ended.
+    /// Returns each client's longest outage of `kind` in nanoseconds, once the run has ended.
     pub(super) fn outages(&self, kind: ServiceKind) -> impl Iterator<Item = u64> {
         let clients = self.clients.iter();
         clients.map(move |client| client.lines[kind as usize].longest().as_nanos())
@@ -116,7 +116,6 @@ impl Applications {
         prefetch::element(&self.clients, client.0 as usize);
     }
 
-    /// Takes note of what a client says.
     #[inline(always)]
     pub(super) fn observe_client(&mut self, now: Time, client: ClientId, note: &ClientNote) {
         match *note {
@@ -154,7 +153,6 @@ impl Applications {
         }
     }
 
-    /// Takes note of what a node says.
     #[inline(always)]
     pub(super) fn observe_node(&mut self, now: Time, node: NodeId, note: &NodeNote) {
         match *note {
@@ -184,7 +182,6 @@ impl Applications {
         }
     }
 
-    /// Takes note of what happened in the network.
     #[inline(always)]
     pub(super) fn observe_net(&mut self, now: Time, note: &NetNote<Message>) {
         if let NetNote::Closed { from, to, .. } = *note
@@ -194,7 +191,6 @@ impl Applications {
         }
     }
 
-    /// Takes note of a fault of a host.
     pub(super) fn observe_fault(&mut self, now: Time, kind: FaultKind, host: HostId) {
         if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
             for client in &mut self.clients {
@@ -224,8 +220,8 @@ impl Applications {
         }
     }
 
-    /// Counts a command that was served without a redirect, if that neither is an outage nor ends one.
-    /// Whether it did.
+    /// The fast path for a command that was served without a redirect. Counts it and returns `true`
+    /// if it neither starts nor ends an outage.
     #[inline(always)]
     fn served_at_once(&mut self, client: ClientId, kind: CommandKind, took: Duration) -> bool {
         let brief = self.briefs[client.0 as usize];
@@ -283,7 +279,7 @@ impl Applications {
         brief.is_untroubled = client.is_untroubled();
     }
 
-    /// A node has executed a blocking pop: it has an element, or waits for one.
+    /// Records that a node executed a blocking pop, which either got an element or is now blocked.
     #[cold]
     fn pop_waits(&mut self, now: Time, peer: HostId, number: u32, node: NodeId) {
         let Some(client) = self.plan.client_at(peer) else {
@@ -317,7 +313,7 @@ impl Applications {
         }
     }
 
-    /// The run has ended, with these commands of a client unfinished.
+    /// Closes the metrics of a client at the end of the run.
     pub(super) fn end_client(
         &mut self,
         client: ClientId,
@@ -336,12 +332,12 @@ impl Applications {
             } else {
                 let took = now.since(pending.issued_at) + pending.queued;
                 group.service[kind as usize].latencies.add(took.as_nanos());
-                // A command that was on its normal way when the run stopped is no outage.
+                // A command that was still within its normal latency is no outage.
                 let is_late = took > self.at_once[usize::from(brief.group)];
                 is_late.then(|| Time(now.0 - took.0))
             };
             if let Some(since) = since {
-                // The target does not matter, since the outage lasts until the end.
+                // The scope does not matter, since the outage lasts until the end.
                 client.lines[kind as usize].failed(Target::Keyless, since);
             }
         }
@@ -361,7 +357,7 @@ impl Application {
             && !self.lines.iter().any(Outages::is_ongoing)
     }
 
-    /// How long a command that is over had waited to be issued.
+    /// Removes a finished command from `queued`, and returns its waiting time.
     #[inline]
     fn forget_queued(&mut self, number: u32) -> Duration {
         let place = self
@@ -371,7 +367,7 @@ impl Application {
         queued.map_or(Duration::ZERO, |(_, waited)| waited)
     }
 
-    /// Whether a command had been postponed, which is over.
+    /// Removes a finished command from `postponed`, and returns whether it was there.
     #[inline]
     fn forget_postponed(&mut self, number: u32) -> bool {
         let place = self.postponed.binary_search(&number);

@@ -1,9 +1,7 @@
-//! The cluster bus in the world: connections between the nodes' ends of it, and the chance that
-//! nodes of a cluster need.
+//! The cluster bus connections between nodes, and the nodes' source of randomness.
 //!
-//! Each node opens one connection to each other, so that two nodes have two between them. A node
-//! knows them by the other node and by who has opened them. What comes on a connection that is no
-//! longer the present one goes nowhere.
+//! Each node opens one connection to every other, so each pair has two. A node identifies a
+//! connection by the peer and by which end opened it. Events on a replaced connection are dropped.
 
 use super::nodes::Node;
 use super::{Pending, Session};
@@ -12,13 +10,13 @@ use rebound_engine::{Calm, Chooser, StreamId, Time};
 use rebound_net::{ConnId, HostId, Note as NetNote, Side};
 use rebound_server::valkey::{BusInput, BusMessage, Chance, Input, Message, NodeId, Way};
 
-/// A node's connections on the bus.
+/// A node's cluster bus connections.
 pub(super) struct Bus {
-    /// To each other node.
+    /// The outbound links, indexed by peer.
     out: Vec<Option<ConnId>>,
-    /// From each other node.
+    /// The inbound links, indexed by peer.
     accepted: Vec<Option<ConnId>>,
-    /// The chance that its choices take.
+    /// The random stream of the node's cluster logic.
     pub(super) stream: StreamId,
 }
 
@@ -45,7 +43,7 @@ impl Bus {
     }
 }
 
-/// Chance as a node of a cluster meets it.
+/// A node's random choices, drawn from its own stream.
 pub(super) struct NodeChance<'a> {
     chooser: &'a mut Chooser,
     stream: StreamId,
@@ -67,7 +65,7 @@ impl Chance for NodeChance<'_> {
     }
 }
 
-/// What an end of the bus hears of one of its connections.
+/// An event on a cluster bus connection.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum BusNews {
     Connected,
@@ -95,7 +93,7 @@ impl Session<'_> {
         self.state.nodes[usize::from(id.0)].bus.as_mut()
     }
 
-    /// Whether a node accepts connections on the bus from now on.
+    /// Opens or closes a node's cluster bus port.
     pub(super) fn listen_on_bus(&mut self, id: NodeId, listens: bool) {
         if self.bus(id).is_some() {
             let host = self.state.plan.bus_host(id);
@@ -103,7 +101,7 @@ impl Session<'_> {
         }
     }
 
-    /// The node whose end of the bus is the other of a connection's.
+    /// Returns the node at the other end of a bus connection.
     fn bus_peer(&self, conn: ConnId, side: Side) -> NodeId {
         let other = match side {
             Side::Initiator => Side::Acceptor,
@@ -113,8 +111,8 @@ impl Session<'_> {
         NodeId((host.0 as usize - self.state.nodes.len()) as u16)
     }
 
-    /// A node opens a connection to another. Only who accepts one sets `TCP_NODELAY`
-    /// (`clusterAcceptHandler`; `anetTcpGenericConnect` does not, up to 9.1).
+    /// Opens a bus connection. Only the accepting end sets `TCP_NODELAY` (`clusterAcceptHandler`;
+    /// `anetTcpGenericConnect` does not, up to 9.1).
     pub(super) fn bus_dials(&mut self, id: NodeId, peer: NodeId, at: Time, agenda: &mut Pending) {
         let from = self.state.plan.bus_host(id);
         let to = self.state.plan.bus_host(peer);
@@ -127,8 +125,8 @@ impl Session<'_> {
         self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
     }
 
-    /// The kernel has completed a connection from another node; it takes the place of an older
-    /// one (`setClusterNodeToInboundClusterLink`).
+    /// Accepts a bus connection, which replaces an older inbound link from the same peer
+    /// (`setClusterNodeToInboundClusterLink`).
     pub(super) fn bus_accepts(&mut self, id: NodeId, conn: ConnId, agenda: &mut Pending) {
         let peer = self.bus_peer(conn, Side::Acceptor);
         let Some(bus) = self.bus(id) else { return };
@@ -165,7 +163,7 @@ impl Session<'_> {
         }
     }
 
-    /// Puts news of a connection in a node's way, if the connection is the present one.
+    /// Queues a bus event for the node's next turn, unless the connection has been replaced.
     pub(super) fn bus_hears(&mut self, id: NodeId, conn: ConnId, side: Side, news: BusNews) {
         let (peer, way) = (self.bus_peer(conn, side), way_of(side));
         let Some(bus) = self.bus(id) else { return };
@@ -190,7 +188,7 @@ impl Session<'_> {
             .deliver(Input::Bus(peer, input));
     }
 
-    /// The same, and lets the node have its turn.
+    /// Queues a bus event and lets the node take its turn.
     pub(super) fn bus_input(
         &mut self,
         id: NodeId,
@@ -203,7 +201,7 @@ impl Session<'_> {
         self.node_ready(id, agenda);
     }
 
-    /// The hosts that stand for a node: its clients' port, and its end of the bus.
+    /// Returns the network hosts of a node: its client port and, in a cluster, its bus port.
     pub(super) fn hosts_of(&self, id: NodeId) -> impl Iterator<Item = HostId> + use<> {
         let plan = &self.state.plan;
         let bus = plan.cluster.as_ref().map(|_| plan.bus_host(id));

@@ -1,4 +1,4 @@
-//! The clients in the world: their wake-ups, and where their effects go.
+//! Simulated clients in the world: their wake-ups, and the execution of their effects.
 
 use super::{Event, Pending, Session, transmit};
 use crate::trace::Event as TraceEvent;
@@ -7,14 +7,14 @@ use rebound_engine::Time;
 use rebound_net::{ConnId, HostId, Note as NetNote, Side};
 use rebound_server::valkey::{Addr, Message, Reply, Request, Tag};
 
-/// A client and what connects it with the world.
+/// A simulated client, with its connections and random streams.
 #[repr(C, align(64))] // What each input needs comes first.
 pub(super) struct ClientPort {
-    /// Its place in the run's specifications.
+    /// The index of its group in the plan.
     pub(super) group: usize,
-    /// The connection in each of its slots.
+    /// Indexed by [`ConnSlot`].
     pub(super) slots: Vec<Option<ConnId>>,
-    /// The slot that it last sent by: a guess at the next.
+    /// The slot on which it sent last. Prefetching assumes that it will use it again.
     pub(super) latest: ConnSlot,
     pub(super) streams: ClientStreams,
     pub(super) start: Addr,
@@ -55,13 +55,13 @@ impl Session<'_> {
         self.client_input_inline(id, Input::Reply(slot, tag, *reply), agenda);
     }
 
-    /// Hands a client an input and does what it wants done.
+    /// Hands a client an input and applies its effects.
     #[inline(never)]
     pub(super) fn client_input(&mut self, id: ClientId, input: Input, agenda: &mut Pending) {
         self.client_input_inline(id, input, agenda);
     }
 
-    /// The same, compiled for the kind of input that the caller makes.
+    /// The body of `client_input`. Inlining specializes it for the caller's kind of input.
     #[inline(always)]
     fn client_input_inline(&mut self, id: ClientId, input: Input, agenda: &mut Pending) {
         let now = agenda.now();
@@ -117,7 +117,7 @@ impl Session<'_> {
     #[inline(never)]
     fn apply_client_effects(&mut self, id: ClientId, agenda: &mut Pending) {
         let now = agenda.now();
-        // Nothing here hands a client another input, so the effects are one input's.
+        // No effect gives a client another input, so this vector needs no stack discipline.
         for index in 0..self.state.client_effects.len() {
             let state = &mut *self.state;
             match &state.client_effects[index] {
@@ -156,8 +156,8 @@ impl Session<'_> {
         }
     }
 
-    /// Opens a connection for a client. If there is no such host (its name does not resolve), a
-    /// library reports that at once.
+    /// Opens a connection for a client. If the name does not resolve, the attempt fails as soon as
+    /// the client's other effects have been applied.
     #[inline(never)]
     fn client_dials(
         &mut self,
@@ -186,7 +186,7 @@ impl Session<'_> {
         self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
     }
 
-    /// The node or Sentinel that a client's new connection to an address reaches.
+    /// Resolves `address` to the host of a node or Sentinel, for a new connection.
     pub(super) fn host_at(&mut self, address: Addr) -> Option<HostId> {
         if let Some(sentinel) = self.state.plan.sentinel_listening(address) {
             return Some(self.state.plan.sentinel_host(sentinel));
@@ -196,7 +196,7 @@ impl Session<'_> {
     }
 
     pub(super) fn forget_client_slot(&mut self, id: ClientId, slot: ConnSlot) {
-        // Guests never use a slot again.
+        // External clients never reuse a slot.
         if let Some(port) = self.state.clients.get_mut(id.0 as usize) {
             port.slots[slot.0 as usize] = None;
         }

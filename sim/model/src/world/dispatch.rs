@@ -1,5 +1,4 @@
-//! What the network brings, to the one whom it concerns: a server, its end of the cluster bus, a
-//! client or Sentinel.
+//! Dispatch of network events to servers, cluster bus ports, clients and Sentinels.
 
 use super::bus::BusNews;
 use super::{Party, Pending, Session};
@@ -14,7 +13,7 @@ use rebound_server::sentinel;
 use rebound_server::valkey::{ConnSlot, ErrorKind, Input, LinkNo, Message, Reply, Tag};
 
 impl Session<'_> {
-    /// Something happened in the network.
+    /// Handles a network event on the general path.
     #[inline(never)]
     pub(super) fn net_event(&mut self, event: NetEvent, agenda: &mut Pending) {
         if let Some(notice) = self.state.net.handle(agenda, event) {
@@ -22,7 +21,7 @@ impl Session<'_> {
         }
     }
 
-    /// Passes a notice of the network to a modelled process.
+    /// Passes a network notice to a modelled process.
     #[inline(always)]
     pub(super) fn notice(&mut self, notice: Notice, agenda: &mut Pending) {
         match notice {
@@ -33,7 +32,7 @@ impl Session<'_> {
         }
     }
 
-    /// The kernel has completed a connection: the server makes room for it, or closes it.
+    /// Offers an accepted connection to its server, which closes it if `maxclients` is reached.
     fn accepted(&mut self, conn: ConnId, agenda: &mut Pending) {
         let peer = self.state.net.host(conn, Side::Initiator);
         let host = self.state.net.host(conn, Side::Acceptor);
@@ -123,7 +122,7 @@ impl Session<'_> {
         }
     }
 
-    /// Something is there at one end of a connection.
+    /// Delivers everything that has arrived at one end of a connection.
     fn arrivals(&mut self, conn: ConnId, side: Side, agenda: &mut Pending) {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         while let Some((arrival, more)) = self.state.net.take(agenda, conn, side) {
@@ -151,8 +150,8 @@ impl Session<'_> {
         self.all_arrived(self.party(to), agenda);
     }
 
-    /// [`NetEvent::Arrives`], which most events are. It is compiled for each side, and mostly brings a
-    /// single message.
+    /// The fast path for [`NetEvent::Arrives`], the most frequent event. It is compiled once per
+    /// side, and falls back to the general path unless exactly one message is due.
     #[inline(never)]
     pub(super) fn arrives<const AT_ACCEPTOR: bool>(&mut self, conn: ConnId, agenda: &mut Pending) {
         let side = if AT_ACCEPTOR {
@@ -168,7 +167,7 @@ impl Session<'_> {
         self.all_arrived(party, agenda);
     }
 
-    /// Notes a delivery, and hands its message to the receiver. Says who that is.
+    /// Traces a message and hands it to its receiver, which is returned.
     #[inline(always)]
     fn deliver(
         &mut self,
@@ -209,7 +208,7 @@ impl Session<'_> {
         party
     }
 
-    /// A server reads in one turn what has arrived together.
+    /// Starts a server's turn after the last delivery, so that it reads them all at once.
     #[inline(always)]
     fn all_arrived(&mut self, at: Party, agenda: &mut Pending) {
         match at {

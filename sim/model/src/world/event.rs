@@ -1,50 +1,50 @@
-//! What is pending in a run, and how it is kept: packed into two words.
+//! Scheduled events, and their packed form in the queue.
 //!
-//! An enumeration of this size is moved about in memory in pieces, and read again in others: a
-//! stall of the processor for each event. Two words travel in registers.
+//! An enum of this size is written to memory in pieces and read back in other pieces, which stalls
+//! store forwarding on every event. Two plain words travel in registers.
 
 use rebound_client::ClientId;
 use rebound_net::{ConnId, HostId, NetEvent, Side};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::NodeId;
 
-/// What is pending in a run.
+/// An event that the world has scheduled.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Event {
-    /// The network's.
+    /// An event of the network.
     Net(NetEvent),
-    /// A server's timer, or the end of its turn with more to do.
+    /// A server's timer fires, or its turn ends with input waiting.
     NodeWake(NodeId),
-    /// A client's timer.
+    /// A client's timer fires.
     ClientWake(ClientId),
-    /// A client begins.
+    /// A client starts.
     ClientStart(ClientId),
-    /// The timer of a Sentinel's process.
+    /// The timer of a Sentinel fires. The number is the generation of its process.
     SentinelWake(SentinelId, u16),
-    /// The disk of a Sentinel's process is done.
+    /// A Sentinel's disk write completes.
     SentinelReady(SentinelId, u16),
-    /// A Sentinel's process is started again.
+    /// A Sentinel restarts.
     SentinelBoot(SentinelId),
-    /// An item of the timeline.
+    /// The timeline step at this index is due.
     Timeline(u16),
-    /// A fault that this seed has drawn begins.
+    /// The random fault at this index begins.
     Fault(u16),
-    /// A fault that lasts has lasted.
+    /// The active fault at this index ends.
     FaultOver(u16),
-    /// A dead process is started.
+    /// A node finishes booting.
     Boot(NodeId),
     /// The next turn of the real process at a host.
     RealWake(HostId),
 }
 
-/// An event in two words: what, and to whom.
+/// An [`Event`] in two words.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Packed {
     what: What,
     whom: u64,
 }
 
-/// The kinds of [`Event`], in a whole word.
+/// The variant of an [`Event`], widened to a word.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u64)]
 enum What {
@@ -110,13 +110,12 @@ impl From<Event> for Packed {
     }
 }
 
-/// A Sentinel's process in one word.
+/// Packs a Sentinel and the generation of its process.
 fn process_of(sentinel: SentinelId, process: u16) -> u64 {
     u64::from(sentinel.0) << 16 | u64::from(process)
 }
 
 impl Packed {
-    /// The event.
     #[inline(always)]
     pub(super) fn unpack(self) -> Event {
         let small = self.whom as u16;

@@ -1,5 +1,4 @@
-//! Faults in the world: how each begins, and how it is undone when it has lasted or when
-//! everything heals.
+//! Fault injection: the start of each fault, and its reversal when it expires or the run heals.
 
 use super::{Event, Pending, Session};
 use crate::real;
@@ -10,18 +9,18 @@ use rebound_scenario::scenario::{Action, PathFault, Paths, Plan, fault_names};
 use rebound_server::sentinel::{Party, SentinelId};
 use rebound_server::valkey::{NodeId, Way};
 
-/// A fault that has begun, and what undoes it.
+/// A fault that has begun. It stays in the list after it ends, so indices are stable.
 #[derive(Clone, Debug)]
 pub(super) struct Active {
     undo: Undo,
     over: bool,
 }
 
-/// How a fault is undone.
+/// The action that ends a fault.
 #[derive(Clone, Debug)]
 pub(super) enum Undo {
     Paths(Paths, PathFault),
-    /// Of a process, by its number.
+    /// The number is the generation of the stopped process.
     Continue(NodeId, u32),
     UsualSpeed(NodeId, u32, u32),
     HostUp(NodeId),
@@ -30,7 +29,7 @@ pub(super) enum Undo {
     SentinelsHostUp(SentinelId),
 }
 
-/// One direction, or both.
+/// Returns the given direction, or both for `None`.
 fn directions(only: Option<Direction>) -> impl Iterator<Item = Direction> {
     Direction::BOTH
         .into_iter()
@@ -46,19 +45,19 @@ fn kind_of(fault: PathFault) -> FaultKind {
     }
 }
 
-/// One of the plan's faults, as a seed has drawn it.
+/// One seed's draws for one of the plan's random faults.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct DrawnFault {
-    /// Whether the run has it.
+    /// `true` if the fault occurs in this run.
     pub happens: bool,
-    /// When it begins, if so.
+    /// Its start time, if it occurs.
     pub begins: Time,
-    /// How long it lasts.
+    /// Its duration.
     pub lasts: Duration,
 }
 
-/// Draws each of the plan's faults. Each takes three draws on a stream of its own whether it
-/// happens or not, so that none depends on another.
+/// Draws the plan's random faults. Each takes three draws from its own stream whether it occurs or
+/// not, so that none shifts the draws of another.
 fn draw(plan: &Plan, chooser: &mut Chooser, streams: &[StreamId], drawn: &mut Vec<DrawnFault>) {
     let mut left = plan.faults.budget;
     drawn.clear();
@@ -78,14 +77,14 @@ fn draw(plan: &Plan, chooser: &mut Chooser, streams: &[StreamId], drawn: &mut Ve
     }
 }
 
-/// The streams of a plan's faults.
+/// Registers one random stream per fault.
 pub(super) fn fault_streams(plan: &Plan, chooser: &mut Chooser) -> Vec<StreamId> {
     let names = fault_names(plan).into_iter().enumerate();
     let names = names.map(|(n, name)| StreamName::from(format!("fault/{n}")).called(&name));
     names.map(|name| chooser.stream(name)).collect()
 }
 
-/// What a run with this seed draws of the plan's faults, in the plan's order.
+/// Returns the draws of `seed` for the plan's random faults, in the plan's order.
 pub fn drawn_faults(plan: &Plan, seed: u64) -> Vec<DrawnFault> {
     let mut chooser = Chooser::default();
     let streams = fault_streams(plan, &mut chooser);
@@ -99,7 +98,7 @@ pub fn drawn_faults(plan: &Plan, seed: u64) -> Vec<DrawnFault> {
 }
 
 impl Session<'_> {
-    /// Draws this seed's faults and puts them on the agenda.
+    /// Draws this seed's faults and schedules those that occur.
     pub(super) fn plan_faults(&mut self, agenda: &mut Pending) {
         let state = &mut *self.state;
         draw(
@@ -115,7 +114,7 @@ impl Session<'_> {
         }
     }
 
-    /// A fault that this seed has drawn begins.
+    /// Begins the random fault at `index`.
     pub(super) fn drawn_fault(&mut self, index: u16, agenda: &mut Pending) {
         let plan = self.state.plan.clone();
         let lasts = self.state.drawn[usize::from(index)].lasts;
@@ -126,7 +125,7 @@ impl Session<'_> {
         );
     }
 
-    /// The hosts that stand for a set of paths in the trace.
+    /// Traces a fault of several paths, with one event per path.
     fn trace_paths(
         &mut self,
         kind: FaultKind,
@@ -161,7 +160,7 @@ impl Session<'_> {
         );
     }
 
-    /// A fault begins, unless everything has healed. `lasts` overrules the action's own length.
+    /// Begins a fault, unless the run has healed. `lasts` overrides the action's own duration.
     pub(super) fn begin_fault(
         &mut self,
         action: &Action,
@@ -198,7 +197,7 @@ impl Session<'_> {
                     self.state.net.reset_path(agenda, from, to);
                 }
             }
-            // Both are done to a process that is there, and not to the next one.
+            // These faults hit a running process, and do not carry over to the next one.
             Action::Pause(id, _) | Action::Slow(id, ..)
                 if !self.node(id).has_process(agenda.now()) => {}
             Action::Pause(id, own) => {
@@ -286,7 +285,7 @@ impl Session<'_> {
         }
     }
 
-    /// Of losses that overlap on a path, the worst holds.
+    /// Applies the highest loss rate among the active faults of a path.
     fn worst_loss(&mut self, from: HostId, to: HostId) {
         let plan = &self.state.plan;
         let lasting = self.state.active.iter().filter(|active| !active.over);
@@ -310,7 +309,7 @@ impl Session<'_> {
         agenda.schedule(agenda.now() + lasts, Event::FaultOver(index).into());
     }
 
-    /// A process dies; its kernel goes on and resets its connections.
+    /// Kills a process. Its kernel survives and resets its connections.
     fn kill(&mut self, id: NodeId, agenda: &mut Pending) {
         for host in self.hosts_of(id) {
             self.state.net.listen(host, false);
@@ -319,14 +318,14 @@ impl Session<'_> {
         self.forget_process(id);
     }
 
-    /// The process has ended on its own. Nobody starts it again.
+    /// Handles a server's panic. The process is not restarted.
     pub(super) fn panicked(&mut self, id: NodeId, agenda: &mut Pending) {
         self.kill(id, agenda);
         self.trace_node(FaultKind::Crash, FaultKind::Crash, id, agenda);
     }
 
-    /// The process ends in order at the end of its turn: what it has sent still arrives, and then
-    /// its connections are closed. Nobody starts it again.
+    /// Handles an orderly exit at the end of a turn. Sent data still arrives, followed by FINs. The
+    /// process is not restarted.
     pub(super) fn exits(&mut self, id: NodeId, at: Time, agenda: &mut Pending) {
         let node = self.node(id);
         let accepted = std::mem::take(&mut node.slots).into_iter().flatten();
@@ -376,7 +375,7 @@ impl Session<'_> {
         agenda.schedule(begins + node.config.boot, Event::Boot(id).into());
     }
 
-    /// A fault has lasted.
+    /// Ends an active fault, unless healing has ended it already.
     pub(super) fn end_fault(&mut self, index: u16, agenda: &mut Pending) {
         let active = &mut self.state.active[usize::from(index)];
         if std::mem::replace(&mut active.over, true) {
@@ -436,8 +435,8 @@ impl Session<'_> {
         }
     }
 
-    /// Everything heals: what lasts ends, and nothing begins any more. A process that a scenario
-    /// kills without starting it again stays dead.
+    /// Ends all active faults and blocks new ones. A process that was killed without a restart
+    /// stays dead.
     pub(super) fn heal(&mut self, agenda: &mut Pending) {
         for index in 0..self.state.active.len() as u16 {
             self.end_fault(index, agenda);

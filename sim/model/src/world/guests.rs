@@ -1,4 +1,4 @@
-//! Guests in the world: real clients' connections, and where their effects go.
+//! External clients in the world: the connections and effects of real client programs.
 
 use super::{Pending, Session};
 use crate::trace::Event as TraceEvent;
@@ -7,10 +7,10 @@ use rebound_net::{ConnId, ConnectFailure, Note as NetNote, Side};
 use rebound_scenario::guests::{Effects, Guests};
 use rebound_server::valkey::{Addr, Message, Module};
 
-/// The guests of a run, and what connects them with the world.
+/// The external clients of a run, with their connections.
 pub(super) struct GuestPort<'a> {
     pub(super) guests: &'a mut dyn Guests,
-    /// The connection in each of their slots.
+    /// Indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
 }
 
@@ -22,7 +22,7 @@ impl<'a> GuestPort<'a> {
         }
     }
 
-    /// What servers ask about their commands.
+    /// Returns the module through which servers execute these clients' commands.
     #[inline]
     pub(super) fn module(&mut self) -> &mut dyn Module {
         self.guests
@@ -30,8 +30,8 @@ impl<'a> GuestPort<'a> {
 }
 
 impl Session<'_> {
-    /// Hands the guests an input, or without one lets them take their next step, and does what they
-    /// want done.
+    /// Hands the external clients an input, or lets them take their next step if there is none.
+    /// Then applies their effects.
     #[cold]
     pub(super) fn guests_turn(&mut self, input: Option<Input>, agenda: &mut Pending) {
         let Some(mut port) = self.guests.take() else {
@@ -72,7 +72,7 @@ impl Session<'_> {
         self.guests = Some(port);
     }
 
-    /// All guests use the paths of the first one.
+    /// Opens a connection. All external clients share one machine, and so the first client's paths.
     fn guest_dials(
         &mut self,
         client: ClientId,

@@ -1,11 +1,11 @@
-//! What a run takes in memory so far, counted by what is there.
+//! The memory estimate behind `budget.max_memory`.
 
 use super::State;
 use rebound_scenario::scenario::Plan;
 
 impl State {
-    /// Bytes that the run takes. What earlier runs have left to be used again does not count: a
-    /// budget must decide alike in every world.
+    /// Returns the bytes that this run uses. Capacity left by earlier runs does not count, so that
+    /// the budget stops a seed at the same event in every runner.
     pub(super) fn memory(&self) -> u64 {
         let nodes = self.nodes.iter().map(|node| node.server.memory());
         let of_nodes: u64 = nodes.sum();

@@ -1,7 +1,7 @@
-//! The world: servers, clients, network, timeline and checks, put together from a plan.
+//! The simulated world: servers, clients, network, timeline and checks, assembled from a plan.
 //!
-//! It is the only place that knows them all. Servers and clients know neither the queue nor each
-//! other: they are handed inputs, and what they want done is done here.
+//! Servers and clients are state machines that know neither the scheduler nor each other. This
+//! module hands them their inputs and carries out their effects.
 
 mod applications;
 mod bus;
@@ -50,20 +50,20 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{self as sentinel_model, Hellos, SentinelId};
 use rebound_server::valkey::{self, Behaviour, Message, NodeId, Payloads, WriteId};
 
-/// The agenda of a run.
+/// The scheduler of a run.
 pub(crate) type Pending = Agenda<Packed>;
 
-/// Everything in a run but its agenda; reset and used again for the next seed.
+/// All state of a run except its scheduler. It is reset and reused for the next seed.
 pub(crate) struct State {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
     net: Network<Message>,
-    /// How many hosts accept connections; clients come behind them.
+    /// The number of hosts that accept connections. Client hosts are numbered after them.
     servers: u32,
     nodes: Vec<Node>,
-    /// Where names lead.
+    /// The targets of the scenario's DNS names.
     names: Vec<names::Led>,
-    /// Empty where the clients are guests.
+    /// Empty if the clients are external.
     clients: Vec<ClientPort>,
     specs: Vec<ClientSpec>,
     sentinels: Vec<SentinelPort>,
@@ -74,9 +74,9 @@ pub(crate) struct State {
     next_write: WriteId,
     waiting: Vec<Waiting>,
     active: Vec<Active>,
-    /// How often a fault has changed a single path.
+    /// The number of path changes by faults. It counts towards the event budget.
     paths_changed: u64,
-    /// What this seed has drawn for each of the plan's faults.
+    /// This seed's draws for each of the plan's random faults.
     drawn: Vec<DrawnFault>,
     fault_streams: Vec<StreamId>,
     healed: bool,
@@ -84,20 +84,20 @@ pub(crate) struct State {
     node_effects: Vec<valkey::Effect>,
     client_effects: Vec<client::Effect>,
     sentinel_effects: Vec<sentinel_model::Effect>,
-    /// Slots for which the present client has dialled an address that does not resolve.
+    /// The slots for which the current client dialled an address that does not resolve.
     unresolved: Vec<client::ConnSlot>,
     /// The processes that run in place of `Node::server` and the modelled Sentinels, if any.
     real: Option<Box<RealServers>>,
 }
 
-/// A run in progress: the state, and where its records go.
+/// A run in progress: the world's state, the trace sink and any external clients.
 pub(crate) struct Session<'a> {
     state: &'a mut State,
     sink: Listener<'a>,
     guests: Option<GuestPort<'a>>,
 }
 
-/// [`Session::transmit`], of a message that lies elsewhere in the state.
+/// [`ActiveRun::transmit`] with split borrows, for a message that is stored in the world's state.
 #[inline(always)]
 fn transmit(
     net: &mut Network<Message>,
@@ -121,19 +121,18 @@ fn transmit(
 }
 
 impl Session<'_> {
-    /// Notes that something happened.
+    /// Records a trace event.
     fn emit(&mut self, now: Time, event: &TraceEvent) {
         self.state.recorder.note(&mut self.sink, now, event);
     }
 
-    /// Sends a message from an end of a connection. Everyone who waits for it is notified.
+    /// Sends a message from one end of a connection, and reports it to a sink that wants sends.
     #[inline(never)]
     fn transmit(&mut self, at: Time, end: (ConnId, Side), message: Message, agenda: &mut Pending) {
         let (net, sink) = (&mut self.state.net, &mut self.sink);
         transmit(net, sink, at, end, &message, agenda);
     }
 
-    /// What is at a host.
     #[inline(always)]
     fn party(&self, host: HostId) -> Party {
         self.state.party(host)
@@ -141,7 +140,7 @@ impl Session<'_> {
 }
 
 impl State {
-    /// What is at a host.
+    /// Maps a host to its owner. Hosts are numbered as nodes, bus ports, Sentinels, then clients.
     #[inline(always)]
     fn party(&self, host: HostId) -> Party {
         let nodes = self.nodes.len() as u32;
@@ -159,12 +158,12 @@ impl State {
     }
 }
 
-/// What is at a host.
+/// The process behind a network host.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u64)] // A smaller one is packed into a register, only to be unpacked again.
 enum Party {
     Node(NodeId),
-    /// A node's end of the cluster bus.
+    /// A node's cluster bus port.
     Bus(NodeId),
     Client(ClientId),
     Sentinel(SentinelId),

@@ -1,15 +1,16 @@
-//! Names that lead to nodes: DNS, a Kubernetes Service, a load balancer. A connection stays where it
-//! was made; only the next one goes where the name leads by then.
+//! Names that resolve to nodes: DNS, a Kubernetes Service or a load balancer.
+//!
+//! Repointing a name affects only new connections.
 
 use super::{Pending, Session};
 use crate::trace::Event as TraceEvent;
 use rebound_server::valkey::{Addr, NodeId, Note, ProcessEvent};
 
-/// Where a name leads.
+/// The nodes to which a name resolves, in round-robin order.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Led {
     to: Vec<NodeId>,
-    /// Connections that were made by it.
+    /// The number of connections made through the name.
     made: usize,
 }
 
@@ -23,8 +24,8 @@ impl Led {
 }
 
 impl Session<'_> {
-    /// The node that a new connection to an address reaches: the one that listens there, or that a
-    /// name leads to, in turn if there are several. None if nobody does.
+    /// Resolves `address` for a new connection. Returns `None` if it belongs to no node and no
+    /// name.
     pub(super) fn reached_at(&mut self, address: Addr) -> Option<NodeId> {
         let node = self.state.plan.addresses.node(address);
         node.or_else(|| {
@@ -35,7 +36,7 @@ impl Session<'_> {
         })
     }
 
-    /// A name leads elsewhere from now on.
+    /// Repoints the name at `index` to `nodes`.
     pub(super) fn point(&mut self, place: usize, nodes: &[NodeId], agenda: &Pending) {
         self.state.names[place] = Led::to(nodes);
         let name = Addr((self.state.nodes.len() + place) as u16);

@@ -1,4 +1,14 @@
-//! The servers in the world: when their turns are, and where their effects go.
+//! Simulated server processes: the scheduling of their turns, and the execution of their effects.
+//!
+//! A *turn* is one iteration of a server's event loop. It is computed at once, but keeps the
+//! process busy for a virtual duration.
+//!
+//! # Re-entrancy
+//!
+//! Applying an effect can fire a timeline trigger. A step without a delay runs immediately, so it
+//! can start another node's turn, or kill this node, while this node's effects are half applied.
+//! All nodes therefore use `node_effects` as a stack: a turn appends its effects, applies only
+//! those, and truncates the vector to its previous length.
 
 use super::bus::{Bus, NodeChance};
 use super::guests::GuestPort;
@@ -15,58 +25,57 @@ use rebound_server::valkey::{
     Message, NodeId, Note as NodeNote, Reply, Request, Role, Server, Start, Tag, Turn,
 };
 
-/// A server and its process.
+/// A simulated server, with the state of its process and its host.
 pub(super) struct Node {
     pub(super) server: Server,
     pub(super) behaviour: &'static Behaviour,
     pub(super) config: Config,
-    /// The turn that has begun lasts until then.
+    /// The end of the current turn.
     pub(super) busy_until: Time,
-    /// The earliest wake-up that is pending.
+    /// The earliest scheduled wake-up.
     pub(super) armed: Time,
-    /// Whether the process serves.
+    /// `true` from the end of the boot time until the process dies.
     pub(super) alive: bool,
-    /// When the present process began, or the next one will, to start up, if that is known.
+    /// The launch time of the current or next process, or [`Time::NEVER`] if none is planned.
     pub(super) begun: Time,
-    /// What the process last said that it is.
+    /// The role that the process reported last.
     pub(super) role: Option<Role>,
-    /// How many faults hold the process stopped (SIGSTOP).
+    /// The number of faults that keep the process stopped (`SIGSTOP`).
     pub(super) stopped: u32,
-    /// Whether a signal has ended the sleep of its event loop since its last turn.
+    /// `true` if a signal has interrupted the event loop's sleep since the last turn.
     pub(super) interrupted: bool,
-    /// How many times as long everything takes, for each fault that slows the process.
+    /// The slowdown factor of each active `slow` fault.
     pub(super) slowed: Vec<u32>,
-    /// The process that runs, counted from the first: faults of an earlier one are void.
+    /// The generation of the process. Faults of an earlier generation are void.
     pub(super) process: u32,
-    /// How many faults make it refuse connections.
+    /// The number of faults that make it refuse connections.
     pub(super) refusing: u32,
-    /// How many faults keep the machine down.
+    /// The number of faults that keep the host down.
     pub(super) down: u32,
-    /// The connection in each of the server's slots.
+    /// The accepted connections, indexed by [`ConnSlot`].
     pub(super) slots: Vec<Option<ConnId>>,
-    /// The connections that it has opened: to its primary, and to the targets of slot migrations.
+    /// The outgoing connections: to its primary, and to the targets of slot migrations.
     pub(super) links: Vec<(LinkNo, ConnId)>,
-    /// Its connections on the cluster bus; none for standalone servers.
+    /// `None` for a standalone server.
     pub(super) bus: Option<Bus>,
-    /// What its processes are called (`run_id`), if it is a standalone server.
+    /// The random stream for the `run_id` of a standalone server.
     pub(super) run_ids: StreamId,
-    /// Where in its second its cron is when the run begins.
+    /// The random stream for the cron phase at the start of the run.
     pub(super) phase: StreamId,
-    /// What its machine's clock is like.
+    /// The random stream for the clock offset and the cron drift.
     pub(super) clock: StreamId,
-    /// The connection on which PSYNC FAILOVER has been asked, until it is answered.
+    /// The connection with an unanswered `PSYNC FAILOVER`.
     pub(super) handover: Option<ConnSlot>,
-    /// What the operator has asked, in the order of the replies to come.
+    /// The operator's commands so far. A command's index determines its tag.
     pub(super) operator: Vec<CommandKind>,
 }
 
 impl Node {
-    /// Whether there is a process, serving or starting up.
+    /// Returns whether a process is running or booting.
     pub(super) fn has_process(&self, now: Time) -> bool {
         self.alive || self.begun <= now
     }
 
-    /// The connection that the server knows by this number.
     fn link(&self, link: LinkNo) -> Option<ConnId> {
         let mut links = self.links.iter();
         links
@@ -74,14 +83,14 @@ impl Node {
             .map(|(_, conn)| *conn)
     }
 
-    /// A connection that it has opened is over.
+    /// Removes an outgoing connection and returns it.
     pub(super) fn forget_link(&mut self, link: LinkNo) -> Option<ConnId> {
         let conn = self.link(link);
         self.links.retain(|(number, _)| *number != link);
         conn
     }
 
-    /// Puts a message in the server's way. Says which it is, if it is one that can be waited for.
+    /// Queues a message for the server's next turn. Returns its kind if a trigger can wait for it.
     #[inline(always)]
     pub(super) fn receive(
         &mut self,
@@ -116,8 +125,8 @@ impl Node {
         }
     }
 
-    /// Prepares for a new run, in which the node has this configuration and the replication history
-    /// of `root` at the start.
+    /// Prepares for a new run, which starts with this configuration and the replication ID of
+    /// `root`.
     pub(super) fn reset(&mut self, given: &Config, root: NodeId) {
         let Node {
             server,
@@ -166,7 +175,7 @@ impl Node {
     }
 }
 
-/// The mark on the operator's order of this place.
+/// Returns the tag of the operator's command at this index.
 fn operators_tag(order: usize) -> Tag {
     Tag::own(order as u32)
 }
@@ -223,9 +232,8 @@ impl Session<'_> {
         self.arm(id, agenda);
     }
 
-    /// What a seed decides about a process that is there when the run begins: where its cron and
-    /// its clock are in their seconds, and how late its cron comes. On idle machines a second of
-    /// ten ticks was seen to take 1.004 to 1.006 s.
+    /// Randomizes a process that is already running at time zero: its cron phase, its clock offset
+    /// and its cron drift. On idle machines, ten cron ticks were measured to take 1.004 to 1.006 s.
     fn started_earlier(&mut self, id: NodeId, agenda: &mut Pending) -> Start {
         let Node { phase, clock, .. } = *self.node(id);
         let mut below = |stream, topic, bound: Duration| {
@@ -241,7 +249,7 @@ impl Session<'_> {
         }
     }
 
-    /// Something has been put in the server's way: its turn begins now if it sleeps.
+    /// Runs a turn for newly queued input, or schedules one if the server is busy.
     #[inline(always)]
     pub(super) fn node_ready(&mut self, id: NodeId, agenda: &mut Pending) {
         let now = agenda.now();
@@ -257,10 +265,11 @@ impl Session<'_> {
         }
     }
 
-    /// A wake-up that was armed.
+    /// Handles a scheduled wake-up.
     pub(super) fn node_wake(&mut self, id: NodeId, agenda: &mut Pending) {
         let now = agenda.now();
         let node = self.node(id);
+        // Wake-ups cannot be cancelled, so a superseded one is ignored when it fires.
         if now < node.armed {
             return;
         }
@@ -319,8 +328,8 @@ impl Session<'_> {
         act(&mut node.server, &mut turn)
     }
 
-    /// One turn of a server's event loop. It is decided at once and takes its time; its output
-    /// leaves at its end, as `beforeSleep` has it.
+    /// Runs one iteration of a server's event loop. Its output leaves at the end, as in
+    /// `beforeSleep`.
     #[inline(never)]
     fn run_turn(&mut self, id: NodeId, agenda: &mut Pending) {
         let now = agenda.now();
@@ -351,8 +360,9 @@ impl Session<'_> {
         self.arm(id, agenda);
     }
 
-    /// Does what a server wants done: the effects after the first `before`. (Those are another
-    /// server's, of which one has set off what led to this turn.)
+    /// Applies the effects from index `before` on, and pops them. Messages leave at `at`.
+    ///
+    /// The effects below `before` belong to the enclosing turn whose trigger led to this one.
     #[inline(always)]
     fn apply_effects(&mut self, id: NodeId, before: usize, at: Time, agenda: &mut Pending) {
         let mut next = before;
@@ -363,8 +373,9 @@ impl Session<'_> {
         self.state.node_effects.truncate(before);
     }
 
-    /// Most effects are a message or a gate's note that no trigger waits for. Applies those from
-    /// `first` on, and returns the place of the first other one.
+    /// The fast path for sends and gate events, which cannot fire a trigger.
+    ///
+    /// Applies such effects from `first` on, and returns the index of the first other effect.
     #[inline(always)]
     fn apply_plain_effects(
         &mut self,
@@ -382,7 +393,7 @@ impl Session<'_> {
         } = &mut *self.state;
         let node = &nodes[usize::from(id.0)];
         if !node.alive {
-            // A fault that waited for one of the effects has ended the process.
+            // A trigger fired by an earlier effect has killed the process, so the rest is void.
             return None;
         }
         let mut left = &node_effects[first..];
@@ -467,14 +478,14 @@ impl Session<'_> {
                 agenda,
             );
         }
-        // What waited for this message may have ended the process.
+        // The trigger may have killed the process, so the connection is looked up only now.
         let conn = self.node(id).slots.get(slot.0 as usize);
         if let Some(conn) = conn.copied().flatten() {
             self.transmit(at, (conn, Side::Acceptor), message, agenda);
         }
     }
 
-    /// Whether a message to the primary is one that can be waited for.
+    /// Fires the triggers that wait for a message of the hand-over to be sent.
     fn hand_over_sends(&mut self, id: NodeId, message: Message, agenda: &mut Pending) {
         if self.state.waiting.is_empty() {
             return;
@@ -484,7 +495,8 @@ impl Session<'_> {
         };
         let handing_over = match self.node(id).server.failover_state() {
             FailoverState::NoFailover => false,
-            // A primary that waits dials the target only if it demotes itself when connected.
+            // In `waiting-for-sync`, a primary dials the target only if it demotes itself on
+            // connecting.
             FailoverState::WaitForSync | FailoverState::InProgress => true,
         };
         if let Command::Psync { failover: true, .. } = command {
@@ -535,7 +547,7 @@ impl Session<'_> {
         self.emit(now, &TraceEvent::Node(id, note));
     }
 
-    /// The operator runs a command on the node's own machine.
+    /// Runs an operator command on the node's own host, so no network fault affects it.
     pub(super) fn operator(&mut self, id: NodeId, command: Command, agenda: &mut Pending) {
         let node = self.node(id);
         if !node.alive {
@@ -551,8 +563,9 @@ impl Session<'_> {
         self.node_ready(id, agenda);
     }
 
-    /// Checks whether a trigger waits for what a server has just become. A replica notes its role
-    /// whenever its link changes, too, and has become nothing then.
+    /// Fires the triggers that wait for a role or failover state.
+    ///
+    /// A replica also reports its role whenever its link changes, which fires nothing.
     #[inline]
     pub(super) fn state_triggers(&mut self, node: NodeId, note: NodeNote, agenda: &mut Pending) {
         if let NodeNote::Failover { state, .. } = note {

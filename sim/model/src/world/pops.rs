@@ -1,4 +1,4 @@
-//! The blocking pops of one application: where each waits, and since when it waits nowhere.
+//! The open blocking pops of one client, and the time that each spends blocked on no node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,25 +6,25 @@ use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_server::valkey::NodeId;
 
-/// A blocking pop.
+/// An open blocking pop.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Pop {
-    /// The node that has it waiting, or had it last.
+    /// The node on which it is blocked, or was blocked last.
     at: Option<HostId>,
     /// The list's key.
     pub key: u32,
-    /// Since when no node has it waiting, as far as is known.
+    /// The time since which it is known to be blocked on no node.
     pub unserved_since: Option<Time>,
-    /// Whether more than the way there keeps it from waiting.
+    /// `true` if it was redirected, postponed or lost, and so is not merely in transit.
     pub troubled: bool,
 }
 
-/// Blocking pops without an end.
+/// The open blocking pops of one client.
 #[derive(Debug, Default)]
 pub(super) struct Pops {
-    /// By number.
+    /// By command number.
     open: BTreeMap<u32, Pop>,
-    /// Those that began to wait at a node after the last loss there.
+    /// The pops that blocked on a node after that node's last lost connection.
     waiting: BTreeSet<(HostId, u32)>,
 }
 
@@ -39,7 +39,7 @@ impl Pops {
         self.open.insert(number, pop);
     }
 
-    /// A node has a pop waiting. Returns how that stood until now.
+    /// Records that a pop is blocked on `node`, and returns its previous state.
     pub(super) fn waits(&mut self, number: u32, node: NodeId) -> Option<Pop> {
         let (before, host) = (self.take(number)?, HostId(node.0.into()));
         let pop = Pop {
@@ -53,7 +53,7 @@ impl Pops {
         Some(before)
     }
 
-    /// A pop does not wait where it was sent: it was redirected, postponed or lost.
+    /// Records that a pop was redirected, postponed or lost.
     pub(super) fn trouble(&mut self, number: u32, now: Time) {
         if let Some(pop) = self.open.get_mut(&number) {
             pop.unserved_since.get_or_insert(now);
@@ -61,8 +61,8 @@ impl Pops {
         }
     }
 
-    /// A connection from a node is gone, or the node is. What waited there may wait no more: it
-    /// does not if it is sent again.
+    /// Records the loss of `node`, or of a connection to it. Its pops count as unserved until they
+    /// block again.
     pub(super) fn lost(&mut self, node: HostId, now: Time) {
         while let Some(&(_, number)) = self.waiting.range((node, 0)..=(node, u32::MAX)).next() {
             self.waiting.remove(&(node, number));
@@ -70,7 +70,7 @@ impl Pops {
         }
     }
 
-    /// Forgets a pop, and returns how it stood.
+    /// Removes a pop and returns its state.
     pub(super) fn take(&mut self, number: u32) -> Option<Pop> {
         let pop = self.open.remove(&number)?;
         if let Some(host) = pop.at {

@@ -1,4 +1,4 @@
-//! What the events of a large world are about to need of the memory.
+//! Cache prefetching for the upcoming events of a large world. It cannot change a run.
 
 use std::mem::offset_of;
 
@@ -12,10 +12,10 @@ use rebound_engine::prefetch::{self, Stage};
 use rebound_net::{ConnId, NetEvent, Network, Side};
 use rebound_server::valkey::{ConnSlot, Effect, Message};
 
-/// A command touches about a kilobyte, so this many clients fill a core's own cache.
+/// A command touches about a kilobyte, so this many clients fill a core's private cache.
 pub(super) const MANY_CLIENTS: usize = 1_000;
 
-/// How many of a server's effects lie between one stage and the next.
+/// The distance, in a server's effects, between two prefetch stages.
 pub(super) const EFFECTS_AHEAD: usize = 8;
 
 impl State {
@@ -28,7 +28,8 @@ impl State {
         }
     }
 
-    /// A client that wakes up mostly sends a command, whose reply may follow too soon to be foreseen.
+    /// Prefetches for a client's wake-up. It usually sends a command, and the reply may be
+    /// scheduled too late to be prefetched itself.
     #[inline(always)]
     fn prefetch_command(&self, port: &ClientPort, stage: Stage, chooser: &Chooser) {
         match stage {
@@ -77,8 +78,8 @@ impl State {
         }
     }
 
-    /// What arrives at a client that is out of its routine may well be a redirect. It then sends again,
-    /// over another connection.
+    /// Prefetches for a client that is off its fast path. Its reply is likely a redirect, after
+    /// which it sends on another connection.
     #[inline(always)]
     fn prefetch_redirect(
         &self,
@@ -123,7 +124,7 @@ impl ClientPort {
 }
 
 impl Node {
-    /// Prefetches for the replies among the `effects` that are left of a long turn.
+    /// Prefetches the connections of the replies among the remaining `effects` of a long turn.
     #[inline(never)]
     pub(super) fn prefetch_replies(
         &self,

@@ -19,14 +19,14 @@ use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::{Plan, Trigger};
 use rebound_server::sentinel::{Note as SentinelNote, Party};
 
-/// When a process can run.
+/// The scheduling state of a real process.
 #[derive(Copy, Clone)]
 struct Timers {
     /// The end of its current turn.
     busy_until: Time,
     /// The earliest pending wake-up.
     armed: Time,
-    /// How often it has been killed. Effects of an earlier process are void.
+    /// The number of times that it was killed. Effects of an earlier generation are void.
     generation: u32,
 }
 

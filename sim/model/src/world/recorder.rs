@@ -1,9 +1,7 @@
-//! What is noted down of a run: the trace's hash, the counts and the checks, which all see the
-//! same records.
+//! The recorder, which passes every trace event to the hash, the counters, the checks and the sink.
 //!
-//! A note is hashed and counted where its emitter has put it. It is copied into an [`Event`] only if a
-//! sink or a check wants it. Where the caller knows a note's kind, inlining leaves out all that is for
-//! other kinds.
+//! An event is hashed and counted in place. It is copied into an [`Event`] only if a sink or a
+//! check wants it. Where the caller knows the variant, inlining removes the code for all others.
 
 use std::sync::Arc;
 
@@ -19,7 +17,7 @@ use rebound_net::{ConnId, HostId, Note as NetNote};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ElementLog, Message, NodeId, Note as NodeNote};
 
-/// A run's recorder.
+/// The consumers of a run's trace.
 pub(super) struct Recorder {
     pub(super) hash: TraceHash,
     pub(super) tally: Tally,
@@ -51,8 +49,9 @@ impl Recorder {
         self.warm_up.reset();
     }
 
-    /// Notes what an `MGET` that ends with this note has read, if it is one and was served. The
-    /// trace's hash has the reply already.
+    /// Emits one `Element` event per value if `note` ends a served `MGET`.
+    ///
+    /// These events are not hashed, because the hash already covers the reply.
     #[inline(always)]
     pub(super) fn note_elements(
         &mut self,
@@ -84,7 +83,7 @@ impl Recorder {
         }
     }
 
-    /// Notes that something happened.
+    /// Records any event.
     #[inline(never)]
     pub(super) fn note(&mut self, sink: &mut Listener<'_>, now: Time, event: &Event) {
         if !matches!(event, Event::Net(_) | Event::Client(..)) {
@@ -105,7 +104,7 @@ impl Recorder {
         }
     }
 
-    /// Notes what happened in the network.
+    /// Records a network event.
     #[inline(always)]
     fn note_of_net(&mut self, sink: &mut Listener<'_>, now: Time, note: &NetNote<Message>) {
         self.hash.absorb_net(now, note);
@@ -140,7 +139,7 @@ impl Recorder {
         }
     }
 
-    /// Notes what a node says.
+    /// Records an event of a node.
     #[inline(always)]
     pub(super) fn note_of_node(
         &mut self,
@@ -157,7 +156,7 @@ impl Recorder {
         }
     }
 
-    /// Notes what a client says.
+    /// Records an event of a client.
     #[inline(always)]
     pub(super) fn note_of_client(
         &mut self,
@@ -177,7 +176,7 @@ impl Recorder {
         }
     }
 
-    /// Passes a record to the sink and the checks.
+    /// Passes an event to the sink and the checks.
     #[inline(never)]
     fn tell(&mut self, sink: &mut Listener<'_>, now: Time, event: &Event) {
         sink.record(now, event);

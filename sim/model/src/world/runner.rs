@@ -1,4 +1,4 @@
-//! Runs: a seed in, a report out; the world is built once and used again.
+//! The runner, which turns a seed into a report and reuses one world for all seeds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,8 +42,9 @@ impl Runner {
         }
     }
 
-    /// Runs `seed`; the trace goes to `sink`. If the plan says what chance decides, it only names the
-    /// run.
+    /// Runs `seed` and passes the trace to `sink`.
+    ///
+    /// If the plan has its own `choices`, they take precedence over the seed.
     pub fn run(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
         match self.plan.choices.clone() {
             None => {
@@ -54,7 +55,8 @@ impl Runner {
         }
     }
 
-    /// Runs `seed` and keeps what chance decided, in the order in which it did.
+    /// Runs `seed`, and also returns its non-default random choices in the order in which they were
+    /// made.
     pub fn record(&mut self, seed: u64, sink: &mut dyn Sink) -> (RunReport, Vec<Decided>) {
         self.agenda.reset(seed);
         self.agenda.chooser.record();
@@ -79,13 +81,13 @@ impl Runner {
         (choices.into_iter().collect(), used)
     }
 
-    /// Runs with a schedule's answers, and the calmest where it says nothing; `seed` only names the
+    /// Replays `schedule`, with the default for every choice that it omits. `seed` only labels the
     /// run.
     pub fn follow(&mut self, seed: u64, schedule: &Schedule, sink: &mut dyn Sink) -> RunReport {
         self.follow_or(seed, schedule, Unnamed::Calm, sink)
     }
 
-    /// The same, where `unnamed` says who answers what the schedule does not name.
+    /// Replays `schedule`, with `fallback` for every choice that it omits.
     pub fn follow_or(
         &mut self,
         seed: u64,
@@ -101,7 +103,7 @@ impl Runner {
         report
     }
 
-    /// Runs `seed` up to `at`, and from there on with the future of this number.
+    /// Runs `seed` up to `at`, and continues with fresh random choices that `future` selects.
     pub fn with_future(
         &mut self,
         seed: u64,
@@ -113,24 +115,25 @@ impl Runner {
         self.go(seed, sink)
     }
 
-    /// The items of the timeline whose occasion did not come in the last run, by their places.
+    /// Returns the indices of the timeline steps whose trigger never fired in the last run.
     pub fn missed(&self) -> impl Iterator<Item = usize> {
         let waiting = self.state.waiting.iter();
         waiting.map(|waiting| usize::from(waiting.item))
     }
 
-    /// What the applications of each group felt in the last run.
+    /// Returns the metrics of each client group in the last run.
     pub fn groups(&self) -> &[GroupTally] {
         self.state.recorder.applications.groups()
     }
 
-    /// Each client's longest outage of a kind in the last run, in nanoseconds.
+    /// Returns each client's longest outage of `kind` in the last run, in nanoseconds.
     pub fn outages(&self, kind: ServiceKind) -> impl Iterator<Item = u64> {
         self.state.recorder.applications.outages(kind)
     }
 
-    /// Runs `seed` with these guests instead of those that the plan has recorded, and judges
-    /// nothing: what their commands came to is known only afterwards.
+    /// Runs `seed` with live external clients instead of those that the plan has recorded.
+    ///
+    /// It produces no report, because the outcomes of their commands are known only afterwards.
     pub fn host(&mut self, seed: u64, guests: &mut dyn Guests, sink: &mut dyn Sink) {
         self.agenda.reset(seed);
         if let Some(choices) = &self.plan.choices {
@@ -175,8 +178,8 @@ impl Runner {
         stop
     }
 
-    /// Ends the counts of guests. Returns the commands for which they had waited too long when they
-    /// left: a real program may leave at any time.
+    /// Closes the metrics of external clients. A real program may exit at any time, so this returns
+    /// only the commands that had waited too long by then.
     fn see_off(&mut self, visit: &dyn Visit) -> Vec<Unfinished> {
         let (plan, mut stuck) = (&self.plan, Vec::new());
         for (id, left) in (0..).map(ClientId).zip(visit.departures()) {
@@ -196,7 +199,7 @@ impl Runner {
         stuck
     }
 
-    /// What is unfinished, by client.
+    /// Returns the oldest open command of each client that has one.
     fn unfinished(&self) -> Vec<Unfinished> {
         let mut unfinished = Vec::new();
         for (id, port) in self.state.clients.iter().enumerate() {
@@ -217,10 +220,10 @@ impl Runner {
         unfinished
     }
 
-    /// What every run must end with.
+    /// Checks the bookkeeping of a finished run.
     ///
     /// # Panics
-    /// If the counts of a run contradict what is left of it.
+    /// If the counters contradict the state that is left.
     fn assert_invariants(&self) {
         let open = self.state.clients.iter();
         let open: u64 = open
@@ -233,7 +236,7 @@ impl Runner {
         self.state.net.assert_invariants();
     }
 
-    /// Ends the counts and the checks of a run that has stopped.
+    /// Finishes the metrics and the checks of a run that has stopped.
     fn end(&mut self, stop: Stop) {
         self.assert_invariants();
         let clients = (0..).map(ClientId).zip(&self.state.clients);
@@ -298,7 +301,7 @@ impl Runner {
             node.is_primary = real.is_primary;
         }
         if budget.is_some() {
-            // Stopped before the end: only who has waited for too long already is stuck.
+            // The run was cut short, so a command is stuck only if it has already waited too long.
             let within = self.plan.checks.stuck_client.within;
             let Ending { at, healed_at, .. } = ending;
             let waited = |one: &Unfinished| at.since(one.issued_at.max(healed_at));
@@ -348,7 +351,7 @@ impl Runner {
         let flagged = CheckId::ALL.iter().any(|check| {
             *check != CheckId::BudgetExceeded && state.recorder.checks.total(*check) > 0
         });
-        // A check that could not decide says so as an exceeded budget.
+        // An undecided check reports itself as an exceeded budget.
         let undecided = state.recorder.checks.total(CheckId::BudgetExceeded) > 0;
         let steps = state.recorder.steps.report();
         let verdict = match (flagged, undecided || steps.iter().any(StepReport::failed)) {
@@ -404,7 +407,7 @@ impl Runner {
     }
 }
 
-/// How nodes synchronized, by their names.
+/// Rekeys the resync counts by node name.
 fn resyncs(plan: &Plan, by_host: &BTreeMap<HostId, Resyncs>) -> BTreeMap<String, Resyncs> {
     let named = by_host.iter().filter_map(|(host, resyncs)| {
         let node = plan.node_at(*host)?;
@@ -413,7 +416,7 @@ fn resyncs(plan: &Plan, by_host: &BTreeMap<HostId, Resyncs>) -> BTreeMap<String,
     named.collect()
 }
 
-/// A finding as reports have it.
+/// Formats a finding for the report.
 fn in_words(plan: &Plan, behaviour: &Behaviour, seed: u64, found: Found) -> Finding {
     let mut data = FindingData::new(found.cause);
     data.node = found.node;

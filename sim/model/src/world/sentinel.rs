@@ -1,4 +1,4 @@
-//! The Sentinels in the world: their wake-ups, who connects to them, and where their effects go.
+//! Simulated Sentinel processes: their wake-ups, connections, faults and effects.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -16,27 +16,27 @@ use rebound_server::sentinel::{
 };
 use rebound_server::valkey::{Message, Reply, Request};
 
-/// A Sentinel, its process, and what connects it with the world.
+/// A simulated Sentinel, with the state of its process and its connections.
 pub(super) struct SentinelPort {
     sentinel: Sentinel,
-    /// The connection in each of its slots.
+    /// The outgoing connections, indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
-    /// Those that others have opened.
+    /// The accepted connections, indexed by [`PeerSlot`].
     accepted: Vec<Option<ConnId>>,
-    /// The empty places among them. The first is taken first.
+    /// The free indices in `accepted`. The lowest is reused first.
     vacant: BinaryHeap<Reverse<usize>>,
     alive: bool,
-    /// The process that runs, counted from the first: faults and wake-ups of an earlier one are void.
+    /// The generation of the process. Faults and wake-ups of an earlier generation are void.
     process: u16,
-    /// How many faults hold the process stopped (SIGSTOP).
+    /// The number of faults that keep the process stopped (`SIGSTOP`).
     stopped: u32,
-    /// How many faults keep the machine down.
+    /// The number of faults that keep the host down.
     down: u32,
-    /// Its disk takes until then.
+    /// The end of its current disk write.
     busy_until: Time,
-    /// What has come while it is stopped or busy, in order.
+    /// The inputs that arrived while it was stopped or busy, oldest first.
     inbox: VecDeque<Input>,
-    /// Whether its timer was due meanwhile.
+    /// `true` if its timer fired while it was stopped or busy.
     is_late: bool,
     tick: StreamId,
     desync: StreamId,
@@ -44,7 +44,7 @@ pub(super) struct SentinelPort {
 }
 
 impl SentinelPort {
-    /// As the plan has it. Its streams are its own.
+    /// Creates a Sentinel that knows `known`, and registers its random streams.
     pub(super) fn new(
         id: SentinelId,
         plan: &SentinelPlan,
@@ -136,7 +136,7 @@ impl Session<'_> {
         self.sentinel_input(id, Input::Start, agenda);
     }
 
-    /// Its timer.
+    /// Handles a Sentinel's timer.
     pub(super) fn sentinel_wake(&mut self, id: SentinelId, process: u16, agenda: &mut Pending) {
         let port = self.port(id);
         if port.process != process {
@@ -149,7 +149,7 @@ impl Session<'_> {
         }
     }
 
-    /// Something is there for a Sentinel. It waits if the process is stopped, or busy with its disk.
+    /// Hands a Sentinel an input, or queues it while the process is stopped or writing to disk.
     pub(super) fn sentinel_input(&mut self, id: SentinelId, input: Input, agenda: &mut Pending) {
         let port = self.port(id);
         if !port.alive {
@@ -162,8 +162,8 @@ impl Session<'_> {
         }
     }
 
-    /// The disk is done. The timer comes first if it is due, since the event loop looks at it before it
-    /// polls again (`aeProcessEvents`); then what has come meanwhile.
+    /// Resumes a Sentinel after a disk write. A due timer runs before the queued inputs, since the
+    /// event loop checks timers before it polls again (`aeProcessEvents`).
     pub(super) fn sentinel_ready(&mut self, id: SentinelId, process: u16, agenda: &mut Pending) {
         loop {
             let port = self.port(id);
@@ -178,7 +178,7 @@ impl Session<'_> {
         }
     }
 
-    /// Hands a Sentinel an input, and does what it wants done, when its disk is done.
+    /// Runs a Sentinel on one input and applies its effects. Messages leave after its disk writes.
     fn sentinel_turn(&mut self, id: SentinelId, input: Input, agenda: &mut Pending) {
         let now = agenda.now();
         let state = &mut *self.state;
@@ -214,7 +214,8 @@ impl Session<'_> {
         if end > now {
             agenda.schedule(end, Event::SentinelReady(id, process).into());
         }
-        // What waits for one of the events may make another Sentinel do something, or end this one.
+        // An event can fire a trigger that runs another Sentinel or kills this one. Take the vector
+        // so that a nested turn starts with an empty one.
         let mut effects = std::mem::take(&mut self.state.sentinel_effects);
         for effect in effects.drain(..) {
             if self.port(id).process != process {
@@ -298,7 +299,7 @@ impl Session<'_> {
         );
     }
 
-    /// One of the connections that a Sentinel has opened is over, or could not be made.
+    /// Handles the failure or the end of an outgoing connection.
     pub(super) fn sentinel_loses(&mut self, id: SentinelId, slot: ConnSlot, agenda: &mut Pending) {
         if let Some(conn) = self.port(id).slots.get_mut(slot.0 as usize) {
             *conn = None;
@@ -306,7 +307,7 @@ impl Session<'_> {
         self.sentinel_input(id, Input::Disconnected(slot), agenda);
     }
 
-    /// Somebody has connected to a Sentinel.
+    /// Assigns a slot to an accepted connection.
     pub(super) fn sentinel_accepts(&mut self, id: SentinelId, conn: ConnId) {
         let SentinelPort {
             accepted, vacant, ..
@@ -322,7 +323,7 @@ impl Session<'_> {
             .set_cookie(conn, Side::Acceptor, place as u32);
     }
 
-    /// A connection that somebody had opened to a Sentinel is over.
+    /// Handles the end of an accepted connection.
     pub(super) fn sentinel_left(&mut self, id: SentinelId, peer: PeerSlot, agenda: &mut Pending) {
         let (port, place) = (self.port(id), peer.0 as usize);
         if let Some(conn) = port.accepted.get_mut(place)
@@ -333,7 +334,7 @@ impl Session<'_> {
         self.sentinel_input(id, Input::Left(peer), agenda);
     }
 
-    /// What the timeline does to a Sentinel.
+    /// Applies a timeline step or a fault to a Sentinel.
     pub(super) fn on_sentinel(
         &mut self,
         which: WhichSentinel,
@@ -389,7 +390,7 @@ impl Session<'_> {
         }
     }
 
-    /// A stopped process goes on: `epoll_wait` ends with `EINTR`, so its timer comes first.
+    /// Continues a stopped process. `epoll_wait` returns `EINTR`, so its timer runs first.
     pub(super) fn continue_sentinel(&mut self, id: SentinelId, process: u16, agenda: &mut Pending) {
         let port = self.port(id);
         if port.process != process {
@@ -410,7 +411,7 @@ impl Session<'_> {
         self.sentinel_ready(id, process, agenda);
     }
 
-    /// A Sentinel's machine is back, with its process.
+    /// Brings a Sentinel's host back up and restarts its process.
     pub(super) fn sentinels_host_up(&mut self, id: SentinelId, agenda: &mut Pending) {
         let host = self.state.plan.sentinel_host(id);
         let port = self.port(id);
@@ -423,7 +424,7 @@ impl Session<'_> {
         }
     }
 
-    /// Its process is started again, unless it runs.
+    /// Restarts a Sentinel, unless it is running or its host is down.
     pub(super) fn restart_sentinel(&mut self, id: SentinelId, agenda: &mut Pending) {
         let port = self.port(id);
         if !port.alive && port.down == 0 {
@@ -432,7 +433,7 @@ impl Session<'_> {
         }
     }
 
-    /// The process dies; its kernel goes on and resets its connections.
+    /// Kills a Sentinel. Its kernel survives and resets its connections.
     pub(super) fn kill_sentinel(&mut self, id: SentinelId, agenda: &mut Pending) {
         let host = self.state.plan.sentinel_host(id);
         self.trace_sentinel(id, Note::Dies, agenda.now());
@@ -452,7 +453,7 @@ impl Session<'_> {
         port.forget_process();
     }
 
-    /// Notes what happens to a Sentinel's process.
+    /// Traces an event of a Sentinel's process.
     fn trace_sentinel(&mut self, by: SentinelId, what: Note, now: Time) {
         let event = TraceEvent::Sentinel {
             by,

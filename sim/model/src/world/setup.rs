@@ -1,4 +1,4 @@
-//! From a plan to a world, and from a world that has run to one that can run again.
+//! Construction of a world from a plan, and its reset between runs.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ use rebound_server::valkey::{
     Behaviour, ClientGuard, ClusterSpec, Message, NodeId, Payloads, Server, WriteId,
 };
 
-/// What the clients of each group of a plan are like, in the plan's order.
+/// Returns the client specification of each group, in the plan's order.
 pub fn client_specs(plan: &Plan, guard: ClientGuard) -> Vec<ClientSpec> {
     let key_space = plan.groups.iter().map(|group| group.workload.keys).max();
     let specs = plan.groups.iter().map(|group| {
@@ -49,7 +49,7 @@ pub fn client_specs(plan: &Plan, guard: ClientGuard) -> Vec<ClientSpec> {
     specs.collect()
 }
 
-/// What the nodes of a plan's cluster agree on at the start.
+/// Returns the cluster configuration on which all nodes agree at the start.
 fn cluster_spec(plan: &Plan) -> Option<Arc<ClusterSpec>> {
     let cluster = plan.cluster.as_ref()?;
     Some(Arc::new(ClusterSpec {
@@ -62,7 +62,7 @@ fn cluster_spec(plan: &Plan) -> Option<Arc<ClusterSpec>> {
     }))
 }
 
-/// A client before its start, with its streams.
+/// Creates a client and registers its random streams.
 fn client_port(plan: &Plan, client: ClientId, chooser: &mut Chooser) -> ClientPort {
     ClientPort {
         latest: rebound_client::ConnSlot(0),
@@ -74,8 +74,7 @@ fn client_port(plan: &Plan, client: ClientId, chooser: &mut Chooser) -> ClientPo
     }
 }
 
-/// The Sentinels before their start. Unless they are new, they know each other and who replicates the
-/// primary.
+/// Creates the Sentinels. Unless they are new, they know each other and the primary's replicas.
 fn sentinels(plan: &Plan, chooser: &mut Chooser) -> Vec<SentinelPort> {
     let Some(watching) = &plan.sentinel else {
         return Vec::new();
@@ -95,12 +94,12 @@ fn sentinels(plan: &Plan, chooser: &mut Chooser) -> Vec<SentinelPort> {
     plan.sentinels().map(port).collect()
 }
 
-/// What the streams of the network call its hosts.
+/// Returns the host names. They name the network's random streams, so they determine the trace.
 fn host_names(plan: &Plan) -> Vec<String> {
     let node_names = plan.nodes.iter().map(|node| node.name.clone());
     let client_names = (0..plan.clients()).map(|client| match plan.visit {
         None => plan.client_name(ClientId(client)),
-        // What guests are called is known only after their run, and must not change it.
+        // The names of external clients are known only after the run, and must not affect it.
         Some(_) => format!("guest/{client}"),
     });
     let sentinel_names = plan.sentinels().map(|id| plan.names().sentinel(id));
@@ -114,7 +113,7 @@ fn host_names(plan: &Plan) -> Vec<String> {
         .collect()
 }
 
-/// Gives paths the latencies and losses that a plan gives them.
+/// Assigns the plan's latency and loss profiles to paths. A later entry overrides an earlier one.
 fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
     let paths = &plan.network.paths;
     for (place, path) in paths.iter().enumerate() {
@@ -134,8 +133,7 @@ fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
 }
 
 impl State {
-    /// Builds the world of a plan, in which nodes follow `behaviour` unless the plan binds them
-    /// to another. Every stream of chance is named after what it decides.
+    /// Builds the world of a plan. Nodes follow `behaviour` unless the plan binds them to another.
     pub(super) fn new(
         plan: Arc<Plan>,
         behaviour: &'static Behaviour,
@@ -227,8 +225,10 @@ impl State {
         }
     }
 
-    /// Prepares for a new run, keeping all memory. Nothing that a run leaves behind may be seen by
-    /// the next one, so each field is named here: a new one does not compile until it is decided.
+    /// Prepares for a new run and keeps all allocations.
+    ///
+    /// No state may leak into the next run. The exhaustive pattern makes a new field a compile
+    /// error until it is handled here.
     pub(super) fn reset(&mut self) {
         let State {
             plan,
@@ -289,7 +289,7 @@ impl State {
 }
 
 impl Session<'_> {
-    /// Puts the beginning of everything on the agenda.
+    /// Starts the servers and Sentinels, and schedules the clients, the timeline and the faults.
     pub(super) fn begin(&mut self, agenda: &mut Pending) {
         for node in 0..self.state.nodes.len() as u16 {
             self.boot(NodeId(node), false, agenda);

@@ -1,4 +1,4 @@
-//! Counts what happens in a run, for its report.
+//! The counters in a run's report.
 
 use std::collections::BTreeMap;
 
@@ -7,17 +7,17 @@ use rebound_net::{HostId, Note as NetNote};
 use rebound_scenario::results::{Bounces, Commands, Hops, Resyncs};
 use rebound_server::valkey::{Message, Note as NodeNote};
 
-/// Places of the histogram of redirects per command; the last counts that many and more.
+/// The buckets of the histogram of redirects per command. The last one is open-ended.
 const HISTOGRAM: usize = 33;
 
-/// What has happened so far.
+/// The counts of a run so far.
 #[derive(Debug)]
 pub(super) struct Tally {
     pub(super) commands: Commands,
     pub(super) hops: Hops,
     pub(super) bounces: Bounces,
     pub(super) connections: u64,
-    /// Writes that were carried out again on the same data.
+    /// The number of writes that were executed again on the same dataset.
     pub(super) repeated: u64,
     /// By the replica's host.
     pub(super) resyncs: BTreeMap<HostId, Resyncs>,
@@ -40,7 +40,6 @@ impl Default for Tally {
 }
 
 impl Tally {
-    /// Takes note of what a client says.
     #[inline(always)]
     pub(super) fn observe_client(&mut self, note: &ClientNote) {
         match *note {
@@ -72,7 +71,6 @@ impl Tally {
         }
     }
 
-    /// Takes note of what a node says.
     #[inline(always)]
     pub(super) fn observe_node(&mut self, note: &NodeNote) {
         match *note {
@@ -89,7 +87,6 @@ impl Tally {
         }
     }
 
-    /// Takes note of what happened in the network.
     #[inline(always)]
     pub(super) fn observe_net(&mut self, note: &NetNote<Message>) {
         match note {
@@ -101,7 +98,8 @@ impl Tally {
         }
     }
 
-    /// Counts a command's redirects; for a command without an end, those it has met so far.
+    /// Counts the redirect chain of a command that ended, or that is still open at the end of the
+    /// run.
     #[inline]
     pub(super) fn count_chain(&mut self, hops: u32, bounces: u32) {
         self.hops.max_chain = self.hops.max_chain.max(u64::from(hops));
@@ -109,7 +107,7 @@ impl Tally {
         self.hops.histogram[(hops as usize).min(HISTOGRAM - 1)] += 1;
     }
 
-    /// Commands that have been issued and have no end.
+    /// Returns the number of commands that were issued and have not ended.
     ///
     /// # Panics
     /// If more have ended than were issued.

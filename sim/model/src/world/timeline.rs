@@ -1,4 +1,4 @@
-//! The timeline: what surely happens, at a time or when something is the case.
+//! The scenario's timeline: steps that run at a fixed time or on a trigger.
 
 use super::steps::{Problem, Process};
 use super::{Event, Pending, Session};
@@ -7,7 +7,7 @@ use rebound_scenario::scenario::{Action, Occasion, SentinelAction, Trigger, Whic
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::NodeId;
 
-/// An item that waits for its occasion.
+/// A step that waits for its trigger.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Waiting {
     pub(super) item: u16,
@@ -16,8 +16,8 @@ pub(super) struct Waiting {
 }
 
 impl Session<'_> {
-    /// Puts the timeline on the agenda. Comes after the nodes have started: what a node is at the
-    /// start, it has not become.
+    /// Schedules the timeline. Call this after the nodes have started, so that their initial roles
+    /// fire no trigger.
     pub(super) fn plan_timeline(&mut self, agenda: &mut Pending) {
         for (index, item) in self.state.plan.timeline.iter().enumerate() {
             let index = index as u16;
@@ -37,8 +37,8 @@ impl Session<'_> {
         }
     }
 
-    /// Something that may be waited for is the case. An item without a delay happens before
-    /// anything else does.
+    /// Fires a trigger. A step without a delay runs inside this call, so the caller must expect any
+    /// process to have taken a turn or died by the time it returns.
     pub(super) fn trigger(&mut self, trigger: Trigger, agenda: &mut Pending) {
         let now = agenda.now();
         while let Some(index) = self
@@ -57,12 +57,12 @@ impl Session<'_> {
         }
     }
 
-    /// An item of the timeline happens.
+    /// Runs the step at this index.
     pub(super) fn timeline_item(&mut self, item: u16, agenda: &mut Pending) {
         let plan = self.state.plan.clone();
         let action = &plan.timeline[usize::from(item)].action;
         self.track_step(usize::from(item), action, agenda.now());
-        // Operators work on when everything has healed.
+        // Operator actions, unlike faults, still run after the faults have healed.
         if let Action::Operator(node, commands) = action {
             for command in commands {
                 self.operator(*node, *command, agenda);

@@ -1,17 +1,17 @@
-//! Counters contradict themselves in few operations, whatever else happened to them.
+//! Short counterexamples for keys that are only incremented and read.
 
 use rebound_history::single::{Action, Operation, Value};
 
-/// Why the replies about a counter fit no order.
+/// The reason why a counter's history is not linearizable.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Contradiction {
-    /// These two cannot both be so.
+    /// The operations at these two indices contradict each other.
     Between(usize, usize),
-    /// The operation in this place returned more than the number of increments issued by its end.
+    /// The operation at this index returned more than this number of increments issued by its end.
     TooMany(usize, usize),
 }
 
-/// The number that an operation was told, and whether it had added to it.
+/// Returns the counter value that an operation got back, and whether the operation incremented it.
 fn told(operation: &Operation) -> Option<(u32, bool)> {
     match operation.action {
         Action::Increment(told) => Some((told?, true)),
@@ -21,7 +21,8 @@ fn told(operation: &Operation) -> Option<(u32, bool)> {
     }
 }
 
-/// What the operation in this place contradicts, if all that happened to the key is counting.
+/// Finds a contradiction that involves `history[last]`. Returns `None` if the key is no pure
+/// counter.
 pub(super) fn contradiction(history: &[Operation], last: usize) -> Option<Contradiction> {
     let counts = |operation: &Operation| {
         matches!(operation.action, Action::Increment(None)) || told(operation).is_some()
@@ -41,7 +42,7 @@ pub(super) fn contradiction(history: &[Operation], last: usize) -> Option<Contra
         let twice = adds && own_adds && number == own;
         let before = other.returned < history[last].invoked;
         let after = history[last].returned < other.invoked;
-        // Who comes later has counted at least as far, and further if it adds.
+        // A later operation must see at least the same count, and a higher one if it increments.
         twice
             || before && own < number + u32::from(own_adds)
             || after && number < own + u32::from(adds)

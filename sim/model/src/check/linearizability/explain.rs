@@ -1,4 +1,4 @@
-//! Why a history has no order, in words: as few of its operations as show it.
+//! Minimal counterexamples for histories that are not linearizable.
 
 use std::collections::BTreeMap;
 
@@ -9,11 +9,11 @@ use rebound_history::single::{self, judge};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Value, WriteId};
 
-/// The most operations that are listed.
+/// The most operations that a finding lists.
 const MOST_TOLD: usize = 8;
 
-/// What is said of operations on a key that have no order, and the place of the one whose end
-/// makes it so.
+/// Explains why the operations on a key are not linearizable. Also returns the index of the first
+/// operation whose reply makes them so.
 pub(super) fn in_words<'a>(
     plan: &Plan,
     all: &[Operation],
@@ -36,7 +36,7 @@ pub(super) fn in_words<'a>(
     };
     let mut few: Vec<usize> = few.into_iter().map(|index| indices[index]).collect();
     few.sort_by_key(|index| (all[*index].invoked, *index));
-    // The one that has no place is told whatever else is not.
+    // The offending operation must survive the truncation of the list.
     if let Some(place) = few.iter().position(|index| *index == last) {
         few.remove(place);
         few.insert(few.len().min(MOST_TOLD - 1), last);
@@ -96,11 +96,11 @@ pub(super) fn in_words<'a>(
     (last, why)
 }
 
-/// As few of the operations as still have no order, by place.
+/// Returns the indices of a small subset that is still not linearizable.
 ///
-/// What is left out takes nothing away that could explain the rest: a read, a write with all the
-/// reads of its value, every removal with every read of no value, or a removal that no such read can
-/// have seen.
+/// It drops only groups whose absence cannot make the rest fail: a read, a write with all reads of
+/// its value, all deletions with all reads of no value, or a deletion that no such read can have
+/// seen.
 fn fewest(history: &[single::Operation]) -> Vec<usize> {
     let mut kept: Vec<usize> = (0..history.len()).collect();
     let fails = |indices: &[usize]| {
@@ -136,7 +136,7 @@ fn fewest(history: &[single::Operation]) -> Vec<usize> {
     kept
 }
 
-/// Each value with all that concerns it.
+/// Groups each value's write with its reads.
 fn values(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
     let mut units: BTreeMap<Option<u32>, Vec<usize>> = BTreeMap::new();
     for index in indices {
@@ -154,7 +154,7 @@ fn values(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
     units.into_values().collect()
 }
 
-/// Each read.
+/// Makes each read a group.
 fn reads(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
     let read = |index: &&usize| matches!(history[**index].action, single::Action::Read(_));
     indices
@@ -164,7 +164,7 @@ fn reads(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
         .collect()
 }
 
-/// Each removal that was certainly written over before any read of no value began.
+/// Makes a group of each deletion that was certainly overwritten before any read of no value began.
 fn removals(history: &[single::Operation], indices: &[usize]) -> Vec<Vec<usize>> {
     let kept = || indices.iter().map(|index| &history[*index]);
     let unseen = |removal: &single::Operation| {

@@ -1,6 +1,6 @@
 //! `linearizability`: no order of the operations on a key explains what was read.
 //!
-//! Each key is judged separately, which is enough: a history is linearizable if each object's is
+//! Each key is checked separately, which is enough: a history is linearizable if each object's is
 //! (Herlihy and Wing, "Linearizability: A Correctness Condition for Concurrent Objects", 1990).
 
 mod counters;
@@ -24,7 +24,6 @@ use rebound_history::single::{MOST_STEPS, judge, prepare};
 use rebound_history::{MOST_OPEN, Undecided};
 use rebound_scenario::scenario::Plan;
 
-/// The check, with the history of a run.
 pub(super) struct Linearizability {
     plan: Arc<Plan>,
     operations: Operations,
@@ -53,7 +52,6 @@ impl Check for Linearizability {
         self.operations.observe(now, event);
     }
 
-    /// Judges each key.
     fn end(&mut self, ending: &Ending<'_>, _known: &Known, findings: &mut Findings) {
         let key = |place: &u32| self.operations.all[*place as usize].key;
         let mut places: Vec<u32> = (0..self.operations.all.len() as u32).collect();
@@ -94,7 +92,7 @@ impl Linearizability {
     }
 }
 
-/// Says that a key was not judged: the run is inconclusive, unless something else was found.
+/// Reports that a key could not be checked. The run is then inconclusive, unless it has a finding.
 fn undecided(key: &str, at: Time, findings: &mut Findings, why: impl Fn() -> String) {
     findings.add(Cause::Undecided, || {
         let why = format!("linearizability is not decided for key {key}: {}.", why());

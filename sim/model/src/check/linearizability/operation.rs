@@ -4,21 +4,21 @@ use rebound_engine::Time;
 use rebound_history::single;
 use rebound_server::valkey::{CommandKind, Value, WriteId, Writes};
 
-/// What an operation does.
+/// The effect or result of an operation.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     /// Returns this value.
     Read(Value),
-    /// Sets the value that is known by this write.
+    /// Sets the key to the value of this write.
     Write(WriteId),
-    /// Leaves the key without a value.
+    /// Deletes the key.
     Remove,
-    /// Adds one, and returns this number; nothing if it is not known to have happened.
+    /// Adds one and returns this number, or `None` if it was not acknowledged.
     Increment(Option<u32>),
 }
 
 impl Action {
-    /// What a write of a command of this kind does; none for those that are not looked at.
+    /// Returns the action of a write by a command of `kind`, or `None` if the check ignores it.
     pub(super) fn of_write(kind: CommandKind, write: WriteId) -> Option<Action> {
         match kind.writes() {
             Writes::Sets => Some(Action::Write(write)),
@@ -29,18 +29,19 @@ impl Action {
     }
 }
 
-/// An operation, from the issue of its command to its end.
+/// An operation, from the issue of its command to the reply.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) struct Operation {
     pub(super) key: u32,
     pub(super) invoked: Time,
-    /// Never, if its outcome is unknown: it takes effect at any time from its issue on, or not.
+    /// [`Time::NEVER`] if the outcome is unknown: it may take effect any time after `invoked`, or
+    /// not at all.
     pub(super) returned: Time,
     pub(super) action: Action,
 }
 
 impl Operation {
-    /// What it is to the search.
+    /// Converts the operation for the search in `rebound-history`.
     pub(super) fn plain(&self) -> single::Operation {
         let action = match self.action {
             Action::Read(Value::Absent) => single::Action::Read(single::Value::Absent),

@@ -1,4 +1,4 @@
-//! The operations of a run, as its records tell them.
+//! The operations of a run, collected from its trace.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use rebound_history::Recorded;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, Value, WriteId};
 
-/// Whose operation it is, and who answered.
+/// The command behind an operation, and the node that replied.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Whose {
     pub(super) command: CommandRef,
@@ -19,13 +19,13 @@ pub(super) struct Whose {
     pub(super) from: Option<Addr>,
 }
 
-/// The operations of a run that the check looks at, in the order in which they are known.
+/// The operations that the check covers. Writes are appended when issued, reads when they return.
 pub(super) struct Operations {
     scope: Scope,
     pub(super) all: Vec<Operation>,
-    /// Of each operation.
+    /// Parallel to `all`.
     pub(super) whose: Vec<Whose>,
-    /// The operation of each write of the run, if it is looked at.
+    /// Indexed by [`WriteId`]: the index in `all`, if the write is covered.
     writes: Vec<Option<u32>>,
 }
 
@@ -51,7 +51,6 @@ impl Operations {
         self.writes.clear();
     }
 
-    /// A command was issued or has ended, or one of the values of an `MGET` is there.
     #[inline]
     pub(super) fn observe(&mut self, now: Time, event: &Event) {
         match Step::of(now, event) {
@@ -135,7 +134,7 @@ impl Operations {
     }
 }
 
-/// Who answered an operation, by name.
+/// Returns the name of the node at `from`, or the address if no node listens there.
 pub(super) fn answered_by(plan: &Plan, from: Addr) -> String {
     let node = plan.addresses.node(from);
     node.map_or_else(
@@ -144,15 +143,15 @@ pub(super) fn answered_by(plan: &Plan, from: Addr) -> String {
     )
 }
 
-/// Keeps the history of a run: the operations that the check `linearizability` looks at, whether or
-/// not it is on.
+/// A [`Sink`] that collects the operations which `linearizability` covers, even if that check is
+/// off.
 pub struct RunHistory {
     plan: Arc<Plan>,
     operations: Operations,
 }
 
 impl RunHistory {
-    /// Of a run of this plan.
+    /// Creates an empty history for a run of `plan`.
     pub fn new(plan: &Arc<Plan>) -> RunHistory {
         RunHistory {
             plan: Arc::clone(plan),
@@ -160,7 +159,7 @@ impl RunHistory {
         }
     }
 
-    /// The history as EDN, for `check-history` and for checkers of others.
+    /// Formats the history as EDN, for `check-history` and third-party checkers.
     pub fn edn(&self) -> String {
         let all = self.operations.all.iter().zip(&self.operations.whose);
         let recorded = all.map(|(operation, whose)| {

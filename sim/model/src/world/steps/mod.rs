@@ -59,7 +59,7 @@ struct Operation {
     step: usize,
     kind: OperationKind,
     process: Process,
-    /// Whether a fault or another command may have kept it from completing.
+    /// `true` if a fault or another command may have kept it from completing.
     disturbed: bool,
 }
 
