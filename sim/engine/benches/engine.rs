@@ -6,7 +6,7 @@ use std::hint::black_box;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use rebound_engine::{Chooser, Distribution, Duration, Queue, StreamId, Time};
+use rebound_engine::{Chooser, Distribution, Duration, EventQueue, StreamId, Time};
 
 /// Pop one, push one, with a run's mixture of near and far.
 fn queue(criterion: &mut Criterion) {
@@ -14,7 +14,7 @@ fn queue(criterion: &mut Criterion) {
     group.throughput(Throughput::Elements(1_000));
     for pending in [16_u64, 256, 4_096] {
         group.bench_function(format!("hold {pending}"), |bench| {
-            let mut queue = Queue::default();
+            let mut queue = EventQueue::default();
             let mut random = StdRng::seed_from_u64(1);
             let mut delay = move || {
                 if random.random_ratio(1, 16) {

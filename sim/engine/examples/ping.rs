@@ -2,7 +2,8 @@
 //! heard a hundred pings. The same seed always gives the same run.
 
 use rebound_engine::{
-    Agenda, Distribution, Duration, Limits, Odds, Phase, Stop, StreamId, TieBreak, Time, World,
+    Distribution, Duration, Limits, Phase, Probability, Scheduler, StopReason, StreamId, TieBreak,
+    Time, World,
 };
 
 #[derive(Copy, Clone)]
@@ -23,21 +24,21 @@ struct Peers {
 }
 
 impl Peers {
-    fn ping(&mut self, from: usize, agenda: &mut Agenda<Event>) {
+    fn ping(&mut self, from: usize, scheduler: &mut Scheduler<Event>) {
         self.sent[from] += 1;
-        let now = agenda.now();
+        let now = scheduler.now();
         // Both questions are always asked, so that other odds move no other answer.
-        let delay = agenda.chooser.sample(self.delay, "delay", &self.latency);
-        if agenda
+        let delay = scheduler.chooser.sample(self.delay, "delay", &self.latency);
+        if scheduler
             .chooser
-            .happens(self.lost, "lost", Odds::per_million(100_000))
+            .happens(self.lost, "lost", Probability::per_million(100_000))
         {
             self.lost_pings += 1;
         } else {
-            agenda.schedule(now + delay, Event::Arrives { at: 1 - from });
+            scheduler.schedule(now + delay, Event::Arrives { at: 1 - from });
         }
         let sent = self.sent[from];
-        agenda.schedule(
+        scheduler.schedule(
             now + Duration::millis(50),
             Event::Timeout { at: from, sent },
         );
@@ -47,19 +48,19 @@ impl Peers {
 impl World for Peers {
     type Event = Event;
 
-    fn handle(&mut self, event: Event, agenda: &mut Agenda<Event>) {
+    fn handle(&mut self, event: Event, scheduler: &mut Scheduler<Event>) {
         match event {
             Event::Arrives { at } => {
                 self.heard[at] += 1;
-                self.ping(at, agenda);
+                self.ping(at, scheduler);
             }
             // Nothing was sent since, so no answer came.
-            Event::Timeout { at, sent } if sent == self.sent[at] => self.ping(at, agenda),
+            Event::Timeout { at, sent } if sent == self.sent[at] => self.ping(at, scheduler),
             Event::Timeout { .. } => {}
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Agenda<Event>) {}
+    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.heard.iter().any(|heard| *heard >= 100)
@@ -70,21 +71,21 @@ impl World for Peers {
     }
 }
 
-fn run(seed: u64) -> (Stop, Time, [u64; 2], u64) {
-    let mut agenda = Agenda::new(TieBreak::Fifo);
+fn run(seed: u64) -> (StopReason, Time, [u64; 2], u64) {
+    let mut scheduler = Scheduler::new(TieBreak::Fifo);
     let mut peers = Peers {
         latency: Distribution::Uniform {
             low: Duration::micros(100),
             high: Duration::micros(900),
         },
-        lost: agenda.chooser.stream("line/lost"),
-        delay: agenda.chooser.stream("line/delay"),
+        lost: scheduler.chooser.stream("line/lost"),
+        delay: scheduler.chooser.stream("line/delay"),
         heard: [0; 2],
         sent: [0; 2],
         lost_pings: 0,
     };
-    agenda.reset(seed);
-    peers.ping(0, &mut agenda);
+    scheduler.reset(seed);
+    peers.ping(0, &mut scheduler);
     let limits = Limits {
         heal_at: Time::ZERO,
         load_until: Time::ZERO,
@@ -93,14 +94,14 @@ fn run(seed: u64) -> (Stop, Time, [u64; 2], u64) {
         max_backlog: 1_000,
         max_memory: u64::MAX,
     };
-    let stop = agenda.run(&mut peers, &limits);
-    (stop, agenda.now(), peers.heard, peers.lost_pings)
+    let stop = scheduler.run(&mut peers, &limits);
+    (stop, scheduler.now(), peers.heard, peers.lost_pings)
 }
 
 fn main() {
     for seed in 1..=3 {
         let (stop, end, heard, lost) = run(seed);
-        assert_eq!(stop, Stop::Settled);
+        assert_eq!(stop, StopReason::Settled);
         assert_eq!(run(seed), (stop, end, heard, lost), "a seed is a run");
         println!("seed {seed}: over at {end}, {heard:?} pings heard, {lost} lost");
     }

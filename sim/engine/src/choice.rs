@@ -11,11 +11,11 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::time::{Duration, Time};
+use crate::time::{Duration, Time};
 
 /// The purpose of a draw. With the stream's subject and a count, it forms a [`ChoiceName`].
 #[derive(Copy, Clone, Debug)]
-pub struct Topic {
+pub struct ChoiceTopic {
     pub(crate) what: &'static str,
     /// The topic whose counter numbers this draw.
     pub(crate) counted_with: &'static str,
@@ -24,10 +24,10 @@ pub struct Topic {
     pub(crate) part_of: Option<u64>,
 }
 
-impl From<&'static str> for Topic {
+impl From<&'static str> for ChoiceTopic {
     #[inline(always)]
-    fn from(what: &'static str) -> Topic {
-        Topic {
+    fn from(what: &'static str) -> ChoiceTopic {
+        ChoiceTopic {
             what,
             counted_with: what,
             part_of: None,
@@ -35,11 +35,11 @@ impl From<&'static str> for Topic {
     }
 }
 
-impl Topic {
+impl ChoiceTopic {
     /// Counts the draws separately for the part, such as a connection, whose unique ID is `whole`.
     #[inline(always)]
-    pub const fn part_of(self, whole: u64) -> Topic {
-        Topic {
+    pub const fn part_of(self, whole: u64) -> ChoiceTopic {
+        ChoiceTopic {
             part_of: Some(whole),
             ..self
         }
@@ -48,8 +48,8 @@ impl Topic {
     /// Reuses the number of the latest draw about `other`. A segment's losses thus have the same
     /// number as its delay.
     #[inline(always)]
-    pub const fn counted_with(self, other: &'static str) -> Topic {
-        Topic {
+    pub const fn counted_with(self, other: &'static str) -> ChoiceTopic {
+        ChoiceTopic {
             counted_with: other,
             ..self
         }
@@ -115,39 +115,41 @@ impl FromStr for ChoiceName {
 
 /// The value of a random choice: a duration or a number.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, schemars::JsonSchema)]
-#[serde(untagged)]
-pub enum Answer {
+#[serde(untagged, rename = "Answer")]
+pub enum ChoiceValue {
     /// A duration.
     Time(Duration),
     /// An index from zero, a count, or a flag (1 for yes, 0 for no).
     Number(u64),
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for ChoiceValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Answer::Time(time) => write!(f, "{time}"),
-            Answer::Number(number) => write!(f, "{number}"),
+            ChoiceValue::Time(time) => write!(f, "{time}"),
+            ChoiceValue::Number(number) => write!(f, "{number}"),
         }
     }
 }
 
-impl<'de> Deserialize<'de> for Answer {
-    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Answer, D::Error> {
+impl<'de> Deserialize<'de> for ChoiceValue {
+    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<ChoiceValue, D::Error> {
         struct Visitor;
         impl serde::de::Visitor<'_> for Visitor {
-            type Value = Answer;
+            type Value = ChoiceValue;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a duration with a unit, such as \"40ms\", or a whole number")
             }
 
-            fn visit_u64<E: serde::de::Error>(self, number: u64) -> Result<Answer, E> {
-                Ok(Answer::Number(number))
+            fn visit_u64<E: serde::de::Error>(self, number: u64) -> Result<ChoiceValue, E> {
+                Ok(ChoiceValue::Number(number))
             }
 
-            fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Answer, E> {
-                Duration::parse(text).map(Answer::Time).map_err(E::custom)
+            fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<ChoiceValue, E> {
+                Duration::parse(text)
+                    .map(ChoiceValue::Time)
+                    .map_err(E::custom)
             }
         }
         from.deserialize_any(Visitor)
@@ -156,15 +158,15 @@ impl<'de> Deserialize<'de> for Answer {
 
 /// A recorded random choice whose value differs from its default.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decided {
+pub struct RecordedChoice {
     /// The virtual time of the draw.
     pub at: Time,
     /// The name of the choice.
     pub name: ChoiceName,
     /// The value that was drawn.
-    pub answer: Answer,
+    pub answer: ChoiceValue,
     /// The default value.
-    pub calm: Answer,
+    pub calm: ChoiceValue,
 }
 
 /// The random choices of a run that differ from their defaults.
@@ -177,19 +179,19 @@ pub struct Decided {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
     /// The values by name.
-    pub choices: BTreeMap<ChoiceName, Answer>,
+    pub choices: BTreeMap<ChoiceName, ChoiceValue>,
 }
 
-impl FromIterator<(ChoiceName, Answer)> for Schedule {
-    fn from_iter<I: IntoIterator<Item = (ChoiceName, Answer)>>(choices: I) -> Schedule {
+impl FromIterator<(ChoiceName, ChoiceValue)> for Schedule {
+    fn from_iter<I: IntoIterator<Item = (ChoiceName, ChoiceValue)>>(choices: I) -> Schedule {
         Schedule {
             choices: choices.into_iter().collect(),
         }
     }
 }
 
-impl FromIterator<Decided> for Schedule {
-    fn from_iter<I: IntoIterator<Item = Decided>>(choices: I) -> Schedule {
+impl FromIterator<RecordedChoice> for Schedule {
+    fn from_iter<I: IntoIterator<Item = RecordedChoice>>(choices: I) -> Schedule {
         let choices = choices.into_iter();
         choices.map(|choice| (choice.name, choice.answer)).collect()
     }
@@ -244,7 +246,7 @@ impl schemars::JsonSchema for Schedule {
         schemars::json_schema!({
             "type": "object",
             "propertyNames": {"pattern": r"^\S+ \S+ ([1-9]\d*\.)?[1-9]\d*$"},
-            "additionalProperties": generator.subschema_for::<Answer>(),
+            "additionalProperties": generator.subschema_for::<ChoiceValue>(),
         })
     }
 }

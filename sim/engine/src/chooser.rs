@@ -11,13 +11,15 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::choice::{ChoiceName, Decided, Schedule, Topic};
-use super::distribution::Distribution;
-use super::named::{Calm, Following, Question, Recording, Subject, Subjects, Unnamed};
-use super::odds::Odds;
-use super::positional::{Import, StreamValues};
-use super::prefetch;
-use super::time::{Duration, Time};
+use crate::choice::{ChoiceName, ChoiceTopic, RecordedChoice, Schedule};
+use crate::distribution::Distribution;
+use crate::positional::{Import, StreamValues};
+use crate::prefetch;
+use crate::probability::Probability;
+use crate::replay::{
+    ChoiceLog, ChoiceSpec, DefaultChoice, Fallback, Replay, Subject, SubjectTable,
+};
+use crate::time::{Duration, Time};
 
 /// A stream that has been registered with [`Chooser::stream`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -76,13 +78,13 @@ impl<T: Into<String>> From<T> for StreamName {
 
 /// The source of the values.
 #[derive(Debug, Default)]
-enum Mode {
+enum ChooserMode {
     #[default]
     Seeded,
     /// The seed. Non-default values are recorded.
-    Recording(Recording),
+    Recording(ChoiceLog),
     /// A schedule.
-    Following(Following),
+    Replaying(Replay),
     /// A positional schedule. Non-default values are recorded.
     Importing(Import),
 }
@@ -92,17 +94,17 @@ const DRAWS: u8 = 32;
 
 /// The precomputed draws of a stream.
 #[repr(align(64))]
-struct Batch([[u8; 8]; DRAWS as usize]);
+struct DrawBatch([[u8; 8]; DRAWS as usize]);
 
 /// The random number generator of a run, with named streams, recording and replay.
 #[derive(Default)]
 pub struct Chooser {
     key: [u8; 32],
-    mode: Mode,
+    mode: ChooserMode,
     /// Indexed by stream: the position of the next draw in its batch, or [`DRAWS`] if that is
     /// exhausted. One byte each keeps this table cached in a large world.
     next: Vec<u8>,
-    batches: Vec<Batch>,
+    batches: Vec<DrawBatch>,
     /// Indexed by stream: its ChaCha stream number, and the batches generated under the current
     /// key.
     sources: Vec<(u64, u64)>,
@@ -111,7 +113,7 @@ pub struct Chooser {
     pub(crate) now: Time,
     /// Indexed by stream: its interned subject, once it has been needed.
     named: Vec<Option<Subject>>,
-    subjects: Subjects,
+    subjects: SubjectTable,
 }
 
 impl Chooser {
@@ -123,7 +125,7 @@ impl Chooser {
         let id = u32::try_from(self.names.len()).expect("fewer than 2^32 streams");
         let name = name.into();
         self.next.push(DRAWS);
-        self.batches.push(Batch(Default::default()));
+        self.batches.push(DrawBatch(Default::default()));
         self.sources.push((xxh3_64(name.name.as_bytes()), 0));
         self.names.push(name);
         StreamId(id)
@@ -132,12 +134,12 @@ impl Chooser {
     /// Starts a new run with `seed`. Streams stay registered.
     pub fn reset(&mut self, seed: u64) {
         self.key_by(seed, *b"rebound stream/1");
-        self.mode = Mode::Seeded;
+        self.mode = ChooserMode::Seeded;
         self.now = Time::ZERO;
     }
 
     /// Rekeys all streams from the seed and `number`, which changes all future draws.
-    pub(crate) fn redraw(&mut self, number: u64) {
+    pub(crate) fn reseed(&mut self, number: u64) {
         let seed = u64::from_le_bytes(self.key[..8].try_into().expect("eight bytes"));
         self.key_by(seed, *b"rebound future/1");
         self.key[24..].copy_from_slice(&number.to_le_bytes());
@@ -156,70 +158,82 @@ impl Chooser {
     /// Records every non-default choice until the next [`reset`](Self::reset), for
     /// [`take_recording`](Self::take_recording).
     pub fn record(&mut self) {
-        self.mode = Mode::Recording(Recording::default());
+        self.mode = ChooserMode::Recording(ChoiceLog::default());
     }
 
     /// Replays `schedule` until the next [`reset`](Self::reset). `fallback` covers the choices that
     /// it omits.
-    pub fn follow(&mut self, schedule: &Schedule, unnamed: Unnamed) {
-        self.mode = Mode::Following(Following::new(schedule, unnamed, &mut self.subjects));
+    pub fn follow(&mut self, schedule: &Schedule, fallback: Fallback) {
+        self.mode = ChooserMode::Replaying(Replay::new(schedule, fallback, &mut self.subjects));
     }
 
     /// Like [`record`](Self::record), but `streams` supplies the values of each stream that it
     /// names. Every other choice takes its default. Call this before the first draw.
     pub fn import(&mut self, streams: BTreeMap<String, StreamValues>) {
-        let recording = Recording::default();
-        self.mode = Mode::Importing(Import { streams, recording });
+        let recording = ChoiceLog::default();
+        self.mode = ChooserMode::Importing(Import { streams, recording });
     }
 
     /// Returns the number of draws taken from each stream since the last [`reset`](Self::reset).
     pub fn draws_by_stream(&self) -> BTreeMap<String, usize> {
         let names = self.names.iter().enumerate();
-        let draws = names.map(|(place, stream)| (stream.name.clone(), self.draws_taken(place)));
+        let draws = names.map(|(index, stream)| (stream.name.clone(), self.draws_taken(index)));
         draws.collect()
     }
 
-    fn draws_taken(&self, place: usize) -> usize {
-        let (_, batches) = self.sources[place];
-        batches as usize * usize::from(DRAWS) - usize::from(DRAWS - self.next[place])
+    fn draws_taken(&self, index: usize) -> usize {
+        let (_, batches) = self.sources[index];
+        batches as usize * usize::from(DRAWS) - usize::from(DRAWS - self.next[index])
     }
 
     /// Returns the choices since [`record`](Self::record), in order. It is empty if recording was
     /// off.
-    pub fn take_recording(&mut self) -> Vec<Decided> {
+    pub fn take_recording(&mut self) -> Vec<RecordedChoice> {
         match std::mem::take(&mut self.mode) {
-            Mode::Recording(recording) | Mode::Importing(Import { recording, .. }) => {
-                recording.choices(&self.subjects)
-            }
-            Mode::Seeded | Mode::Following(_) => Vec::new(),
+            ChooserMode::Recording(recording)
+            | ChooserMode::Importing(Import { recording, .. }) => recording.choices(&self.subjects),
+            ChooserMode::Seeded | ChooserMode::Replaying(_) => Vec::new(),
         }
     }
 
     /// Returns the choices of the [replayed](Self::follow) schedule that the run has not used.
     pub fn unmet(&self) -> Vec<ChoiceName> {
         match &self.mode {
-            Mode::Following(following) => following.unmet(&self.subjects),
-            Mode::Seeded | Mode::Recording(_) | Mode::Importing(_) => Vec::new(),
+            ChooserMode::Replaying(replay) => replay.unmet(&self.subjects),
+            ChooserMode::Seeded | ChooserMode::Recording(_) | ChooserMode::Importing(_) => {
+                Vec::new()
+            }
         }
     }
 
     /// Returns `true` with the given probability. The default is `false`.
     #[inline]
-    pub fn happens(&mut self, stream: StreamId, topic: impl Into<Topic>, odds: Odds) -> bool {
+    pub fn happens(
+        &mut self,
+        stream: StreamId,
+        topic: impl Into<ChoiceTopic>,
+        odds: Probability,
+    ) -> bool {
         self.number(stream, topic, 1, |raw| u64::from(raw < odds.raw())) == 1
     }
 
     /// Returns a number in `0..n`, or zero if `n` is zero. The default is zero.
     #[inline]
-    pub fn below(&mut self, stream: StreamId, topic: impl Into<Topic>, n: u64) -> u64 {
-        self.one_of(stream, topic, n, Calm::Always(0))
+    pub fn below(&mut self, stream: StreamId, topic: impl Into<ChoiceTopic>, n: u64) -> u64 {
+        self.one_of(stream, topic, n, DefaultChoice::Always(0))
     }
 
     /// Like [`below`](Self::below), with another default.
     #[inline]
-    pub fn one_of(&mut self, stream: StreamId, topic: impl Into<Topic>, n: u64, calm: Calm) -> u64 {
-        let question = || Question::number(n.saturating_sub(1), calm);
-        self.ask(stream, topic, question, |raw| scale(raw, n))
+    pub fn one_of(
+        &mut self,
+        stream: StreamId,
+        topic: impl Into<ChoiceTopic>,
+        n: u64,
+        default: DefaultChoice,
+    ) -> u64 {
+        let spec = || ChoiceSpec::number(n.saturating_sub(1), default);
+        self.ask(stream, topic, spec, |raw| scale(raw, n))
     }
 
     /// Returns a number up to `most`, which `answer` derives from a uniform `u64`. The default is
@@ -228,12 +242,12 @@ impl Chooser {
     pub fn number(
         &mut self,
         stream: StreamId,
-        topic: impl Into<Topic>,
+        topic: impl Into<ChoiceTopic>,
         most: u64,
         answer: impl FnOnce(u64) -> u64,
     ) -> u64 {
-        let question = || Question::number(most, Calm::Always(0));
-        self.ask(stream, topic, question, answer)
+        let spec = || ChoiceSpec::number(most, DefaultChoice::Always(0));
+        self.ask(stream, topic, spec, answer)
     }
 
     /// Returns two numbers from one draw, each below its `n` of at most 2³². Both default to zero.
@@ -247,10 +261,10 @@ impl Chooser {
         let raw = self.draw(stream);
         let halves = [raw >> 32, raw & u64::from(u32::MAX)];
         let mut answers = [scale(halves[0] << 32, n[0]), scale(halves[1] << 32, n[1])];
-        if !matches!(self.mode, Mode::Seeded) {
+        if !matches!(self.mode, ChooserMode::Seeded) {
             for ((answer, topic), n) in answers.iter_mut().zip(topics).zip(n) {
-                let question = Question::number(n.saturating_sub(1), Calm::Always(0));
-                *answer = self.by_name(stream, topic.into(), question, *answer);
+                let spec = ChoiceSpec::number(n.saturating_sub(1), DefaultChoice::Always(0));
+                *answer = self.by_name(stream, topic.into(), spec, *answer);
             }
         }
         answers
@@ -261,14 +275,14 @@ impl Chooser {
     pub fn between(
         &mut self,
         stream: StreamId,
-        topic: impl Into<Topic>,
+        topic: impl Into<ChoiceTopic>,
         shortest: Duration,
         longest: Duration,
     ) -> Duration {
-        let question = || Question::duration((shortest, longest), shortest);
+        let spec = || ChoiceSpec::duration((shortest, longest), shortest);
         let width = (longest - shortest).0.saturating_add(1);
         let answer = |raw| shortest.0 + scale(raw, width);
-        Duration(self.ask(stream, topic, question, answer))
+        Duration(self.ask(stream, topic, spec, answer))
     }
 
     /// Returns a time in `earliest..=latest`. The default is `earliest`.
@@ -276,7 +290,7 @@ impl Chooser {
     pub fn time(
         &mut self,
         stream: StreamId,
-        topic: impl Into<Topic>,
+        topic: impl Into<ChoiceTopic>,
         earliest: Time,
         latest: Time,
     ) -> Time {
@@ -290,13 +304,13 @@ impl Chooser {
     pub fn sample(
         &mut self,
         stream: StreamId,
-        topic: impl Into<Topic>,
+        topic: impl Into<ChoiceTopic>,
         distribution: &Distribution,
     ) -> Duration {
         let median = || distribution.sample(1 << 63);
-        let question = || Question::duration((Duration::ZERO, LONGEST), median());
+        let spec = || ChoiceSpec::duration((Duration::ZERO, MAX_DELAY), median());
         let drawn = distribution.sample(self.draw(stream));
-        Duration(self.decide(stream, topic, question, drawn.0))
+        Duration(self.decide(stream, topic, spec, drawn.0))
     }
 
     /// Every choice consumes one draw in every mode, so that replaying one choice shifts no other.
@@ -304,12 +318,12 @@ impl Chooser {
     fn ask(
         &mut self,
         stream: StreamId,
-        topic: impl Into<Topic>,
-        question: impl FnOnce() -> Question,
+        topic: impl Into<ChoiceTopic>,
+        spec: impl FnOnce() -> ChoiceSpec,
         answer: impl FnOnce(u64) -> u64,
     ) -> u64 {
         let drawn = answer(self.draw(stream));
-        self.decide(stream, topic, question, drawn)
+        self.decide(stream, topic, spec, drawn)
     }
 
     /// Returns `drawn`, unless a schedule overrides it.
@@ -317,14 +331,14 @@ impl Chooser {
     fn decide(
         &mut self,
         stream: StreamId,
-        topic: impl Into<Topic>,
-        question: impl FnOnce() -> Question,
+        topic: impl Into<ChoiceTopic>,
+        spec: impl FnOnce() -> ChoiceSpec,
         drawn: u64,
     ) -> u64 {
         match self.mode {
-            Mode::Seeded => drawn,
-            Mode::Recording(_) | Mode::Following(_) | Mode::Importing(_) => {
-                self.by_name(stream, topic.into(), question(), drawn)
+            ChooserMode::Seeded => drawn,
+            ChooserMode::Recording(_) | ChooserMode::Replaying(_) | ChooserMode::Importing(_) => {
+                self.by_name(stream, topic.into(), spec(), drawn)
             }
         }
     }
@@ -332,73 +346,80 @@ impl Chooser {
     /// Returns the next uniform `u64` of a stream.
     #[inline(always)]
     fn draw(&mut self, stream: StreamId) -> u64 {
-        let place = stream.0 as usize;
-        let next = self.next[place];
-        self.next[place] = next + 1;
-        match self.batches[place].0.get(usize::from(next)) {
+        let index = stream.0 as usize;
+        let next = self.next[index];
+        self.next[index] = next + 1;
+        match self.batches[index].0.get(usize::from(next)) {
             Some(ready) => u64::from_le_bytes(*ready),
-            None => self.draw_from_new_batch(place),
+            None => self.draw_from_new_batch(index),
         }
     }
 
     /// Prefetches the next draw of a stream.
+    #[doc(hidden)]
     #[inline(always)]
     pub fn prefetch(&self, stream: StreamId) {
-        let place = stream.0 as usize;
-        let batch = &self.batches[place];
-        if let Some(ready) = batch.0.get(usize::from(self.next[place])) {
+        let index = stream.0 as usize;
+        let batch = &self.batches[index];
+        if let Some(ready) = batch.0.get(usize::from(self.next[index])) {
             prefetch::beginning(ready, 1);
         } else {
             prefetch::whole(batch);
-            prefetch::whole(&self.sources[place]);
+            prefetch::whole(&self.sources[index]);
         }
     }
 
     /// Refills a batch. ChaCha can seek, so no stream needs to keep a generator.
     #[cold]
-    fn draw_from_new_batch(&mut self, place: usize) -> u64 {
-        let (number, batches) = &mut self.sources[place];
+    fn draw_from_new_batch(&mut self, index: usize) -> u64 {
+        let (number, batches) = &mut self.sources[index];
         let mut generator = ChaCha8Rng::from_seed(self.key);
         generator.set_stream(*number);
         generator.set_word_pos(u128::from(*batches) * u128::from(DRAWS) * 2);
-        generator.fill_bytes(self.batches[place].0.as_flattened_mut());
-        if let Mode::Importing(import) = &self.mode
-            && let Some(StreamValues::Draws(draws)) = import.streams.get(&self.names[place].name)
+        generator.fill_bytes(self.batches[index].0.as_flattened_mut());
+        if let ChooserMode::Importing(import) = &self.mode
+            && let Some(StreamValues::Draws(draws)) = import.streams.get(&self.names[index].name)
         {
             let draws = draws.iter().skip(*batches as usize * usize::from(DRAWS));
-            for (slot, draw) in self.batches[place].0.iter_mut().zip(draws) {
+            for (slot, draw) in self.batches[index].0.iter_mut().zip(draws) {
                 *slot = draw.to_le_bytes();
             }
         }
         *batches += 1;
-        self.next[place] = 1;
-        u64::from_le_bytes(self.batches[place].0[0])
+        self.next[index] = 1;
+        u64::from_le_bytes(self.batches[index].0[0])
     }
 
     #[cold]
-    fn by_name(&mut self, stream: StreamId, topic: Topic, question: Question, drawn: u64) -> u64 {
-        let place = stream.0 as usize;
-        if self.named.len() <= place {
+    fn by_name(
+        &mut self,
+        stream: StreamId,
+        topic: ChoiceTopic,
+        spec: ChoiceSpec,
+        drawn: u64,
+    ) -> u64 {
+        let index = stream.0 as usize;
+        if self.named.len() <= index {
             self.named.resize(self.names.len(), None);
         }
-        let subject = *self.named[place]
-            .get_or_insert_with(|| self.subjects.number(self.names[place].subject()));
-        let position = self.draws_taken(place) - 1;
+        let subject = *self.named[index]
+            .get_or_insert_with(|| self.subjects.number(self.names[index].subject()));
+        let position = self.draws_taken(index) - 1;
         match &mut self.mode {
-            Mode::Seeded => drawn,
-            Mode::Recording(recording) => {
-                recording.note((self.now, subject), topic, question, drawn);
+            ChooserMode::Seeded => drawn,
+            ChooserMode::Recording(recording) => {
+                recording.record((self.now, subject), topic, spec, drawn);
                 drawn
             }
-            Mode::Following(following) => following.answer(subject, topic, question, drawn),
-            Mode::Importing(Import { streams, recording }) => {
-                let stream = streams.get(&self.names[place].name);
+            ChooserMode::Replaying(replay) => replay.answer(subject, topic, spec, drawn),
+            ChooserMode::Importing(Import { streams, recording }) => {
+                let stream = streams.get(&self.names[index].name);
                 let answer = match stream.filter(|stream| position < stream.as_slice().len()) {
-                    None => return recording.note_default(subject, topic, question),
+                    None => return recording.count_default(subject, topic, spec),
                     Some(StreamValues::Draws(_)) => drawn,
-                    Some(StreamValues::Offsets(offsets)) => question.at_offset(offsets[position]),
+                    Some(StreamValues::Offsets(offsets)) => spec.at_offset(offsets[position]),
                 };
-                recording.note((self.now, subject), topic, question, answer);
+                recording.record((self.now, subject), topic, spec, answer);
                 answer
             }
         }
@@ -406,7 +427,7 @@ impl Chooser {
 }
 
 /// The longest delay that a schedule can specify: the maximum length of a run.
-const LONGEST: Duration = Duration::secs(3_600);
+const MAX_DELAY: Duration = Duration::secs(3_600);
 
 /// Maps a uniform `u64` to `0..n` by multiplication.
 #[inline]
@@ -417,7 +438,7 @@ fn scale(raw: u64, n: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::choice::Answer;
+    use crate::choice::ChoiceValue;
     use proptest::prelude::*;
 
     fn seeded(seed: u64, names: &[&str]) -> (Chooser, Vec<StreamId>) {
@@ -432,7 +453,7 @@ mod tests {
         chooser.number(stream, "raw", u64::MAX, |raw| raw)
     }
 
-    fn schedule(choices: &[(&str, Answer)]) -> Schedule {
+    fn schedule(choices: &[(&str, ChoiceValue)]) -> Schedule {
         let choices = choices
             .iter()
             .map(|(name, answer)| (name.parse().expect("a name"), *answer));
@@ -486,13 +507,13 @@ mod tests {
             let ask = |chooser: &mut Chooser, streams: &[StreamId]| -> Vec<u64> {
                 (0..60).flat_map(|i| {
                     let stream = streams[i % streams.len()];
-                    let segment = Topic::from("delay").part_of(i as u64 / 20);
-                    let odds = Odds::per_million(odds);
+                    let segment = ChoiceTopic::from("delay").part_of(i as u64 / 20);
+                    let odds = Probability::per_million(odds);
                     let [one, other] = chooser.two_below(stream, ["one", "other"], [3, 9]);
                     [
                         u64::from(chooser.happens(stream, "loss", odds)),
                         chooser.below(stream, "who", 7),
-                        chooser.one_of(stream, "whom", 7, Calm::InTurn),
+                        chooser.one_of(stream, "whom", 7, DefaultChoice::InTurn),
                         chooser.between(stream, "wait", Duration(3), Duration(9)).0,
                         chooser.sample(stream, segment, &latency).0,
                         one,
@@ -507,7 +528,7 @@ mod tests {
             let text = serde_json::to_string(&choices).expect("serializable");
             chooser.reset(seed ^ 1);
             let schedule = serde_json::from_str(&text).expect("readable");
-            chooser.follow(&schedule, Unnamed::Calm);
+            chooser.follow(&schedule, Fallback::Calm);
             prop_assert_eq!(ask(&mut chooser, &streams), seeded_answers);
             prop_assert_eq!(chooser.unmet(), []);
         }
@@ -517,8 +538,8 @@ mod tests {
             let (mut one, s) = seeded(seed, &["loss"]);
             let (mut other, t) = seeded(seed, &["loss"]);
             for _ in 0..100 {
-                let rare = one.happens(s[0], "loss", Odds::per_million(low));
-                let frequent = other.happens(t[0], "loss", Odds::per_million(low * 2));
+                let rare = one.happens(s[0], "loss", Probability::per_million(low));
+                let frequent = other.happens(t[0], "loss", Probability::per_million(low * 2));
                 prop_assert!(frequent || !rare);
             }
         }
@@ -528,11 +549,11 @@ mod tests {
     fn an_empty_schedule_answers_calmly() {
         let (mut chooser, streams) = seeded(1, &["a"]);
         let a = streams[0];
-        chooser.follow(&Schedule::default(), Unnamed::Calm);
-        assert!(!chooser.happens(a, "loss", Odds::per_million(1_000_000)));
+        chooser.follow(&Schedule::default(), Fallback::Calm);
+        assert!(!chooser.happens(a, "loss", Probability::per_million(1_000_000)));
         assert_eq!(chooser.below(a, "who", 5), 0);
-        assert_eq!(chooser.one_of(a, "when", 5, Calm::Always(3)), 3);
-        let in_turn = [(); 4].map(|()| chooser.one_of(a, "whom", 3, Calm::InTurn));
+        assert_eq!(chooser.one_of(a, "when", 5, DefaultChoice::Always(3)), 3);
+        let in_turn = [(); 4].map(|()| chooser.one_of(a, "whom", 3, DefaultChoice::InTurn));
         assert_eq!(in_turn, [0, 1, 2, 0]);
         let (low, high) = (Duration(4), Duration(9));
         assert_eq!(chooser.between(a, "wait", low, high), low);
@@ -549,21 +570,21 @@ mod tests {
         let stream = chooser.stream(StreamName::new("net", "a>b", "forward"));
         let other = chooser.stream(StreamName::new("net", "a>b", "forward/loss"));
         let delay = Distribution::Constant(Duration(5));
-        let segment = |connection| Topic::from("delay").part_of(connection);
+        let segment = |connection| ChoiceTopic::from("delay").part_of(connection);
         let losses = |connection| {
-            Topic::from("losses")
+            ChoiceTopic::from("losses")
                 .counted_with("delay")
                 .part_of(connection)
         };
         let schedule = schedule(&[
-            ("a>b delay 2.1", Answer::Time(Duration(70))),
-            ("a>b losses 2.2", Answer::Number(3)),
-            ("a>b think 1", Answer::Time(Duration(1))),
-            ("a>b delay 1.1", Answer::Number(1)),
+            ("a>b delay 2.1", ChoiceValue::Time(Duration(70))),
+            ("a>b losses 2.2", ChoiceValue::Number(3)),
+            ("a>b think 1", ChoiceValue::Time(Duration(1))),
+            ("a>b delay 1.1", ChoiceValue::Number(1)),
         ]);
         for more in [false, true] {
             chooser.reset(1);
-            chooser.follow(&schedule, Unnamed::Calm);
+            chooser.follow(&schedule, Fallback::Calm);
             chooser.sample(stream, segment(77), &delay);
             if more {
                 chooser.below(stream, "new", 9);
@@ -586,8 +607,8 @@ mod tests {
         let (mut chooser, streams) = seeded(7, &["a"]);
         let drawn = [(); 3].map(|()| chooser.below(streams[0], "who", 1_000));
         chooser.reset(7);
-        let second = schedule(&[("a who 2", Answer::Number(5_000))]);
-        chooser.follow(&second, Unnamed::Seeded);
+        let second = schedule(&[("a who 2", ChoiceValue::Number(5_000))]);
+        chooser.follow(&second, Fallback::Seeded);
         let answers = [(); 3].map(|()| chooser.below(streams[0], "who", 1_000));
         assert_eq!(
             answers,
@@ -621,7 +642,7 @@ mod tests {
         assert_eq!(chooser.draws_by_stream()["offsets"], 2);
         let named: Schedule = chooser.take_recording().into_iter().collect();
         chooser.reset(8);
-        chooser.follow(&named, Unnamed::Calm);
+        chooser.follow(&named, Fallback::Calm);
         assert_eq!(ask(&mut chooser), expected);
     }
 
@@ -632,7 +653,7 @@ mod tests {
         let with_future = |chooser: &mut Chooser, number| -> Vec<u64> {
             chooser.reset(9);
             let past: Vec<_> = (0..5).map(|_| raw(chooser, streams[0])).collect();
-            chooser.redraw(number);
+            chooser.reseed(number);
             past.into_iter()
                 .chain((5..20).map(|_| raw(chooser, streams[0])))
                 .collect()

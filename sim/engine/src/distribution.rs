@@ -1,7 +1,7 @@
 //! Distributions of durations, as integer quantile tables that map one draw to nanoseconds.
 
-use super::normal_quantiles::{UPPER_HALF, UPPER_TAIL};
-use super::time::Duration;
+use crate::normal_quantiles::{UPPER_HALF, UPPER_TAIL};
+use crate::time::Duration;
 
 /// The segments of a table. The last one is subdivided as often again, since the interesting delays
 /// are in the tail.
@@ -20,14 +20,14 @@ pub enum Distribution {
         high: Duration,
     },
     /// A shape given by its quantiles.
-    Table(Box<Table>),
+    Table(Box<QuantileTable>),
 }
 
 /// The quantiles of a distribution at i/256, and of its last segment at 255/256 + i/65,536.
 ///
 /// Each takes 32 bits, so that a table stays in the cache.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Table {
+pub struct QuantileTable {
     /// The quantiles are in units of 2^`shift` ns. It is zero unless some exceed 4.2 s.
     shift: u32,
     body: [u32; SEGMENTS + 1],
@@ -119,7 +119,7 @@ impl Distribution {
         let longest = quantile(1 << 16);
         let shift = 32_u32.saturating_sub(longest.leading_zeros());
         let at = |p| (quantile(p) >> shift) as u32;
-        Distribution::Table(Box::new(Table {
+        Distribution::Table(Box::new(QuantileTable {
             shift,
             body: std::array::from_fn(|i| at(i << 8)),
             tail: std::array::from_fn(|i| at((255 << 8) + i)),

@@ -7,10 +7,10 @@
 use crate::time::{Duration, Time};
 
 /// A buffer for the bytes of one record.
-pub type Bytes = [u8; MOST_BYTES];
+pub type Bytes = [u8; MAX_RECORD_BYTES];
 
 /// The maximum size of an encoded record.
-pub const MOST_BYTES: usize = 96;
+pub const MAX_RECORD_BYTES: usize = 96;
 
 /// A source of random numbers below a bound, for [`Hashed::any`].
 pub type Draw<'a> = &'a mut dyn FnMut(u64) -> u64;
@@ -26,7 +26,7 @@ pub trait Hashed: Sized {
 }
 
 /// Returns a number that is likely to expose a collision: a small one, or one at a byte boundary.
-fn tempting(draw: Draw<'_>, most: u64) -> u64 {
+fn boundary_value(draw: Draw<'_>, most: u64) -> u64 {
     match draw(4) {
         0 | 1 => draw(4).min(most),
         2 => {
@@ -48,7 +48,7 @@ macro_rules! numbers {
             }
 
             fn any(draw: Draw<'_>) -> $number {
-                tempting(draw, <$number>::MAX.into()) as $number
+                boundary_value(draw, <$number>::MAX.into()) as $number
             }
         }
     )*};
@@ -217,7 +217,7 @@ mod tests {
     });
 
     fn bytes(sample: Sample) -> Vec<u8> {
-        let mut bytes = [0xaa; MOST_BYTES];
+        let mut bytes = [0xaa; MAX_RECORD_BYTES];
         let end = sample.put(&mut bytes, 0);
         bytes[..end].to_vec()
     }

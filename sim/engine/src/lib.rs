@@ -6,33 +6,40 @@
 //! order (see [`TieBreak`]). All randomness comes from the named streams of the scheduler's
 //! [`Chooser`]. The same seed therefore gives the same run on any machine, and an extra draw on one
 //! stream changes no value on another.
+//!
+//! # Example
+//! `cargo run -p rebound-engine --example ping`:
+//! ```
 #![doc = include_str!("../examples/ping.rs")]
 //! ```
 
+mod arena;
 mod choice;
 mod chooser;
+mod compat;
 mod distribution;
 mod event_loop;
 mod hashed;
-mod lookout;
 pub mod memory;
-mod named;
 mod normal_quantiles;
-mod odds;
-mod pool;
 mod positional;
+#[doc(hidden)]
 pub mod prefetch;
+mod probability;
 mod queue;
+mod replay;
 mod time;
 
-pub use choice::{Answer, ChoiceName, Decided, Schedule, Topic};
+pub use arena::{ListArena, ListIndex, ListNode};
+pub use choice::{ChoiceName, ChoiceTopic, ChoiceValue, RecordedChoice, Schedule};
 pub use chooser::{Chooser, StreamId, StreamName};
-pub use distribution::{Distribution, Table};
-pub use event_loop::{Agenda, Limits, Phase, Stop, TieBreak, World};
-pub use hashed::{Bytes as HashedBytes, Draw as HashedDraw, Hashed, MOST_BYTES};
-pub use named::{Calm, Unnamed};
-pub use odds::Odds;
-pub use pool::{Link, LinkId, Pool};
+#[doc(hidden)]
+pub use compat::*;
+pub use distribution::{Distribution, QuantileTable};
+pub use event_loop::{Limits, Phase, Scheduler, StopReason, TieBreak, World};
+pub use hashed::{Bytes as HashedBytes, Draw as HashedDraw, Hashed, MAX_RECORD_BYTES};
 pub use positional::StreamValues;
-pub use queue::Queue;
+pub use probability::Probability;
+pub use queue::EventQueue;
+pub use replay::{DefaultChoice, Fallback};
 pub use time::{Duration, Time};

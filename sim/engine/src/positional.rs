@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::named::Recording;
+use crate::replay::ChoiceLog;
 
 /// The values of one stream of a positional schedule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,5 +32,5 @@ pub(crate) struct Import {
     /// The positional schedule, by stream name.
     pub streams: BTreeMap<String, StreamValues>,
     /// The named choices so far.
-    pub recording: Recording,
+    pub recording: ChoiceLog,
 }

@@ -10,9 +10,9 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 use std::hint::select_unpredictable;
 
-use super::memory;
-use super::pool::{LinkId, Pool};
-use super::time::Time;
+use crate::arena::{ListArena, ListIndex};
+use crate::memory;
+use crate::time::Time;
 
 /// A tick is 2⁹ ns, which is less than a server takes for a command.
 const TICK_BITS: u32 = 9;
@@ -36,7 +36,7 @@ pub(crate) const AHEAD: usize = 12;
 
 /// A pending event.
 #[derive(Copy, Clone)]
-struct Entry<E> {
+struct QueueEntry<E> {
     at: Time,
     /// The tie in the upper half and the insertion number in the lower, so no two are equal.
     order: u64,
@@ -44,22 +44,22 @@ struct Entry<E> {
 }
 
 /// The time, order and index of an entry in the heap.
-type Due = Reverse<(Time, u64, LinkId)>;
+type Due = Reverse<(Time, u64, ListIndex)>;
 
 /// A priority queue ordered by (time, tie, insertion number).
 ///
 /// If every tie is zero, events at the same time come out in the order in which they were pushed.
 /// Events cannot be cancelled, so the receiver must ignore a stale timer when it fires.
-pub struct Queue<E> {
-    entries: Pool<Entry<E>>,
+pub struct EventQueue<E> {
+    entries: ListArena<QueueEntry<E>>,
     /// The earliest entries in order, [popped early](Self::fill_lookahead) for prefetching.
-    ahead: VecDeque<Entry<E>>,
+    ahead: VecDeque<QueueEntry<E>>,
     /// A time after all of `ahead`. An event at or after it cannot precede them.
     horizon: Time,
     /// The other entries up to the end of the current tick.
     due: BinaryHeap<Due>,
     /// All later entries. Each bucket is unordered, and entirely earlier than the next.
-    buckets: Box<[LinkId; BUCKETS]>,
+    buckets: Box<[ListIndex; BUCKETS]>,
     /// One bit per occupied bucket.
     occupied: [u64; 64],
     /// One bit per nonzero word of `occupied`.
@@ -68,23 +68,23 @@ pub struct Queue<E> {
     present: u64,
     /// Prefetch cursors that walk the next single-tick bucket and the next wider one, while the
     /// events of the current bucket run.
-    scouts: [LinkId; 2],
+    cursors: [ListIndex; 2],
     pushed: u32,
     popped: u32,
 }
 
-impl<E: Copy> Default for Queue<E> {
+impl<E: Copy> Default for EventQueue<E> {
     fn default() -> Self {
-        Queue {
-            entries: Pool::default(),
+        EventQueue {
+            entries: ListArena::default(),
             ahead: VecDeque::new(),
             horizon: Time::ZERO,
             due: BinaryHeap::new(),
-            buckets: Box::new([LinkId::END; BUCKETS]),
+            buckets: Box::new([ListIndex::END; BUCKETS]),
             occupied: [0; 64],
             occupied_words: 0,
             present: 0,
-            scouts: [LinkId::END; 2],
+            cursors: [ListIndex::END; 2],
             pushed: 0,
             popped: 0,
         }
@@ -96,7 +96,7 @@ fn tick(at: Time) -> u64 {
     (at.0 >> TICK_BITS).min(LAST_TICK)
 }
 
-impl<E: Copy> Queue<E> {
+impl<E: Copy> EventQueue<E> {
     /// Adds `event` at time `at`. Of events at equal times the one with the smaller `tie`
     /// comes first, and with equal ties the one pushed first.
     ///
@@ -112,37 +112,39 @@ impl<E: Copy> Queue<E> {
             && let Some(bucket) = self.bucket_of(at)
         {
             let first = &mut self.buckets[bucket];
-            *first = self.entries.insert(*first, || Entry { at, order, event });
+            *first = self
+                .entries
+                .insert(*first, || QueueEntry { at, order, event });
             return self.occupy(bucket);
         }
-        self.push_anywhere(at, order, event);
+        self.push_slow(at, order, event);
     }
 
     #[inline(always)]
-    fn push_behind(&mut self, entry: Entry<E>) {
-        let id = self.entries.insert(LinkId::END, || entry);
+    fn push_to_wheel(&mut self, entry: QueueEntry<E>) {
+        let id = self.entries.insert(ListIndex::END, || entry);
         self.place(id, entry.at);
     }
 
     /// The slow path of `push`, which can also insert into `ahead`. To keep that short, it moves
     /// the last entry back to the wheel.
     #[inline(never)]
-    fn push_anywhere(&mut self, at: Time, order: u64, event: E) {
-        let entry = Entry { at, order, event };
-        let mut lined_up = self.ahead.iter();
-        let Some(place) = lined_up.position(|other| (other.at, other.order) > (at, order)) else {
-            return self.push_behind(entry);
+    fn push_slow(&mut self, at: Time, order: u64, event: E) {
+        let entry = QueueEntry { at, order, event };
+        let mut lookahead = self.ahead.iter();
+        let Some(place) = lookahead.position(|other| (other.at, other.order) > (at, order)) else {
+            return self.push_to_wheel(entry);
         };
         self.ahead.insert(place, entry);
         if self.ahead.len() > 2 * AHEAD
             && let Some(last) = self.ahead.pop_back()
         {
-            self.push_behind(last);
+            self.push_to_wheel(last);
         }
     }
 
     #[inline(always)]
-    fn place(&mut self, id: LinkId, at: Time) {
+    fn place(&mut self, id: ListIndex, at: Time) {
         let Some(bucket) = self.bucket_of(at) else {
             return self.make_due(id);
         };
@@ -178,15 +180,15 @@ impl<E: Copy> Queue<E> {
     }
 
     #[inline(never)]
-    fn make_due(&mut self, id: LinkId) {
-        let Entry { at, order, .. } = self.entries[id].value;
+    fn make_due(&mut self, id: ListIndex) {
+        let QueueEntry { at, order, .. } = self.entries[id].value;
         self.due.push(Reverse((at, order, id)));
     }
 
     /// Pops the earliest event if it is before `end`.
     #[inline(always)]
     pub(crate) fn pop_before(&mut self, end: Time) -> Option<(Time, E)> {
-        if let Some(&Entry { at, event, .. }) = self.ahead.front() {
+        if let Some(&QueueEntry { at, event, .. }) = self.ahead.front() {
             return (at < end).then(|| {
                 self.ahead.pop_front();
                 self.popped += 1;
@@ -194,7 +196,7 @@ impl<E: Copy> Queue<E> {
             });
         }
         let id = self.unlink_earliest()?;
-        let Entry { at, event, .. } = self.entries[id].value;
+        let QueueEntry { at, event, .. } = self.entries[id].value;
         if at >= end {
             self.place(id, at);
             return None;
@@ -224,36 +226,36 @@ impl<E: Copy> Queue<E> {
 
     /// Unlinks the earliest entry from the heap or from its bucket.
     #[inline(always)]
-    fn unlink_earliest(&mut self) -> Option<LinkId> {
+    fn unlink_earliest(&mut self) -> Option<ListIndex> {
         while self.due.is_empty() {
             let (bucket, first) = self.empty_first_bucket()?;
             let (link, is_one_tick) = (&self.entries[first], bucket >> DIGIT_BITS == 0);
-            if link.next == LinkId::END {
+            if link.next == ListIndex::END {
                 if !is_one_tick {
                     self.present = tick(link.value.at);
                 }
                 return Some(first);
             }
-            self.spread(bucket, first);
+            self.cascade(bucket, first);
         }
         self.due.pop().map(|Reverse((.., id))| id)
     }
 
     /// Empties the first occupied bucket, and returns its index and its list.
     #[inline(always)]
-    fn empty_first_bucket(&mut self) -> Option<(usize, LinkId)> {
+    fn empty_first_bucket(&mut self) -> Option<(usize, ListIndex)> {
         let word = self.occupied_words.trailing_zeros() as usize;
         let bits = self.occupied.get_mut(word)?;
         let bucket = word * 64 + bits.trailing_zeros() as usize % 64;
         *bits &= *bits - 1;
         self.occupied_words &= self.occupied_words - u64::from(*bits == 0);
-        let first = std::mem::replace(&mut self.buckets[bucket], LinkId::END);
+        let first = std::mem::replace(&mut self.buckets[bucket], ListIndex::END);
         Some((bucket, first))
     }
 
     /// Advances the current tick to the start of `bucket`, and redistributes its entries.
     #[inline(never)]
-    fn spread(&mut self, bucket: usize, first: LinkId) {
+    fn cascade(&mut self, bucket: usize, first: ListIndex) {
         let lower_bits = (bucket as u32 >> DIGIT_BITS) * DIGIT_BITS;
         self.present = tick(self.entries[first].value.at) >> lower_bits << lower_bits;
         let mut id = first;
@@ -262,18 +264,18 @@ impl<E: Copy> Queue<E> {
             self.place(id, link.value.at);
             id = next;
         }
-        let following = self.buckets[(bucket + 1) % BUCKETS];
+        let replay = self.buckets[(bucket + 1) % BUCKETS];
         if lower_bits > 0 {
-            self.scouts = [LinkId::END, following];
+            self.cursors = [ListIndex::END, replay];
         } else if self.due.len() >= BURST {
-            self.scouts[0] = following;
+            self.cursors[0] = replay;
         }
     }
 
     /// Moves the next events into `ahead`, as long as they are near. Advancing to a distant one
     /// would send everything that is pushed before it through the heap.
     #[inline(always)]
-    pub(crate) fn line_up(&mut self) {
+    pub(crate) fn fill_lookahead(&mut self) {
         while self.ahead.len() < AHEAD
             && self.is_next_near()
             && let Some(id) = self.unlink_earliest()
@@ -283,8 +285,8 @@ impl<E: Copy> Queue<E> {
             self.ahead.push_back(entry);
             self.horizon = Time(entry.at.0.saturating_add(1));
         }
-        for scout in &mut self.scouts {
-            Self::advance(scout, &self.entries);
+        for cursor in &mut self.cursors {
+            Self::advance(cursor, &self.entries);
         }
     }
 
@@ -293,37 +295,37 @@ impl<E: Copy> Queue<E> {
     #[inline(always)]
     fn is_next_near(&self) -> bool {
         const WORDS: u32 = (1 << DIGIT_BITS) / 64;
-        let following = ((self.present >> DIGIT_BITS) + 1) as usize % (1 << DIGIT_BITS);
+        let replay = ((self.present >> DIGIT_BITS) + 1) as usize % (1 << DIGIT_BITS);
         self.occupied_words.trailing_zeros() < WORDS
             || !self.due.is_empty()
-            || self.buckets[1 << DIGIT_BITS | following] != LinkId::END
+            || self.buckets[1 << DIGIT_BITS | replay] != ListIndex::END
     }
 
     /// Returns the event that follows `others` others, if it is in `ahead`.
     #[inline(always)]
-    pub(crate) fn lined_up(&self, others: usize) -> Option<E> {
+    pub(crate) fn lookahead(&self, others: usize) -> Option<E> {
         self.ahead.get(others).map(|entry| entry.event)
     }
 
     /// Guesses an event that is due soon. It skips some, and may return one that has already run.
     #[inline(always)]
     pub(crate) fn guess(&mut self) -> Option<E> {
-        let mut scouts = self.scouts.iter_mut();
-        scouts.find_map(|scout| Self::advance(scout, &self.entries))
+        let mut cursors = self.cursors.iter_mut();
+        cursors.find_map(|cursor| Self::advance(cursor, &self.entries))
     }
 
     /// Returns the event under a cursor, advances the cursor and prefetches its next entry.
     #[inline(always)]
-    fn advance(scout: &mut LinkId, entries: &Pool<Entry<E>>) -> Option<E> {
-        let link = entries.get(*scout)?;
-        *scout = link.next;
+    fn advance(cursor: &mut ListIndex, entries: &ListArena<QueueEntry<E>>) -> Option<E> {
+        let link = entries.get(*cursor)?;
+        *cursor = link.next;
         entries.prefetch(link.next);
         Some(link.value.event)
     }
 
     /// Returns the bytes that `pending` events take if all are due at once.
     pub(crate) fn memory(pending: usize) -> u64 {
-        Pool::<Entry<E>>::memory(pending) + memory::of_list::<Due>(pending)
+        ListArena::<QueueEntry<E>>::memory(pending) + memory::of_list::<Due>(pending)
     }
 
     /// Returns the number of pending events.
@@ -344,7 +346,7 @@ impl<E: Copy> Queue<E> {
         self.due.clear();
         while self.empty_first_bucket().is_some() {}
         self.present = 0;
-        self.scouts = [LinkId::END; 2];
+        self.cursors = [ListIndex::END; 2];
         self.pushed = 0;
         self.popped = 0;
     }
@@ -365,14 +367,14 @@ mod tests {
             steps in prop::collection::vec((any::<u64>(), 0u32..3, any::<bool>()), 0..400),
             lines_up_every in prop::sample::select(vec![1, 7, 60, usize::MAX]),
         ) {
-            let mut queue = Queue::default();
+            let mut queue = EventQueue::default();
             let mut sorted: Vec<(u64, u32, usize)> = Vec::new();
             for (number, (at, tie, pop)) in steps.into_iter().enumerate() {
                 let at = at % range;
                 queue.push(Time(at), tie, number);
                 sorted.push((at, tie, number));
                 if (number + 1) % lines_up_every == 0 {
-                    queue.line_up();
+                    queue.fill_lookahead();
                 }
                 if pop {
                     sorted.sort_unstable();
@@ -394,7 +396,7 @@ mod tests {
             runs in prop::collection::vec(
                 prop::collection::vec((any::<u64>(), 16_u32..64, any::<bool>()), 0..300), 2)
         ) {
-            let mut queue = Queue::default();
+            let mut queue = EventQueue::default();
             for steps in runs {
                 queue.clear();
                 let mut sorted = std::collections::BTreeSet::new();
@@ -407,10 +409,10 @@ mod tests {
                         continue;
                     }
                     if span % 3 == 0 {
-                        queue.line_up();
+                        queue.fill_lookahead();
                     }
-                    let lined_up = (0..).map_while(|others| queue.lined_up(others));
-                    prop_assert!(lined_up.zip(&sorted).all(|(event, (_, next))| event == *next));
+                    let lookahead = (0..).map_while(|others| queue.lookahead(others));
+                    prop_assert!(lookahead.zip(&sorted).all(|(event, (_, next))| event == *next));
                     let earliest = sorted.first().map_or(Time::NEVER, |(at, _)| *at);
                     if span % 2 == 0 {
                         prop_assert_eq!(queue.earliest(), earliest);
@@ -428,7 +430,7 @@ mod tests {
     #[test]
     fn most_events_are_foreseen_shortly_before_they_come() {
         for apart in [20_000, 20] {
-            let mut queue = Queue::default();
+            let mut queue = EventQueue::default();
             for event in 0..10_000_u64 {
                 queue.push(Time(event * apart), 0, event);
             }
@@ -447,10 +449,10 @@ mod tests {
     /// Each would be put at the head of an ever longer line.
     #[test]
     fn ever_earlier_events_do_not_lengthen_the_line() {
-        let mut queue = Queue::default();
+        let mut queue = EventQueue::default();
         for event in (0..1_000).rev() {
             queue.push(Time(event), 0, event);
-            queue.line_up();
+            queue.fill_lookahead();
         }
         assert_eq!(queue.ahead.len(), 2 * AHEAD);
         let popped = std::iter::from_fn(|| queue.pop());
@@ -459,7 +461,7 @@ mod tests {
 
     #[test]
     fn equal_times_come_out_first_in_first_out() {
-        let mut queue = Queue::default();
+        let mut queue = EventQueue::default();
         for event in 0..100 {
             queue.push(Time(7), 0, event);
         }

@@ -1,6 +1,54 @@
-//! The model of Rebound, a deterministic simulator of Valkey failovers.
+//! Runs a Valkey failover scenario deterministically and reports what went wrong.
+//!
+//! ```
+//! use std::sync::Arc;
+//!
+//! use rebound_sim::Runner;
+//! use rebound_sim::results::{CheckId, Verdict};
+//! use rebound_sim::scenario::{behaviour_named, parse};
+//! use rebound_sim::trace::NoTrace;
+//!
+//! // A FAILOVER during which the path from the old primary to the new one stalls.
+//! let scenario = r#"{
+//!     "name": "slow-handover",
+//!     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+//!     "clients": [{"name": "app", "count": 4, "start": "old", "policy": "warm"}],
+//!     "timeline": [
+//!         {"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}}},
+//!         {"when": {"node": "old", "failover_state": "failover-in-progress"},
+//!          "do": {"clog": {"from": "old", "to": "new", "lasts": "200ms"}}}
+//!     ]
+//! }"#;
+//! let plan = Arc::new(parse(scenario, "slow-handover.json")?);
+//!
+//! // A runner is built once, and runs any number of seeds.
+//! let mut runner = Runner::new(plan, behaviour_named("8.0.0-rc1")?);
+//! let report = runner.run(1, &mut NoTrace);
+//!
+//! for finding in &report.findings {
+//!     println!("{}: {}", finding.check.name(), finding.why);
+//! }
+//! assert_eq!(report.verdict, Verdict::Flagged);
+//! assert_eq!(report.findings[0].check, CheckId::Bounce);
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Modules
+//!
+//! | module | crate | contents |
+//! |---|---|---|
+//! | [`world`] | this one | The [`Runner`], which connects servers, clients, network and faults |
+//! | [`check`] | this one | The safety and liveness checks |
+//! | [`trace`] | this one | Trace events, their hash, and the sinks that receive them |
+//! | [`real`] | this one | The interface for running real server processes instead of the model |
+//! | [`valkey`], [`sentinel`], [`text`] | `rebound-server` | The server and Sentinel state machines |
+//! | [`client`] | `rebound-client` | The client state machine and its library policies |
+//! | [`scenario`], [`results`], [`guests`] | `rebound-scenario` | Scenario files, reports, and the interface for real clients |
+//!
+//! Virtual time and randomness come from `rebound-engine`, and TCP from `rebound-net`.
 
 pub mod check;
+mod compat;
 pub mod real;
 pub mod trace;
 pub mod world;

@@ -4,7 +4,8 @@
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::prefetch::{self, Stage};
 use rebound_engine::{
-    Agenda, Chooser, Distribution, Duration, Limits, Odds, Phase, StreamId, TieBreak, Time, World,
+    Chooser, Distribution, Duration, Limits, Phase, Probability, Scheduler, StreamId, TieBreak,
+    Time, World,
 };
 use rebound_net::{ConnId, HostId, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
 
@@ -61,45 +62,45 @@ struct Echo {
 
 impl Echo {
     /// Clients that begin to connect.
-    fn new(clients: u32, agenda: &mut Agenda<Event>) -> Echo {
+    fn new(clients: u32, scheduler: &mut Scheduler<Event>) -> Echo {
         let latency = Distribution::log_normal(Duration::micros(120), Duration::micros(400));
         let line = PathProfile {
             latency: latency.expect("a median below its percentile"),
-            loss: Odds::NEVER,
+            loss: Probability::NEVER,
         };
         let names: Vec<_> = (0..=clients).map(|host| format!("host/{host}")).collect();
-        let chooser = &mut agenda.chooser;
+        let chooser = &mut scheduler.chooser;
         let mut echo = Echo {
             network: Network::new(&names, 1, vec![line], TcpTimers::default(), chooser),
             think: Distribution::exponential(Duration(Duration::secs(clients.into()).0 / LOAD)),
             thoughts: names[1..].iter().map(|name| chooser.stream(name)).collect(),
         };
-        agenda.reset(1);
+        scheduler.reset(1);
         for client in (1..=clients).map(HostId) {
-            (echo.network).connect(agenda, Time::ZERO, client, HostId(0), 0);
+            (echo.network).connect(scheduler, Time::ZERO, client, HostId(0), 0);
         }
         echo
     }
 
     #[inline(always)]
-    fn think(&self, event: Event, agenda: &mut Agenda<Event>) {
+    fn think(&self, event: Event, scheduler: &mut Scheduler<Event>) {
         let stream = self.thoughts[event.1 as usize];
-        let pause = agenda.chooser.sample(stream, "think", &self.think);
-        agenda.schedule(agenda.now() + pause, Event(What::Thought, event.1));
+        let pause = scheduler.chooser.sample(stream, "think", &self.think);
+        scheduler.schedule(scheduler.now() + pause, Event(What::Thought, event.1));
     }
 
     /// Lets [`EVENTS`] events happen.
-    fn go_on(&mut self, agenda: &mut Agenda<Event>) {
+    fn go_on(&mut self, scheduler: &mut Scheduler<Event>) {
         let limits = Limits {
             heal_at: Time::NEVER,
             load_until: Time::NEVER,
             deadline: Time::NEVER,
-            max_events: agenda.events() + EVENTS,
+            max_events: scheduler.events() + EVENTS,
             max_backlog: u64::MAX,
             max_memory: u64::MAX,
         };
-        agenda.run(self, &limits);
-        assert_eq!(agenda.events(), limits.max_events);
+        scheduler.run(self, &limits);
+        assert_eq!(scheduler.events(), limits.max_events);
     }
 }
 
@@ -107,29 +108,29 @@ impl World for Echo {
     type Event = Event;
 
     #[inline]
-    fn handle(&mut self, event: Event, agenda: &mut Agenda<Event>) {
-        let (network, conn, now) = (&mut self.network, event.conn(), agenda.now());
+    fn handle(&mut self, event: Event, scheduler: &mut Scheduler<Event>) {
+        let (network, conn, now) = (&mut self.network, event.conn(), scheduler.now());
         match event.0 {
-            What::Thought => network.send(agenda, now, conn, Side::Initiator, &1),
+            What::Thought => network.send(scheduler, now, conn, Side::Initiator, &1),
             What::Request => {
-                let request = network.take_single(agenda, conn, Side::Acceptor);
-                let (_, &message) = network.read(request.expect("a request"));
-                network.send(agenda, now, conn, Side::Acceptor, &message);
+                let request = network.receive_single(scheduler, conn, Side::Acceptor);
+                let (_, message) = request.expect("a request");
+                network.send(scheduler, now, conn, Side::Acceptor, &message);
             }
             What::Reply => {
-                (network.take_single(agenda, conn, Side::Initiator)).expect("a reply");
-                self.think(event, agenda);
+                (network.receive_single(scheduler, conn, Side::Initiator)).expect("a reply");
+                self.think(event, scheduler);
             }
-            What::Syn => _ = network.handle(agenda, NetEvent::SynArrives(conn)),
+            What::Syn => _ = network.handle(scheduler, NetEvent::SynArrives(conn)),
             What::SynAnswered => {
-                let notice = network.handle(agenda, NetEvent::SynAnswered(conn));
+                let notice = network.handle(scheduler, NetEvent::SynAnswered(conn));
                 assert_eq!(notice, Some(Notice::Connected(conn)));
-                self.think(event, agenda);
+                self.think(event, scheduler);
             }
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Agenda<Event>) {}
+    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         false
@@ -171,10 +172,10 @@ fn echo(criterion: &mut Criterion) {
     group.throughput(Throughput::Elements(EVENTS));
     for clients in [200, 10_000] {
         group.bench_function(format!("{clients} clients"), |bench| {
-            let mut agenda = Agenda::new(TieBreak::Fifo);
-            let mut echo = Echo::new(clients, &mut agenda);
-            echo.go_on(&mut agenda);
-            bench.iter(|| echo.go_on(&mut agenda));
+            let mut scheduler = Scheduler::new(TieBreak::Fifo);
+            let mut echo = Echo::new(clients, &mut scheduler);
+            echo.go_on(&mut scheduler);
+            bench.iter(|| echo.go_on(&mut scheduler));
         });
     }
     group.finish();

@@ -3,11 +3,10 @@
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::{
-    Agenda, Distribution, Duration, Limits, Odds, Phase, Stop, TieBreak, Time, World,
+    Distribution, Duration, Limits, Phase, Probability, Scheduler, StopReason, TieBreak, Time,
+    World,
 };
-use rebound_net::{
-    Arrival, ConnId, HostId, More, NetEvent, Network, Notice, PathProfile, Side, TcpTimers,
-};
+use rebound_net::{ConnId, HostId, More, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
 
 const SERVER: HostId = HostId(0);
 
@@ -30,16 +29,15 @@ struct Hosts {
 
 impl Hosts {
     /// Takes what has arrived at an end; the server sends it back.
-    fn take(&mut self, agenda: &mut Agenda<Event>, conn: ConnId, side: Side) {
-        while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
+    fn take(&mut self, scheduler: &mut Scheduler<Event>, conn: ConnId, side: Side) {
+        while let Some((arrival, more)) = self.network.receive(scheduler, conn, side) {
             match (arrival, side) {
-                (Arrival::Message(parcel), Side::Acceptor) => {
-                    let (_, &message) = self.network.read(parcel);
+                (Ok((_, message)), Side::Acceptor) => {
                     self.network
-                        .send(agenda, agenda.now(), conn, side, &message);
+                        .send(scheduler, scheduler.now(), conn, side, &message);
                 }
-                (Arrival::Message(_), Side::Initiator) => self.awaited -= 1,
-                (Arrival::Closed(why), _) => panic!("a connection ended: {why:?}"),
+                (Ok(_), Side::Initiator) => self.awaited -= 1,
+                (Err(why), _) => panic!("a connection ended: {why:?}"),
             }
             if more == More::No {
                 break;
@@ -51,9 +49,9 @@ impl Hosts {
 impl World for Hosts {
     type Event = Event;
 
-    fn handle(&mut self, Event(event): Event, agenda: &mut Agenda<Event>) {
-        match self.network.handle(agenda, event) {
-            Some(Notice::Arrivals(conn, side)) => self.take(agenda, conn, side),
+    fn handle(&mut self, Event(event): Event, scheduler: &mut Scheduler<Event>) {
+        match self.network.handle(scheduler, event) {
+            Some(Notice::Arrivals(conn, side)) => self.take(scheduler, conn, side),
             Some(Notice::Connected(conn)) => {
                 self.connections.push(conn);
                 self.awaited -= 1;
@@ -63,7 +61,7 @@ impl World for Hosts {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Agenda<Event>) {}
+    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.awaited == 0
@@ -75,30 +73,30 @@ impl World for Hosts {
 }
 
 /// Lets time pass until nothing is awaited any more.
-fn settle(hosts: &mut Hosts, agenda: &mut Agenda<Event>) {
+fn settle(hosts: &mut Hosts, scheduler: &mut Scheduler<Event>) {
     let limits = Limits {
-        heal_at: agenda.now(),
-        load_until: agenda.now(),
-        deadline: agenda.now() + Duration::secs(60),
+        heal_at: scheduler.now(),
+        load_until: scheduler.now(),
+        deadline: scheduler.now() + Duration::secs(60),
         max_events: u64::MAX,
         max_backlog: u64::MAX,
         max_memory: u64::MAX,
     };
-    assert_eq!(agenda.run(hosts, &limits), Stop::Settled);
+    assert_eq!(scheduler.run(hosts, &limits), StopReason::Settled);
 }
 
 /// A server and this many clients that are connected with it.
-fn connected(clients: u32) -> (Hosts, Agenda<Event>) {
-    let mut agenda = Agenda::new(TieBreak::Fifo);
+fn connected(clients: u32) -> (Hosts, Scheduler<Event>) {
+    let mut scheduler = Scheduler::new(TieBreak::Fifo);
     let latency = Distribution::log_normal(Duration::micros(100), Duration::millis(1));
     let line = PathProfile {
         latency: latency.expect("a median below its percentile"),
-        loss: Odds::per_million(0),
+        loss: Probability::per_million(0),
     };
     let names: Vec<_> = (0..=clients).map(|host| format!("host/{host}")).collect();
     let tcp = TcpTimers::default();
-    let network = Network::new(&names, 1, vec![line], tcp, &mut agenda.chooser);
-    agenda.reset(1);
+    let network = Network::new(&names, 1, vec![line], tcp, &mut scheduler.chooser);
+    scheduler.reset(1);
     let mut hosts = Hosts {
         network,
         connections: Vec::new(),
@@ -106,10 +104,10 @@ fn connected(clients: u32) -> (Hosts, Agenda<Event>) {
     };
     for client in (1..=clients).map(HostId) {
         let network = &mut hosts.network;
-        network.connect(&mut agenda, Time::ZERO, client, SERVER, 0);
+        network.connect(&mut scheduler, Time::ZERO, client, SERVER, 0);
     }
-    settle(&mut hosts, &mut agenda);
-    (hosts, agenda)
+    settle(&mut hosts, &mut scheduler);
+    (hosts, scheduler)
 }
 
 /// A request and its reply over each connection; the throughput is messages.
@@ -118,15 +116,15 @@ fn requests(criterion: &mut Criterion) {
     for clients in [100, 10_000] {
         group.throughput(Throughput::Elements(2 * u64::from(clients)));
         group.bench_function(format!("{clients} connections"), |bench| {
-            let (mut hosts, mut agenda) = connected(clients);
+            let (mut hosts, mut scheduler) = connected(clients);
             bench.iter(|| {
-                let now = agenda.now();
+                let now = scheduler.now();
                 hosts.awaited = hosts.connections.len();
                 for conn in &hosts.connections {
                     let network = &mut hosts.network;
-                    network.send(&mut agenda, now, *conn, Side::Initiator, &1);
+                    network.send(&mut scheduler, now, *conn, Side::Initiator, &1);
                 }
-                settle(&mut hosts, &mut agenda);
+                settle(&mut hosts, &mut scheduler);
             });
         });
     }

@@ -2,9 +2,10 @@
 //! of them 200 ms late, after a retransmission. The same seed always gives the same run.
 
 use rebound_engine::{
-    Agenda, Distribution, Duration, Limits, Odds, Phase, Stop, TieBreak, Time, World,
+    Distribution, Duration, Limits, Phase, Probability, Scheduler, StopReason, TieBreak, Time,
+    World,
 };
-use rebound_net::{Arrival, HostId, More, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
+use rebound_net::{HostId, More, NetEvent, Network, Notice, PathProfile, Side, TcpTimers};
 
 const SERVER: HostId = HostId(0);
 const CLIENT: HostId = HostId(1);
@@ -28,20 +29,20 @@ struct Hosts {
 impl World for Hosts {
     type Event = Event;
 
-    fn handle(&mut self, Event(event): Event, agenda: &mut Agenda<Event>) {
-        let now = agenda.now();
-        match self.network.handle(agenda, event) {
+    fn handle(&mut self, Event(event): Event, scheduler: &mut Scheduler<Event>) {
+        let now = scheduler.now();
+        match self.network.handle(scheduler, event) {
             // The client begins once it is connected.
             Some(Notice::Connected(conn)) => {
-                self.network.send(agenda, now, conn, Side::Initiator, &1);
+                self.network.send(scheduler, now, conn, Side::Initiator, &1);
             }
             Some(Notice::Arrivals(conn, side)) => {
-                while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
-                    if let Arrival::Message(parcel) = arrival {
-                        let (sent_at, &message) = self.network.read(parcel);
+                while let Some((arrival, more)) = self.network.receive(scheduler, conn, side) {
+                    if let Ok((sent_at, message)) = arrival {
                         self.last = message;
                         self.late += u32::from(now.since(sent_at) > Duration::millis(100));
-                        self.network.send(agenda, now, conn, side, &(message + 1));
+                        self.network
+                            .send(scheduler, now, conn, side, &(message + 1));
                     }
                     if more == More::No {
                         break;
@@ -53,7 +54,7 @@ impl World for Hosts {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Agenda<Event>) {}
+    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         self.last >= PINGS
@@ -64,16 +65,16 @@ impl World for Hosts {
     }
 }
 
-fn run(seed: u64) -> (Stop, Time, u32) {
-    let mut agenda = Agenda::new(TieBreak::Fifo);
+fn run(seed: u64) -> (StopReason, Time, u32) {
+    let mut scheduler = Scheduler::new(TieBreak::Fifo);
     let line = PathProfile {
         latency: Distribution::Constant(Duration::millis(1)),
-        loss: Odds::per_million(100_000),
+        loss: Probability::per_million(100_000),
     };
     let names = ["server", "client"].map(String::from);
     let tcp = TcpTimers::default();
-    let network = Network::new(&names, 1, vec![line], tcp, &mut agenda.chooser);
-    agenda.reset(seed);
+    let network = Network::new(&names, 1, vec![line], tcp, &mut scheduler.chooser);
+    scheduler.reset(seed);
     let mut hosts = Hosts {
         network,
         last: 0,
@@ -81,7 +82,7 @@ fn run(seed: u64) -> (Stop, Time, u32) {
     };
     hosts
         .network
-        .connect(&mut agenda, Time::ZERO, CLIENT, SERVER, 0);
+        .connect(&mut scheduler, Time::ZERO, CLIENT, SERVER, 0);
     let limits = Limits {
         heal_at: Time::ZERO,
         load_until: Time::ZERO,
@@ -90,14 +91,14 @@ fn run(seed: u64) -> (Stop, Time, u32) {
         max_backlog: 1_000,
         max_memory: u64::MAX,
     };
-    let stop = agenda.run(&mut hosts, &limits);
-    (stop, agenda.now(), hosts.late)
+    let stop = scheduler.run(&mut hosts, &limits);
+    (stop, scheduler.now(), hosts.late)
 }
 
 fn main() {
     for seed in 1..=3 {
         let (stop, end, late) = run(seed);
-        assert_eq!(stop, Stop::Settled);
+        assert_eq!(stop, StopReason::Settled);
         assert_eq!(run(seed), (stop, end, late), "a seed is a run");
         println!("seed {seed}: {PINGS} pings by {end}, {late} of them retransmitted");
     }

@@ -3,11 +3,11 @@
 //! Faults are counted per path and direction, so overlapping ones nest. Each visits only the open
 //! connections of its path.
 
-use super::connection::{Phase, Wait};
-use super::network::Network;
-use super::path::NONE;
-use super::types::{ConnId, Direction, HostId, NetEvent, Side};
-use rebound_engine::{Agenda, Duration, Odds, Time};
+use crate::connection::{HandshakeWait, TcpState};
+use crate::network::Network;
+use crate::path::NONE;
+use crate::types::{ConnId, Direction, HostId, NetEvent, Side};
+use rebound_engine::{Duration, Probability, Scheduler, Time};
 
 impl<M: Copy> Network<M> {
     /// Sets whether a process listens on a server. While none does, SYNs are answered with resets.
@@ -26,22 +26,22 @@ impl<M: Copy> Network<M> {
     /// connections are reported too.
     pub fn abort_all<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         host: HostId,
         mut gone: impl FnMut(ConnId, Side),
     ) {
         self.each_connection_of_host(host, |network, index, side| {
             let connection = &network.connections[index];
             let early = match connection.phase {
-                Phase::Free => unreachable!("a path's connections have begun"),
-                Phase::Connecting | Phase::Refusing => true,
-                Phase::Accepted | Phase::Established => false,
+                TcpState::Free => unreachable!("a path's connections have begun"),
+                TcpState::Connecting | TcpState::Refusing => true,
+                TcpState::Accepted | TcpState::Established => false,
             };
-            if connection.ends[side.place()].done || (early && side == Side::Acceptor) {
+            if connection.ends[side.index()].done || (early && side == Side::Acceptor) {
                 return;
             }
             let conn = network.id(index);
-            network.abort(agenda, agenda.now(), conn, side);
+            network.abort(scheduler, scheduler.now(), conn, side);
             gone(conn, side);
         });
     }
@@ -56,7 +56,7 @@ impl<M: Copy> Network<M> {
     /// [`abort_all`](Self::abort_all), or when the host comes back.
     pub fn set_host_up<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         host: HostId,
         up: bool,
     ) {
@@ -66,24 +66,24 @@ impl<M: Copy> Network<M> {
         self.silent[host.0 as usize] = !up;
         if up {
             self.each_connection_of_host(host, |network, index, side| {
-                let end = &network.connections[index].ends[side.place()];
+                let end = &network.connections[index].ends[side.index()];
                 if end.forgotten && !end.done {
                     network.finish(index, side, true);
                 }
             });
             self.each_path_of_host(host, |network, from, to| {
                 for direction in Direction::BOTH {
-                    network.uncut(agenda, from, to, direction);
+                    network.uncut(scheduler, from, to, direction);
                 }
             });
         } else {
             self.each_path_of_host(host, |network, from, to| {
                 for direction in Direction::BOTH {
-                    network.cut(agenda, from, to, direction);
+                    network.cut(scheduler, from, to, direction);
                 }
             });
             self.each_connection_of_host(host, |network, index, side| {
-                network.forget(agenda, index, side);
+                network.forget(scheduler, index, side);
             });
         }
     }
@@ -92,27 +92,27 @@ impl<M: Copy> Network<M> {
     /// flight do. The senders' kernels go on retransmitting.
     pub fn cut<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         from: HostId,
         to: HostId,
         direction: Direction,
     ) {
         let path = self.paths.index(from, to);
-        let cuts = &mut self.paths.faults_mut(path).cuts[direction.place()];
+        let cuts = &mut self.paths.faults_mut(path).cuts[direction.index()];
         *cuts += 1;
         if *cuts > 1 {
             return;
         }
         self.each_connection(path, |network, index| {
-            network.connections[index].pipes[direction.place()].cut = true;
-            network.stick(agenda, index, direction.sender(), false);
+            network.connections[index].pipes[direction.index()].cut = true;
+            network.block(scheduler, index, direction.sender(), false);
             let connection = &network.connections[index];
             let handshake = &connection.handshake;
-            if connection.phase == Phase::Connecting
-                && handshake.wait == Wait::Arrival
-                && handshake.transmitted_at > agenda.now()
+            if connection.phase == TcpState::Connecting
+                && handshake.wait == HandshakeWait::Arrival
+                && handshake.transmitted_at > scheduler.now()
             {
-                network.await_syn(agenda, index as u32, Wait::Cut);
+                network.await_syn(scheduler, index as u32, HandshakeWait::Cut);
             }
         });
     }
@@ -126,14 +126,14 @@ impl<M: Copy> Network<M> {
     /// If that direction is not cut.
     pub fn uncut<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         from: HostId,
         to: HostId,
         direction: Direction,
     ) {
         let path = self.paths.index(from, to);
         let faults = self.paths.faults_mut(path);
-        let cuts = &mut faults.cuts[direction.place()];
+        let cuts = &mut faults.cuts[direction.index()];
         assert!(*cuts > 0, "a cut ends once");
         *cuts -= 1;
         if *cuts > 0 {
@@ -143,13 +143,13 @@ impl<M: Copy> Network<M> {
         let timers = self.timers;
         self.each_connection(path, |network, index| {
             let connection = &mut network.connections[index];
-            let pipe = &mut connection.pipes[direction.place()];
+            let pipe = &mut connection.pipes[direction.index()];
             pipe.cut = false;
-            pipe.unstick(&mut network.items, agenda.now(), &timers);
-            connection.pipes[direction.other().place()].unacknowledged_since = Time::NEVER;
-            network.arm(agenda, index, direction.sender().other());
+            pipe.unblock(&mut network.items, scheduler.now(), &timers);
+            connection.pipes[direction.other().index()].unacknowledged_since = Time::NEVER;
+            network.arm(scheduler, index, direction.sender().other());
             if whole {
-                network.resume_syn(agenda, index);
+                network.resume_syn(scheduler, index);
             }
         });
     }
@@ -157,11 +157,11 @@ impl<M: Copy> Network<M> {
     /// Clogs a direction of the path: everything is held, including what is in flight.
     pub fn clog(&mut self, from: HostId, to: HostId, direction: Direction) {
         let path = self.paths.index(from, to);
-        let clogs = &mut self.paths.faults_mut(path).clogs[direction.place()];
+        let clogs = &mut self.paths.faults_mut(path).clogs[direction.index()];
         *clogs += 1;
         if *clogs == 1 {
             self.each_connection(path, |network, index| {
-                network.connections[index].pipes[direction.place()].clogged = true;
+                network.connections[index].pipes[direction.index()].clogged = true;
             });
         }
     }
@@ -172,13 +172,13 @@ impl<M: Copy> Network<M> {
     /// If that direction is not clogged.
     pub fn unclog<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         from: HostId,
         to: HostId,
         direction: Direction,
     ) {
         let path = self.paths.index(from, to);
-        let clogs = &mut self.paths.faults_mut(path).clogs[direction.place()];
+        let clogs = &mut self.paths.faults_mut(path).clogs[direction.index()];
         assert!(*clogs > 0, "a clog ends once");
         *clogs -= 1;
         if *clogs > 0 {
@@ -187,25 +187,25 @@ impl<M: Copy> Network<M> {
         self.each_connection(path, |network, index| {
             let id = network.id(index);
             let connection = &mut network.connections[index];
-            connection.pipes[direction.place()].clogged = false;
+            connection.pipes[direction.index()].clogged = false;
             let awaited = match connection.phase {
-                Phase::Free => unreachable!("a path's connections have begun"),
-                Phase::Connecting => Some(Direction::Forward),
-                Phase::Refusing | Phase::Accepted => Some(Direction::Backward),
-                Phase::Established => None,
+                TcpState::Free => unreachable!("a path's connections have begun"),
+                TcpState::Connecting => Some(Direction::Forward),
+                TcpState::Refusing | TcpState::Accepted => Some(Direction::Backward),
+                TcpState::Established => None,
             };
-            if awaited == Some(direction) && connection.handshake.wait == Wait::Clog {
-                connection.handshake.wait = Wait::Arrival;
+            if awaited == Some(direction) && connection.handshake.wait == HandshakeWait::Clog {
+                connection.handshake.wait = HandshakeWait::Arrival;
                 let event = match direction {
                     Direction::Forward => {
-                        connection.handshake.arrives_at = agenda.now();
+                        connection.handshake.arrives_at = scheduler.now();
                         NetEvent::SynArrives(id)
                     }
                     Direction::Backward => NetEvent::SynAnswered(id),
                 };
-                agenda.schedule(agenda.now(), event.into());
+                scheduler.schedule(scheduler.now(), event.into());
             }
-            network.arm(agenda, index, direction.sender().other());
+            network.arm(scheduler, index, direction.sender().other());
         });
     }
 
@@ -228,90 +228,90 @@ impl<M: Copy> Network<M> {
 
     /// Overrides the loss probability of both directions for future segments. `None` restores the
     /// profiles' values.
-    pub fn add_loss(&mut self, from: HostId, to: HostId, odds: Option<Odds>) {
+    pub fn add_loss(&mut self, from: HostId, to: HostId, probability: Option<Probability>) {
         let path = self.paths.index(from, to);
-        self.paths.faults_mut(path).loss = odds;
+        self.paths.faults_mut(path).loss = probability;
     }
 
     /// Resets every established connection of the path, as a middlebox would.
     pub fn reset_path<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         from: HostId,
         to: HostId,
     ) {
         let path = self.paths.index(from, to);
         self.each_connection(path, |network, index| {
             let conn = network.id(index);
-            network.cut_connection(agenda, agenda.now(), conn);
+            network.cut_connection(scheduler, scheduler.now(), conn);
         });
     }
 
     /// Drops the kernel state at `side` as its host goes down. The path must be cut already.
     fn forget<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         index: usize,
         side: Side,
     ) {
         match self.connections[index].phase {
-            Phase::Free => unreachable!("a path's connections have begun"),
-            Phase::Connecting | Phase::Refusing => {
+            TcpState::Free => unreachable!("a path's connections have begun"),
+            TcpState::Connecting | TcpState::Refusing => {
                 if side == Side::Initiator {
                     self.free(index);
                 }
                 return;
             }
-            Phase::Accepted | Phase::Established => {}
+            TcpState::Accepted | TcpState::Established => {}
         }
         // Its own retransmissions are lost, and the peer's segments stay unacknowledged.
         let connection = &mut self.connections[index];
-        connection.ends[side.place()].forgotten = true;
-        connection.ends[side.place()].timed_out = false;
-        let pipe = &mut connection.pipes[side.sends().place()];
-        self.in_flight -= pipe.lose_unsent(&mut self.items, agenda.now()) as u64;
-        self.arm(agenda, index, side.other());
-        self.stick(agenda, index, side.other(), true);
+        connection.ends[side.index()].forgotten = true;
+        connection.ends[side.index()].timed_out = false;
+        let pipe = &mut connection.pipes[side.sends().index()];
+        self.in_flight -= pipe.lose_unsent(&mut self.items, scheduler.now()) as u64;
+        self.arm(scheduler, index, side.other());
+        self.block(scheduler, index, side.other(), true);
         self.free_if_gone(index);
     }
 
     /// Blocks the future transmissions of `sender` or, with `all`, also those in flight.
-    fn stick<E: Copy + From<NetEvent>>(
+    fn block<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         index: usize,
         sender: Side,
         all: bool,
     ) {
-        let pipe = &mut self.connections[index].pipes[sender.sends().place()];
-        pipe.stick(&mut self.items, agenda.now(), all);
+        let pipe = &mut self.connections[index].pipes[sender.sends().index()];
+        pipe.block(&mut self.items, scheduler.now(), all);
         let oldest = pipe.oldest_unacknowledged(&self.items);
-        if pipe.is_in_trouble(&self.items, self.timers.retries_limit) {
-            self.arm_retries(agenda, index, sender, oldest);
+        if pipe.may_time_out(&self.items, self.timers.retries_limit) {
+            self.arm_retries(scheduler, index, sender, oldest);
         }
-        self.arm(agenda, index, sender.other());
+        self.arm(scheduler, index, sender.other());
     }
 
     /// Lets the next SYN through, once neither direction is cut.
-    fn resume_syn<E: Copy + From<NetEvent>>(&mut self, agenda: &mut Agenda<E>, index: usize) {
+    fn resume_syn<E: Copy + From<NetEvent>>(&mut self, scheduler: &mut Scheduler<E>, index: usize) {
         let id = self.id(index);
         let connection = &mut self.connections[index];
         let handshake = &mut connection.handshake;
-        if connection.phase != Phase::Connecting || handshake.wait != Wait::Cut {
+        if connection.phase != TcpState::Connecting || handshake.wait != HandshakeWait::Cut {
             return;
         }
-        if handshake.transmitted_at < agenda.now() {
-            let elapsed = agenda.now().since(handshake.opened_at);
+        if handshake.transmitted_at < scheduler.now() {
+            let elapsed = scheduler.now().since(handshake.opened_at);
             let Some(after) = self.timers.syn_retransmission_after(elapsed) else {
-                handshake.wait = Wait::Nothing;
+                handshake.wait = HandshakeWait::Nothing;
                 return;
             };
             handshake.transmitted_at = handshake.opened_at + after;
         }
-        handshake.wait = Wait::Arrival;
+        handshake.wait = HandshakeWait::Arrival;
         handshake.arrives_at =
-            handshake.transmitted_at + handshake.latencies[Direction::Forward.place()];
-        agenda.schedule(handshake.arrives_at, NetEvent::SynArrives(id).into());
+            handshake.transmitted_at + handshake.latencies[Direction::Forward.index()];
+        scheduler.schedule(handshake.arrives_at, NetEvent::SynArrives(id).into());
     }
 
     /// Calls `act` with each connection of a path, oldest first. It may free that connection,

@@ -3,10 +3,10 @@
 //! The initiator retransmits whether the SYN or its answer is lost. So a handshake is modelled as
 //! the one transmission that gets through, which is computed at the start and moved by faults.
 
-use super::connection::{Handshake, Phase, Wait};
-use super::network::Network;
-use super::types::{ConnId, ConnectFailure, Direction, HostId, NetEvent, Notice, Side};
-use rebound_engine::{Agenda, Time};
+use crate::connection::{Handshake, HandshakeWait, Nagle, TcpState};
+use crate::network::Network;
+use crate::types::{ConnId, ConnectFailure, Direction, HostId, NetEvent, Notice, Side};
+use rebound_engine::{Scheduler, Time};
 
 impl<M: Copy> Network<M> {
     /// Opens a connection whose first SYN leaves at `at`. [`Notice::Connected`] or
@@ -16,31 +16,31 @@ impl<M: Copy> Network<M> {
     /// If `to` is not a server.
     pub fn connect<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         at: Time,
         from: HostId,
         to: HostId,
         cookie: u32,
     ) -> ConnId {
-        let at = at.max(agenda.now());
+        let at = at.max(scheduler.now());
         let path = self.paths.index(from, to);
         let index = self.occupy(path);
         let id = self.id(index as usize);
         let [syn, answer] = Direction::BOTH.map(|direction| {
-            let route = self.paths.route(path, direction, &mut agenda.chooser);
-            self.connections[index as usize].pipes[direction.place()].route = Some(route);
+            let route = self.paths.route(path, direction, &mut scheduler.chooser);
+            self.connections[index as usize].pipes[direction.index()].route = Some(route);
             self.paths
-                .draw((path, id), direction, route, &mut agenda.chooser)
+                .draw((path, id), direction, route, &mut scheduler.chooser)
         });
         let faults = *self.paths.faults(path);
         let connection = &mut self.connections[index as usize];
         connection.hosts = [from, to];
-        connection.phase = Phase::Connecting;
+        connection.phase = TcpState::Connecting;
         connection.ends = Default::default();
         connection.nagle = None;
-        connection.ends[Side::Initiator.place()].cookie = cookie;
+        connection.ends[Side::Initiator.index()].cookie = cookie;
         for direction in Direction::BOTH {
-            let pipe = &mut connection.pipes[direction.place()];
+            let pipe = &mut connection.pipes[direction.index()];
             assert!(pipe.is_empty(), "a free place holds nothing");
             pipe.cut = faults.is_cut(direction);
             pipe.clogged = faults.is_clogged(direction);
@@ -53,16 +53,16 @@ impl<M: Copy> Network<M> {
             transmitted_at,
             arrives_at: transmitted_at + syn.latency,
             latencies: [syn.latency, answer.latency],
-            wait: Wait::Arrival,
+            wait: HandshakeWait::Arrival,
             armed: false,
         };
         if retransmission.is_none() {
-            self.await_syn(agenda, index, Wait::Nothing);
+            self.await_syn(scheduler, index, HandshakeWait::Nothing);
         } else if faults.is_cut(Direction::Forward) || faults.is_cut(Direction::Backward) {
-            self.await_syn(agenda, index, Wait::Cut);
+            self.await_syn(scheduler, index, HandshakeWait::Cut);
         } else {
             let arrives_at = connection.handshake.arrives_at;
-            agenda.schedule(arrives_at, NetEvent::SynArrives(id).into());
+            scheduler.schedule(arrives_at, NetEvent::SynArrives(id).into());
         }
         id
     }
@@ -70,98 +70,106 @@ impl<M: Copy> Network<M> {
     /// Attributes a new connection to `host`. It stays on the path of the host that opened it, just
     /// as processes on one machine share a path.
     pub fn attribute(&mut self, conn: ConnId, host: HostId) {
-        self.connections[conn.index as usize].hosts[Side::Initiator.place()] = host;
+        self.connections[conn.index as usize].hosts[Side::Initiator.index()] = host;
+    }
+
+    /// Enables Nagle's algorithm at the initiator, as if it had not set `TCP_NODELAY`. Call this
+    /// before its first send.
+    pub fn clear_nodelay(&mut self, conn: ConnId) {
+        if let Some(index) = self.live(conn) {
+            self.connections[index].nagle = Some(Nagle::default());
+        }
     }
 
     /// Suspends the handshake, and schedules its timeout.
     pub(super) fn await_syn<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         index: u32,
-        wait: Wait,
+        wait: HandshakeWait,
     ) {
         let id = self.id(index as usize);
         let handshake = &mut self.connections[index as usize].handshake;
         handshake.wait = wait;
         if !handshake.armed {
             handshake.armed = true;
-            let at = handshake.opened_at + self.timers.syn_given_up();
-            agenda.schedule(at, NetEvent::SynGivenUp(id).into());
+            let at = handshake.opened_at + self.timers.syn_timed_out();
+            scheduler.schedule(at, NetEvent::SynGivenUp(id).into());
         }
     }
 
     pub(super) fn syn_arrives<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         conn: ConnId,
     ) -> Option<Notice> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         let handshake = &connection.handshake;
-        if connection.phase != Phase::Connecting
-            || handshake.wait != Wait::Arrival
-            || handshake.arrives_at != agenda.now()
+        if connection.phase != TcpState::Connecting
+            || handshake.wait != HandshakeWait::Arrival
+            || handshake.arrives_at != scheduler.now()
         {
             return None;
         }
         let [forward, backward] = &connection.pipes;
         if forward.clogged {
-            self.await_syn(agenda, conn.index, Wait::Clog);
+            self.await_syn(scheduler, conn.index, HandshakeWait::Clog);
             return None;
         }
         if backward.cut {
-            self.await_syn(agenda, conn.index, Wait::Cut);
+            self.await_syn(scheduler, conn.index, HandshakeWait::Cut);
             return None;
         }
-        let answered_at = agenda.now() + handshake.latencies[Direction::Backward.place()];
-        agenda.schedule(answered_at, NetEvent::SynAnswered(conn).into());
-        let listening = self.listening[connection.hosts[Side::Acceptor.place()].0 as usize];
+        let answered_at = scheduler.now() + handshake.latencies[Direction::Backward.index()];
+        scheduler.schedule(answered_at, NetEvent::SynAnswered(conn).into());
+        let listening = self.listening[connection.hosts[Side::Acceptor.index()].0 as usize];
         connection.phase = if listening {
-            Phase::Accepted
+            TcpState::Accepted
         } else {
-            Phase::Refusing
+            TcpState::Refusing
         };
         listening.then_some(Notice::Accepted(conn))
     }
 
     pub(super) fn syn_answered<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         conn: ConnId,
     ) -> Option<Notice> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         match connection.phase {
-            Phase::Free | Phase::Connecting | Phase::Established => return None,
-            Phase::Refusing | Phase::Accepted => {}
+            TcpState::Free | TcpState::Connecting | TcpState::Established => return None,
+            TcpState::Refusing | TcpState::Accepted => {}
         }
-        if connection.pipes[Direction::Backward.place()].clogged {
-            self.await_syn(agenda, conn.index, Wait::Clog);
+        if connection.pipes[Direction::Backward.index()].clogged {
+            self.await_syn(scheduler, conn.index, HandshakeWait::Clog);
             return None;
         }
-        if connection.phase == Phase::Refusing {
+        if connection.phase == TcpState::Refusing {
             self.free(index);
             return Some(Notice::ConnectFailed(conn, ConnectFailure::Refused));
         }
-        connection.phase = Phase::Established;
-        connection.handshake.wait = Wait::Nothing;
-        let there = !connection.ends[Side::Initiator.place()].is_gone();
-        self.arm(agenda, index, Side::Initiator);
+        connection.phase = TcpState::Established;
+        connection.handshake.wait = HandshakeWait::Nothing;
+        let there = !connection.ends[Side::Initiator.index()].is_gone();
+        self.arm(scheduler, index, Side::Initiator);
         there.then_some(Notice::Connected(conn))
     }
 
     #[cold]
-    pub(super) fn syn_given_up(&mut self, conn: ConnId) -> Option<Notice> {
+    pub(super) fn syn_timed_out(&mut self, conn: ConnId) -> Option<Notice> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
-        if connection.handshake.wait == Wait::Arrival {
+        if connection.handshake.wait == HandshakeWait::Arrival {
             return None;
         }
         match connection.phase {
-            Phase::Free | Phase::Established => return None,
-            Phase::Connecting | Phase::Refusing => self.free(index),
-            Phase::Accepted => {
-                if connection.ends[Side::Initiator.place()].is_gone() {
+            TcpState::Free | TcpState::Established => return None,
+            TcpState::Connecting | TcpState::Refusing => self.free(index),
+            TcpState::Accepted => {
+                if connection.ends[Side::Initiator.index()].is_gone() {
                     return None;
                 }
                 self.finish(index, Side::Initiator, true);

@@ -15,12 +15,11 @@
 #![doc = include_str!("../examples/ping_with_loss.rs")]
 //! ```
 
+mod compat;
 mod connection;
 mod faults;
 mod handshake;
-mod nagle;
 mod network;
-mod note;
 mod path;
 mod prefetch;
 mod retries;
@@ -28,11 +27,14 @@ mod sending;
 #[cfg(test)]
 mod tests;
 mod timers;
+mod trace;
 mod types;
 
+#[doc(hidden)]
+pub use compat::*;
 pub use network::Network;
-pub use note::{Note, Sending};
+pub use trace::{Sending, TcpEvent};
 pub use types::{
-    Arrival, Closing, ConnId, ConnectFailure, Direction, HostId, More, NetEvent, Notice, Parcel,
-    PathProfile, Side, TcpTimers,
+    CloseReason, ConnId, ConnectFailure, Direction, HostId, More, NetEvent, Notice, PathProfile,
+    Received, Side, TcpTimers,
 };

@@ -14,22 +14,22 @@
 //! - The acceptor has a connection as soon as the SYN arrives whose answer gets through.
 //! - ACKs matter only when a cut loses them, because retries can then run out.
 
-use super::connection::{Connection, Content, Items, Phase};
-use super::path::{NONE, Paths};
-use super::types::{
-    Arrival, Closing, ConnId, Direction, HostId, More, NetEvent, Notice, Parcel, PathProfile, Side,
+use crate::connection::{Connection, Content, PipeItems, TcpState};
+use crate::path::{NONE, Paths};
+use crate::types::{
+    CloseReason, ConnId, Direction, HostId, More, NetEvent, Notice, PathProfile, Received, Side,
     TcpTimers,
 };
-use rebound_engine::{Agenda, Chooser, Time, memory};
+use rebound_engine::{Chooser, Scheduler, Time, memory};
 
 /// TCP connections between hosts, carrying messages of type `M`.
 ///
-/// An end is finished after it has received [`Received::Closed`], or after its own
+/// An end is finished after it has received a [`CloseReason`], or after its own
 /// [`close`](Self::close) or [`abort`](Self::abort). Nothing more arrives there, and its sends are
 /// dropped.
 pub struct Network<M> {
     pub(super) connections: Vec<Connection>,
-    pub(super) items: Items<M>,
+    pub(super) items: PipeItems<M>,
     /// The number of slots in `connections` that this run has used.
     pub(super) used: u32,
     /// The slots that this run has used and freed.
@@ -42,6 +42,8 @@ pub struct Network<M> {
     pub(super) silent: Vec<bool>,
     open: u64,
     pub(super) in_flight: u64,
+    /// The number of [`Parcel`](crate::Parcel)s handed out, over all runs.
+    pub(super) parcels: u64,
 }
 
 impl<M: Copy> Network<M> {
@@ -61,7 +63,7 @@ impl<M: Copy> Network<M> {
     ) -> Self {
         Network {
             connections: Vec::new(),
-            items: Items::default(),
+            items: PipeItems::default(),
             used: 0,
             free: Vec::new(),
             paths: Paths::new(names, servers, profiles, chooser),
@@ -70,6 +72,7 @@ impl<M: Copy> Network<M> {
             silent: vec![false; names.len()],
             open: 0,
             in_flight: 0,
+            parcels: 0,
         }
     }
 
@@ -101,13 +104,14 @@ impl<M: Copy> Network<M> {
             silent,
             open,
             in_flight,
+            parcels: _,
         } = self;
         for connection in &mut connections[..*used as usize] {
-            if connection.phase != Phase::Free {
+            if connection.phase != TcpState::Free {
                 let path = paths.path_mut(connection.path);
                 (path.first, path.last) = (NONE, NONE);
                 connection.pipes = Default::default();
-                connection.phase = Phase::Free;
+                connection.phase = TcpState::Free;
             }
             connection.generation = 0;
         }
@@ -126,7 +130,7 @@ impl<M: Copy> Network<M> {
         const DRAWS: u64 = 2 * 512;
         let connections = self.used as usize;
         memory::of_list::<Connection>(connections)
-            + Items::<M>::memory(self.in_flight as usize)
+            + PipeItems::<M>::memory(self.in_flight as usize)
             + connections as u64 * DRAWS
     }
 
@@ -140,7 +144,7 @@ impl<M: Copy> Network<M> {
         for connection in &self.connections[..self.used as usize] {
             let pipes = connection.pipes.iter();
             let items: usize = pipes.map(|pipe| pipe.iter(&self.items).count()).sum();
-            if connection.phase == Phase::Free {
+            if connection.phase == TcpState::Free {
                 assert_eq!(items, 0, "a free place holds nothing");
             } else {
                 open += 1;
@@ -170,14 +174,14 @@ impl<M: Copy> Network<M> {
     /// The acceptor's cookie starts at zero.
     pub fn set_cookie(&mut self, conn: ConnId, side: Side, cookie: u32) {
         if let Some(index) = self.live(conn) {
-            self.connections[index].ends[side.place()].cookie = cookie;
+            self.connections[index].ends[side.index()].cookie = cookie;
         }
     }
 
     /// Returns the cookie of one end. It stays readable until the connection's slot is reused.
     #[inline]
     pub fn cookie(&self, conn: ConnId, side: Side) -> u32 {
-        self.connections[conn.index as usize].ends[side.place()].cookie
+        self.connections[conn.index as usize].ends[side.index()].cookie
     }
 
     /// Returns the peer's host, the host at `side`, and the cookie at `side`.
@@ -185,14 +189,14 @@ impl<M: Copy> Network<M> {
     pub fn receiver(&self, conn: ConnId, side: Side) -> (HostId, HostId, u32) {
         let connection = &self.connections[conn.index as usize];
         let hosts = connection.hosts;
-        let cookie = connection.ends[side.place()].cookie;
-        (hosts[side.other().place()], hosts[side.place()], cookie)
+        let cookie = connection.ends[side.index()].cookie;
+        (hosts[side.other().index()], hosts[side.index()], cookie)
     }
 
     /// Returns the host at one end. It stays readable until the connection's slot is reused.
     #[inline]
     pub fn host(&self, conn: ConnId, side: Side) -> HostId {
-        self.connections[conn.index as usize].hosts[side.place()]
+        self.connections[conn.index as usize].hosts[side.index()]
     }
 
     /// Returns whether a send from `side` would be transmitted: the connection exists, and that end
@@ -200,7 +204,7 @@ impl<M: Copy> Network<M> {
     #[inline]
     pub fn can_send(&self, conn: ConnId, side: Side) -> bool {
         self.live(conn).is_some_and(|index| {
-            let end = &self.connections[index].ends[side.place()];
+            let end = &self.connections[index].ends[side.index()];
             !end.done && !end.forgotten
         })
     }
@@ -209,7 +213,7 @@ impl<M: Copy> Network<M> {
     /// `side`. During the handshake this aborts.
     pub fn close<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
         side: Side,
@@ -218,13 +222,13 @@ impl<M: Copy> Network<M> {
             return;
         };
         let connection = &self.connections[index];
-        let end = &connection.ends[side.place()];
-        let early = side == Side::Initiator && connection.phase != Phase::Established;
+        let end = &connection.ends[side.index()];
+        let early = side == Side::Initiator && connection.phase != TcpState::Established;
         if end.done || end.forgotten || early {
-            self.abort(agenda, at, conn, side);
+            self.abort(scheduler, at, conn, side);
             return;
         }
-        self.transmit(agenda, at, index, side, Content::Fin);
+        self.transmit(scheduler, at, index, side, Content::Fin);
         self.finish(index, side, false);
     }
 
@@ -232,7 +236,7 @@ impl<M: Copy> Network<M> {
     /// Nothing more is delivered to `side`.
     pub fn abort<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
         side: Side,
@@ -241,24 +245,24 @@ impl<M: Copy> Network<M> {
             return;
         };
         let connection = &mut self.connections[index];
-        let end = connection.ends[side.place()];
+        let end = connection.ends[side.index()];
         if end.done {
             return;
         }
         match connection.phase {
-            Phase::Free => unreachable!("a live connection has begun"),
-            Phase::Connecting | Phase::Refusing => {
+            TcpState::Free => unreachable!("a live connection has begun"),
+            TcpState::Connecting | TcpState::Refusing => {
                 assert_eq!(side, Side::Initiator, "the acceptor does not have it yet");
                 self.free(index);
                 return;
             }
-            Phase::Accepted | Phase::Established => {}
+            TcpState::Accepted | TcpState::Established => {}
         }
         if !end.forgotten {
-            let at = at.max(agenda.now());
-            let pipe = &mut connection.pipes[side.sends().place()];
+            let at = at.max(scheduler.now());
+            let pipe = &mut connection.pipes[side.sends().index()];
             self.in_flight -= pipe.lose_unsent(&mut self.items, at) as u64;
-            self.transmit(agenda, at, index, side, Content::Rst);
+            self.transmit(scheduler, at, index, side, Content::Rst);
         }
         self.finish(index, side, true);
     }
@@ -267,7 +271,7 @@ impl<M: Copy> Network<M> {
     /// each end gets a reset after its one-way delay. A handshake is not affected.
     pub(crate) fn cut_connection<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
     ) {
@@ -275,13 +279,13 @@ impl<M: Copy> Network<M> {
             return;
         };
         match self.connections[index].phase {
-            Phase::Free | Phase::Connecting | Phase::Refusing => return,
-            Phase::Accepted | Phase::Established => {}
+            TcpState::Free | TcpState::Connecting | TcpState::Refusing => return,
+            TcpState::Accepted | TcpState::Established => {}
         }
         for direction in Direction::BOTH {
-            let pipe = &mut self.connections[index].pipes[direction.place()];
-            self.in_flight -= pipe.empty(&mut self.items) as u64;
-            self.transmit(agenda, at, index, direction.sender(), Content::Rst);
+            let pipe = &mut self.connections[index].pipes[direction.index()];
+            self.in_flight -= pipe.drop_all(&mut self.items) as u64;
+            self.transmit(scheduler, at, index, direction.sender(), Content::Rst);
         }
     }
 
@@ -290,35 +294,35 @@ impl<M: Copy> Network<M> {
     #[inline]
     pub fn handle<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         event: NetEvent,
     ) -> Option<Notice> {
         match event {
             NetEvent::Arrives(conn, side) => {
                 let index = self.live(conn)?;
                 let connection = &mut self.connections[index];
-                let pipe = &mut connection.pipes[side.other().sends().place()];
-                if pipe.armed_at != agenda.now() {
+                let pipe = &mut connection.pipes[side.other().sends().index()];
+                if pipe.armed_at != scheduler.now() {
                     return None;
                 }
                 pipe.armed_at = Time::NEVER;
-                if pipe.due(&self.items) > agenda.now() {
-                    self.arm(agenda, index, side);
+                if pipe.due(&self.items) > scheduler.now() {
+                    self.arm(scheduler, index, side);
                     return None;
                 }
-                if connection.phase != Phase::Established && side == Side::Initiator {
+                if connection.phase != TcpState::Established && side == Side::Initiator {
                     return None; // The handshake's end lets it in.
                 }
-                if connection.ends[side.place()].forgotten {
-                    self.answer_with_reset(agenda, index, side);
+                if connection.ends[side.index()].forgotten {
+                    self.answer_with_reset(scheduler, index, side);
                     return None;
                 }
                 Some(Notice::Arrivals(conn, side))
             }
-            NetEvent::SynArrives(conn) => self.syn_arrives(agenda, conn),
-            NetEvent::SynAnswered(conn) => self.syn_answered(agenda, conn),
-            NetEvent::SynGivenUp(conn) => self.syn_given_up(conn),
-            NetEvent::RetriesOver(conn, side) => self.retries_over(agenda, conn, side),
+            NetEvent::SynArrives(conn) => self.syn_arrives(scheduler, conn),
+            NetEvent::SynAnswered(conn) => self.syn_answered(scheduler, conn),
+            NetEvent::SynGivenUp(conn) => self.syn_timed_out(conn),
+            NetEvent::RetriesOver(conn, side) => self.retries_over(scheduler, conn, side),
         }
     }
 
@@ -328,43 +332,33 @@ impl<M: Copy> Network<M> {
     /// It applies if exactly one message is due on a healthy connection. Otherwise it changes
     /// nothing and returns `None`, and the caller must still handle the event.
     #[inline(always)]
-    pub fn take_single<E: Copy + From<NetEvent>>(
+    pub fn receive_single<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         conn: ConnId,
         side: Side,
-    ) -> Option<Parcel> {
-        let now = agenda.now();
+    ) -> Option<(Time, M)> {
+        let now = scheduler.now();
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
-        let end = &connection.ends[side.place()];
+        let end = &connection.ends[side.index()];
         let acknowledges =
-            !end.done && !end.forgotten && !connection.pipes[side.sends().place()].cut;
-        if connection.phase != Phase::Established || !acknowledges {
+            !end.done && !end.forgotten && !connection.pipes[side.sends().index()].cut;
+        if connection.phase != TcpState::Established || !acknowledges {
             return None;
         }
-        let pipe = &mut connection.pipes[side.other().sends().place()];
-        let next_at = pipe.after_single(&self.items, now)?;
+        let pipe = &mut connection.pipes[side.other().sends().index()];
+        let next_at = pipe.due_after_single(&self.items, now)?;
         let head = pipe.pop(&mut self.items);
         pipe.armed_at = next_at;
         self.in_flight -= 1;
         if next_at != Time::NEVER {
-            agenda.schedule(next_at, NetEvent::Arrives(conn, side).into());
+            scheduler.schedule(next_at, NetEvent::Arrives(conn, side).into());
         }
-        Some(Parcel(head))
-    }
-
-    /// When a message that was just taken was sent, and what it says.
-    ///
-    /// # Panics
-    /// Perhaps, if something was sent since.
-    #[inline(always)]
-    pub fn read(&self, parcel: Parcel) -> (Time, &M) {
-        let item = &self.items[parcel.0].value;
-        let Content::Message(message) = &item.content else {
-            panic!("a message is read before anything is sent");
+        let Content::Message(message) = head.content else {
+            unreachable!("the head was just seen to be a message");
         };
-        (item.timing.sent_at, message)
+        Some((head.timing.sent_at, message))
     }
 
     /// Takes the next arrival at an end, and reports whether more may be due.
@@ -372,49 +366,49 @@ impl<M: Copy> Network<M> {
     /// After [`Notice::Arrivals`], call this until it returns `None` or [`More::No`], or close the
     /// end. Later arrivals are announced only after that.
     #[inline]
-    pub fn take<E: Copy + From<NetEvent>>(
+    pub fn receive<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         conn: ConnId,
         side: Side,
-    ) -> Option<(Arrival, More)> {
+    ) -> Option<(Received<M>, More)> {
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
-        let end = &mut connection.ends[side.place()];
+        let end = &mut connection.ends[side.index()];
         if end.timed_out {
             end.timed_out = false;
             self.finish(index, side, true);
-            return Some((Arrival::Closed(Closing::TimedOut), More::No));
+            return Some((Err(CloseReason::TimedOut), More::No));
         }
         if end.done || end.forgotten {
             return None;
         }
-        let pipe = &mut connection.pipes[side.other().sends().place()];
-        if pipe.due(&self.items) > agenda.now() {
-            self.arm(agenda, index, side);
+        let pipe = &mut connection.pipes[side.other().sends().index()];
+        if pipe.due(&self.items) > scheduler.now() {
+            self.arm(scheduler, index, side);
             return None;
         }
         let head = pipe.pop(&mut self.items);
-        let sent_at = self.items[head].value.timing.sent_at;
+        let (sent_at, content) = (head.timing.sent_at, head.content);
         let more = if pipe.is_empty() {
             More::No
-        } else if pipe.due(&self.items) <= agenda.now() {
+        } else if pipe.due(&self.items) <= scheduler.now() {
             More::Perhaps
         } else {
-            self.arm(agenda, index, side);
+            self.arm(scheduler, index, side);
             More::No
         };
         self.in_flight -= 1;
-        if self.connections[index].pipes[side.sends().place()].cut {
-            self.lose_acknowledgement(agenda, index, side, sent_at);
+        if self.connections[index].pipes[side.sends().index()].cut {
+            self.lose_acknowledgement(scheduler, index, side, sent_at);
         }
-        let how = match self.items[head].value.content {
-            Content::Message(_) => return Some((Arrival::Message(Parcel(head)), more)),
-            Content::Fin => Closing::Fin,
-            Content::Rst => Closing::Reset,
+        let how = match content {
+            Content::Message(message) => return Some((Ok((sent_at, message)), more)),
+            Content::Fin => CloseReason::Fin,
+            Content::Rst => CloseReason::Reset,
         };
-        self.finish(index, side, how == Closing::Reset);
-        Some((Arrival::Closed(how), More::No))
+        self.finish(index, side, how == CloseReason::Reset);
+        Some((Err(how), More::No))
     }
 
     /// Returns the slot of `conn`, unless the connection is gone.
@@ -422,7 +416,7 @@ impl<M: Copy> Network<M> {
     pub(super) fn live(&self, conn: ConnId) -> Option<usize> {
         let index = conn.index as usize;
         let connection = self.connections.get(index)?;
-        let live = connection.generation == conn.generation && connection.phase != Phase::Free;
+        let live = connection.generation == conn.generation && connection.phase != TcpState::Free;
         live.then_some(index)
     }
 
@@ -439,21 +433,21 @@ impl<M: Copy> Network<M> {
     #[inline(never)]
     pub(super) fn arm<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         index: usize,
         side: Side,
     ) {
         let id = self.id(index);
-        let pipe = &mut self.connections[index].pipes[side.other().sends().place()];
+        let pipe = &mut self.connections[index].pipes[side.other().sends().index()];
         let due = pipe.due(&self.items);
         if due == Time::NEVER {
             pipe.armed_at = Time::NEVER;
             return;
         }
-        let due = due.max(agenda.now());
+        let due = due.max(scheduler.now());
         if due != pipe.armed_at {
             pipe.armed_at = due;
-            agenda.schedule(due, NetEvent::Arrives(id, side).into());
+            scheduler.schedule(due, NetEvent::Arrives(id, side).into());
         }
     }
 
@@ -461,13 +455,13 @@ impl<M: Copy> Network<M> {
     /// kernel.
     pub(super) fn finish(&mut self, index: usize, side: Side, forgotten: bool) {
         let connection = &mut self.connections[index];
-        let end = &mut connection.ends[side.place()];
+        let end = &mut connection.ends[side.index()];
         assert!(!end.done, "an end is finished once");
         end.done = true;
         end.forgotten |= forgotten;
         if !end.forgotten {
-            let pipe = &mut connection.pipes[side.other().sends().place()];
-            self.in_flight -= pipe.empty(&mut self.items) as u64;
+            let pipe = &mut connection.pipes[side.other().sends().index()];
+            self.in_flight -= pipe.drop_all(&mut self.items) as u64;
             pipe.ended = true;
         }
         self.free_if_gone(index);
@@ -488,7 +482,7 @@ impl<M: Copy> Network<M> {
             assert!(index < NONE, "fewer than 2^32 connections");
             self.used += 1;
             if self.connections.len() < self.used as usize {
-                self.add_place();
+                self.grow();
             }
         }
         self.open += 1;
@@ -500,7 +494,7 @@ impl<M: Copy> Network<M> {
             self.connections[previous as usize].next = index;
         }
         let connection = &mut self.connections[index as usize];
-        assert_eq!(connection.phase, Phase::Free, "a place is taken once");
+        assert_eq!(connection.phase, TcpState::Free, "a place is taken once");
         connection.path = path;
         connection.previous = previous;
         connection.next = NONE;
@@ -511,7 +505,7 @@ impl<M: Copy> Network<M> {
     /// therefore reserves room for a connection storm, which takes no physical memory until it is
     /// used.
     #[cold]
-    fn add_place(&mut self) {
+    fn grow(&mut self) {
         const MANY: usize = 512;
         if self.connections.len() == MANY {
             self.connections.reserve_exact(31 * MANY);
@@ -522,11 +516,11 @@ impl<M: Copy> Network<M> {
     /// Frees a slot and unlinks it from its path.
     pub(super) fn free(&mut self, index: usize) {
         let connection = &mut self.connections[index];
-        assert_ne!(connection.phase, Phase::Free, "a place is freed once");
-        connection.phase = Phase::Free;
+        assert_ne!(connection.phase, TcpState::Free, "a place is freed once");
+        connection.phase = TcpState::Free;
         connection.generation += 1;
         for pipe in &mut connection.pipes {
-            self.in_flight -= pipe.empty(&mut self.items) as u64;
+            self.in_flight -= pipe.drop_all(&mut self.items) as u64;
         }
         connection.pipes = Default::default();
         let (path, previous, next) = (connection.path, connection.previous, connection.next);

@@ -3,9 +3,9 @@
 //! There is a path from every host to every server, so each is kept small. Faults live in a side
 //! table, with an entry for each path that has had one in this run. Entry zero means no fault.
 
-use super::timers::{MOST_LOSSES, losses};
-use super::types::{ConnId, Direction, HostId, PathProfile};
-use rebound_engine::{Chooser, Duration, Odds, StreamId, StreamName, Topic, prefetch};
+use crate::timers::{MAX_LOSSES, losses};
+use crate::types::{ConnId, Direction, HostId, PathProfile};
+use rebound_engine::{ChoiceTopic, Chooser, Duration, Probability, StreamId, StreamName};
 
 /// The index of no connection.
 pub(super) const NONE: u32 = u32::MAX;
@@ -24,7 +24,7 @@ pub(super) struct Path {
     /// Each direction's profile.
     profiles: [u16; 2],
     /// Its entry in the table of faults.
-    faults: u32,
+    pub faults: u32,
     /// The oldest of its connections, which form a doubly linked list.
     pub first: u32,
     /// The newest of its connections.
@@ -42,7 +42,7 @@ pub(super) struct PathFaults {
     /// Additional one-way delay.
     pub extra: Duration,
     /// A loss probability that overrides the profile's.
-    pub loss: Option<Odds>,
+    pub loss: Option<Probability>,
 }
 
 impl PathFaults {
@@ -57,11 +57,11 @@ impl PathFaults {
     }
 
     pub fn is_cut(&self, direction: Direction) -> bool {
-        self.cuts[direction.place()] > 0
+        self.cuts[direction.index()] > 0
     }
 
     pub(crate) fn is_clogged(&self, direction: Direction) -> bool {
-        self.clogs[direction.place()] > 0
+        self.clogs[direction.index()] > 0
     }
 }
 
@@ -74,7 +74,7 @@ pub(super) struct Route {
 
 /// The random draws for one segment.
 #[derive(Copy, Clone)]
-pub(super) struct Fate {
+pub(super) struct SegmentDraw {
     /// Its one-way delay, the same for every transmission.
     pub latency: Duration,
     /// The number of consecutive lost transmissions.
@@ -144,6 +144,7 @@ impl Paths {
         from.0 * self.servers + to.0
     }
 
+    #[inline]
     pub fn path(&self, path: u32) -> &Path {
         &self.paths[path as usize]
     }
@@ -166,12 +167,10 @@ impl Paths {
         &self.faults[self.paths[path as usize].faults as usize]
     }
 
-    /// Prefetches what [`draw`](Self::draw) needs once any path has had a fault.
+    /// Returns whether any path has had a fault in this run.
     #[inline(always)]
-    pub(crate) fn prefetch_faults(&self, path: u32) {
-        if self.faults.len() > 1 {
-            prefetch::whole(&self.paths[path as usize].faults);
-        }
+    pub fn has_had_faults(&self) -> bool {
+        self.faults.len() > 1
     }
 
     /// Returns the faults of a path, and allocates its entry if it has none.
@@ -193,11 +192,11 @@ impl Paths {
 
     /// Returns the route of one direction, and registers its stream if necessary.
     pub fn route(&mut self, path: u32, direction: Direction, chooser: &mut Chooser) -> Route {
-        let place = direction.place();
-        let latencies = self.path(path).latencies[place];
+        let index = direction.index();
+        let latencies = self.path(path).latencies[index];
         Route {
             latencies: latencies.unwrap_or_else(|| self.register(path, direction, chooser)),
-            profile: self.path(path).profiles[place],
+            profile: self.path(path).profiles[index],
         }
     }
 
@@ -210,22 +209,22 @@ impl Paths {
         direction: Direction,
         route: Route,
         chooser: &mut Chooser,
-    ) -> Fate {
+    ) -> SegmentDraw {
         let profile = &self.profiles[usize::from(route.profile)];
-        let delay = Topic::from(DELAYS[direction.place()]).part_of(conn.number());
+        let delay = ChoiceTopic::from(DELAYS[direction.index()]).part_of(conn.number());
         let mut latency = chooser.sample(route.latencies, delay, &profile.latency);
-        let mut odds = profile.loss;
-        if self.faults.len() > 1 {
+        let mut probability = profile.loss;
+        if self.has_had_faults() {
             let faults = self.faults(path);
             latency += faults.extra;
-            odds = faults.loss.unwrap_or(odds);
+            probability = faults.loss.unwrap_or(probability);
         }
-        let losses = if odds == Odds::NEVER {
+        let losses = if probability == Probability::NEVER {
             0
         } else {
-            self.draw_losses((path, conn), direction, odds, chooser)
+            self.draw_losses((path, conn), direction, probability, chooser)
         };
-        Fate { latency, losses }
+        SegmentDraw { latency, losses }
     }
 
     #[inline(never)]
@@ -233,27 +232,27 @@ impl Paths {
         &mut self,
         (path, conn): (u32, ConnId),
         direction: Direction,
-        odds: Odds,
+        probability: Probability,
         chooser: &mut Chooser,
     ) -> u32 {
-        let place = direction.place();
-        let stream = self.paths[path as usize].losses[place].unwrap_or_else(|| {
+        let index = direction.index();
+        let stream = self.paths[path as usize].losses[index].unwrap_or_else(|| {
             let [_, name] = self.stream_names(path, direction);
             chooser.stream(name)
         });
-        self.paths[path as usize].losses[place] = Some(stream);
-        let topic = Topic::from(LOSSES[place])
-            .counted_with(DELAYS[place])
+        self.paths[path as usize].losses[index] = Some(stream);
+        let topic = ChoiceTopic::from(LOSSES[index])
+            .counted_with(DELAYS[index])
             .part_of(conn.number());
-        let draw = |raw| u64::from(losses(raw, odds));
-        chooser.number(stream, topic, u64::from(MOST_LOSSES), draw) as u32
+        let draw = |raw| u64::from(losses(raw, probability));
+        chooser.number(stream, topic, u64::from(MAX_LOSSES), draw) as u32
     }
 
     #[cold]
     fn register(&mut self, path: u32, direction: Direction, chooser: &mut Chooser) -> StreamId {
         let [name, _] = self.stream_names(path, direction);
         let stream = chooser.stream(name);
-        self.paths[path as usize].latencies[direction.place()] = Some(stream);
+        self.paths[path as usize].latencies[direction.index()] = Some(stream);
         stream
     }
 

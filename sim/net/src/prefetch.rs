@@ -2,11 +2,12 @@
 
 use std::mem::offset_of;
 
-use super::connection::Connection;
-use super::network::Network;
-use super::types::{ConnId, Side};
+use crate::connection::Connection;
+use crate::network::Network;
+use crate::types::{ConnId, Side};
 use rebound_engine::{Chooser, prefetch};
 
+#[doc(hidden)]
 impl<M> Network<M> {
     /// Prefetches the fields of a connection that every message needs. The connection may be gone.
     #[inline(always)]
@@ -19,9 +20,11 @@ impl<M> Network<M> {
     #[inline(always)]
     pub fn prefetch_sending(&self, conn: ConnId, side: Side, chooser: &Chooser) {
         let connection = &self.connections[conn.index as usize];
-        if let Some(route) = connection.pipes[side.sends().place()].route {
+        if let Some(route) = connection.pipes[side.sends().index()].route {
             chooser.prefetch(route.latencies);
-            self.paths.prefetch_faults(connection.path);
+            if self.paths.has_had_faults() {
+                prefetch::whole(&self.paths.path(connection.path).faults);
+            }
         }
     }
 
@@ -35,7 +38,7 @@ impl<M> Network<M> {
     #[inline(always)]
     pub fn prefetch_arrival(&self, conn: ConnId, side: Side) {
         let pipes = &self.connections[conn.index as usize].pipes;
-        if let Some(item) = pipes[side.other().sends().place()].front(&self.items) {
+        if let Some(item) = pipes[side.other().sends().index()].front(&self.items) {
             prefetch::whole(item);
         }
     }

@@ -1,10 +1,9 @@
 //! The send path: coalescing of writes into segments, and the draws for each segment.
 
-use super::connection::{Content, Phase, Timing};
-use super::nagle::Begins;
-use super::network::Network;
-use super::types::{ConnId, NetEvent, Side};
-use rebound_engine::{Agenda, Time};
+use crate::connection::{Content, Placement, SegmentTiming, TcpState};
+use crate::network::Network;
+use crate::types::{ConnId, NetEvent, Side};
+use rebound_engine::{Scheduler, Time};
 
 impl<M: Copy> Network<M> {
     /// Sends a message from `side` at `at`, which may be slightly in the future, such as the end of
@@ -12,7 +11,7 @@ impl<M: Copy> Network<M> {
     #[inline(always)]
     pub fn send<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
         side: Side,
@@ -22,34 +21,34 @@ impl<M: Copy> Network<M> {
             return;
         };
         let connection = &mut self.connections[index];
-        let end = &connection.ends[side.place()];
+        let end = &connection.ends[side.index()];
         if end.done || end.forgotten {
             return;
         }
         assert!(
-            connection.phase == Phase::Established
-                || (connection.phase == Phase::Accepted && side == Side::Acceptor),
+            connection.phase == TcpState::Established
+                || (connection.phase == TcpState::Accepted && side == Side::Acceptor),
             "an end sends when it has the connection"
         );
-        let peer = &connection.ends[side.other().place()];
-        let pipe = &mut connection.pipes[side.sends().place()];
-        let at = at.max(agenda.now()).max(pipe.last_sent_at);
-        let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.may_hasten(at));
+        let peer = &connection.ends[side.other().index()];
+        let pipe = &mut connection.pipes[side.sends().index()];
+        let at = at.max(scheduler.now()).max(pipe.last_sent_at);
+        let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.may_fast_retransmit(at));
         if !alone || pipe.cut || pipe.ended || peer.done || connection.nagle.is_some() {
-            return self.transmit(agenda, at, index, side, Content::Message(*message));
+            return self.transmit(scheduler, at, index, side, Content::Message(*message));
         }
         // The fast path: no segment to join, no ACK to wait for, and no fast retransmit to trigger.
         let path = (connection.path, conn);
-        let fate = self
+        let drawn = self
             .paths
-            .draw(path, side.sends(), pipe.route(), &mut agenda.chooser);
-        let timing = Timing::new(at, fate, &self.timers);
+            .draw(path, side.sends(), pipe.route(), &mut scheduler.chooser);
+        let timing = SegmentTiming::new(at, drawn, &self.timers);
         self.in_flight += 1;
         if let Some(due) = pipe.push(&mut self.items, timing, || Content::Message(*message)) {
-            agenda.schedule(due, NetEvent::Arrives(conn, side.other()).into());
+            scheduler.schedule(due, NetEvent::Arrives(conn, side.other()).into());
         }
         if timing.is_late(self.timers.retries_limit) {
-            self.arm_retries(agenda, index, side, at);
+            self.arm_retries(scheduler, index, side, at);
         }
     }
 
@@ -57,7 +56,7 @@ impl<M: Copy> Network<M> {
     #[inline(never)]
     pub(super) fn transmit<E: Copy + From<NetEvent>>(
         &mut self,
-        agenda: &mut Agenda<E>,
+        scheduler: &mut Scheduler<E>,
         at: Time,
         index: usize,
         side: Side,
@@ -66,30 +65,32 @@ impl<M: Copy> Network<M> {
         let direction = side.sends();
         let id = self.id(index);
         let connection = &mut self.connections[index];
-        let peer = connection.ends[side.other().place()];
-        let pipe = &mut connection.pipes[direction.place()];
+        let peer = connection.ends[side.other().index()];
+        let pipe = &mut connection.pipes[direction.index()];
         if pipe.ended || (peer.done && !peer.forgotten) {
             return;
         }
-        let at = at.max(agenda.now()).max(pipe.last_sent_at);
-        let mut begins = match pipe.back(&self.items) {
-            Some(last) if last.timing.sent_at == at => Begins::With(last.timing),
-            Some(_) | None => Begins::At(at),
+        let at = at.max(scheduler.now()).max(pipe.last_sent_at);
+        let mut placement = match pipe.back(&self.items) {
+            Some(last) if last.timing.sent_at == at => Placement::With(last.timing),
+            Some(_) | None => Placement::At(at),
         };
         if let (Some(nagle), Side::Initiator) = (&mut connection.nagle, side) {
-            begins = match content {
-                Content::Message(_) => nagle.begins(pipe, &self.items, at),
-                Content::Fin | Content::Rst => nagle.ends(pipe, &mut self.items, at, &self.timers),
+            placement = match content {
+                Content::Message(_) => nagle.place_message(pipe, &self.items, at),
+                Content::Fin | Content::Rst => {
+                    nagle.place_close(pipe, &mut self.items, at, &self.timers)
+                }
             };
         }
-        let (timing, joined) = match begins {
-            Begins::With(timing) => (timing, true),
-            Begins::At(first_at) => {
+        let (timing, joined) = match placement {
+            Placement::With(timing) => (timing, true),
+            Placement::At(first_at) => {
                 let path = (connection.path, id);
-                let fate = self
+                let drawn = self
                     .paths
-                    .draw(path, direction, pipe.route(), &mut agenda.chooser);
-                let mut timing = Timing::new(first_at, fate, &self.timers);
+                    .draw(path, direction, pipe.route(), &mut scheduler.chooser);
+                let mut timing = SegmentTiming::new(first_at, drawn, &self.timers);
                 timing.sent_at = at;
                 if pipe.cut {
                     timing.arrives_at = Time::NEVER;
@@ -103,19 +104,21 @@ impl<M: Copy> Network<M> {
         }
         self.in_flight += 1;
         if let Some(due) = pipe.push(&mut self.items, timing, || content) {
-            agenda.schedule(due, NetEvent::Arrives(id, side.other()).into());
+            scheduler.schedule(due, NetEvent::Arrives(id, side.other()).into());
         }
         let connection = &mut self.connections[index];
         let new = connection.nagle.is_some() && !joined;
-        if new && connection.acknowledges(&mut self.items, side, timing, &self.timers) {
-            self.arm(agenda, index, Side::Acceptor);
+        if new && connection.update_acks(&mut self.items, side, timing, &self.timers) {
+            self.arm(scheduler, index, Side::Acceptor);
         }
         if timing.is_late(self.timers.retries_limit) {
-            self.arm_retries(agenda, index, side, at);
-        } else if !joined && timing.at_once() {
-            let pipe = &mut self.connections[index].pipes[direction.place()];
-            if pipe.may_hasten(timing.first_at) && pipe.hasten(&mut self.items, timing.first_at) {
-                self.arm(agenda, index, side.other());
+            self.arm_retries(scheduler, index, side, at);
+        } else if !joined && timing.is_first_try() {
+            let pipe = &mut self.connections[index].pipes[direction.index()];
+            if pipe.may_fast_retransmit(timing.first_at)
+                && pipe.fast_retransmit(&mut self.items, timing.first_at)
+            {
+                self.arm(scheduler, index, side.other());
             }
         }
     }

@@ -3,32 +3,32 @@
 //! The rules are those of Linux 6.18 as measured with its defaults, which follow RFC 6298
 //! (retransmission timeout, doubling) and RFC 8985 (RACK and the tail-loss probe).
 
-use super::types::TcpTimers;
-use rebound_engine::{Duration, Odds};
+use crate::types::TcpTimers;
+use rebound_engine::{Duration, Probability};
 
 /// The longest timeout: doubling ends here (Linux `TCP_RTO_MAX`).
 const RTO_MAX: Duration = Duration::secs(120);
 
 /// A segment is lost at most this many times in a row.
-pub(super) const MOST_LOSSES: u32 = 20;
+pub(super) const MAX_LOSSES: u32 = 20;
 
 /// Maps the draw `raw` to a number of consecutive losses: at least `n` with probability pⁿ. Raising
 /// p never lowers the result for a given draw.
 #[inline]
-pub(super) fn losses(raw: u64, odds: Odds) -> u32 {
-    if raw >= odds.raw() {
+pub(super) fn losses(raw: u64, probability: Probability) -> u32 {
+    if raw >= probability.raw() {
         return 0;
     }
-    more_losses(raw, odds)
+    more_losses(raw, probability)
 }
 
 #[cold]
-fn more_losses(raw: u64, odds: Odds) -> u32 {
-    let mut power = odds.raw();
+fn more_losses(raw: u64, probability: Probability) -> u32 {
+    let mut power = probability.raw();
     let mut losses = 0;
-    while raw < power && losses < MOST_LOSSES {
+    while raw < power && losses < MAX_LOSSES {
         losses += 1;
-        power = ((u128::from(power) * u128::from(odds.raw())) >> 64) as u64;
+        power = ((u128::from(power) * u128::from(probability.raw())) >> 64) as u64;
     }
     losses
 }
@@ -100,7 +100,7 @@ impl TcpTimers {
     }
 
     /// Returns the time from the first SYN to the connect timeout: 131 s by default.
-    pub(super) fn syn_given_up(&self) -> Duration {
+    pub(super) fn syn_timed_out(&self) -> Duration {
         self.syn_retransmissions().last().unwrap_or(Duration::ZERO)
     }
 }
@@ -153,21 +153,21 @@ mod tests {
             .collect();
         assert_eq!(seconds, [1, 2, 3, 4, 5, 7, 11, 19, 35, 67]);
         assert_eq!(timers.syn_retransmission(11), None);
-        assert_eq!(timers.syn_given_up(), Duration::secs(131));
+        assert_eq!(timers.syn_timed_out(), Duration::secs(131));
         let before_linear = TcpTimers {
             syn_linear_timeouts: 0,
             ..TcpTimers::default()
         };
-        assert_eq!(before_linear.syn_given_up(), Duration::secs(127));
+        assert_eq!(before_linear.syn_timed_out(), Duration::secs(127));
     }
 
     proptest! {
         #[test]
         fn raising_the_odds_only_adds_losses(
-            raw in any::<u64>(), mut odds in any::<[u32; 2]>()
+            raw in any::<u64>(), mut probability in any::<[u32; 2]>()
         ) {
-            odds.sort_unstable();
-            let [low, high] = odds.map(|parts| Odds::per_million(parts % 1_000_001));
+            probability.sort_unstable();
+            let [low, high] = probability.map(|parts| Probability::per_million(parts % 1_000_001));
             let (low, high) = (low.min(high), low.max(high));
             prop_assert!(losses(raw, low) <= losses(raw, high));
         }
@@ -175,14 +175,14 @@ mod tests {
 
     #[test]
     fn losses_in_a_row_have_the_power_of_the_odds() {
-        let odds = Odds::per_million(100_000);
+        let probability = Probability::per_million(100_000);
         let draws = 1_u64 << 16;
         let mut counts = [0_u64; 4];
         for i in 0..draws {
-            counts[losses(i << 48, odds).min(3) as usize] += 1;
+            counts[losses(i << 48, probability).min(3) as usize] += 1;
         }
         assert_eq!(counts, [58_982, 5_898, 590, 66]);
-        assert_eq!(losses(0, Odds::NEVER), 0);
-        assert_eq!(losses(5, Odds::per_million(1_000_000)), MOST_LOSSES);
+        assert_eq!(losses(0, Probability::NEVER), 0);
+        assert_eq!(losses(5, Probability::per_million(1_000_000)), MAX_LOSSES);
     }
 }

@@ -1,6 +1,6 @@
 //! The types of the network's interface.
 
-use rebound_engine::{Distribution, Duration, LinkId, Odds, hashed};
+use rebound_engine::{Distribution, Duration, Probability, Time, hashed};
 
 /// A machine that opens or accepts connections. Servers come first, then one host per client.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -56,7 +56,7 @@ impl Side {
 
     /// Returns the index into an array of two ends.
     #[inline]
-    pub(super) const fn place(self) -> usize {
+    pub(super) const fn index(self) -> usize {
         match self {
             Side::Initiator => 0,
             Side::Acceptor => 1,
@@ -97,7 +97,7 @@ impl Direction {
 
     /// Returns the index into an array of two directions.
     #[inline]
-    pub(super) const fn place(self) -> usize {
+    pub(super) const fn index(self) -> usize {
         match self {
             Direction::Forward => 0,
             Direction::Backward => 1,
@@ -107,7 +107,7 @@ impl Direction {
 
 /// The reason why a connection ended, as one end sees it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Closing {
+pub enum CloseReason {
     /// The other end closed normally (FIN), after all its data.
     Fin,
     /// A reset (RST): data in flight may be lost.
@@ -117,7 +117,7 @@ pub enum Closing {
 }
 
 hashed!(
-    enum Closing {
+    enum CloseReason {
         Fin,
         Reset,
         TimedOut,
@@ -168,19 +168,8 @@ pub enum Notice {
     Arrivals(ConnId, Side),
 }
 
-/// A message that was taken. It can be [read](crate::Network::read) where it lies, until something is
-/// sent: a copy that is copied again at once stalls the processor.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Parcel(pub(super) LinkId);
-
-/// What is taken at one end of a connection.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Arrival {
-    /// A message.
-    Message(Parcel),
-    /// The end of the connection: nothing more will come.
-    Closed(Closing),
-}
+/// An arrival at one end of a connection: a message with its send time, or the connection's end.
+pub type Received<M> = Result<(Time, M), CloseReason>;
 
 /// A hint whether another arrival is due at the same instant.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -197,7 +186,7 @@ pub struct PathProfile {
     /// One-way delay of a segment.
     pub latency: Distribution,
     /// The probability that a segment is lost, on each transmission.
-    pub loss: Odds,
+    pub loss: Probability,
 }
 
 /// The kernel's TCP timers. Defaults are Linux's, as measured on 6.18.

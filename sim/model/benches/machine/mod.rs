@@ -1,6 +1,6 @@
 //! A server without a world, for benchmarks and for tests that count its work.
 
-use rebound_engine::{Calm, Duration, Time};
+use rebound_engine::{DefaultChoice, Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::{
     AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, Input, NodeId,
@@ -17,7 +17,7 @@ pub fn behaviour() -> &'static Behaviour {
 struct First;
 
 impl Chance for First {
-    fn below(&mut self, _: &'static str, _: u64, _: Calm) -> u64 {
+    fn below(&mut self, _: &'static str, _: u64, _: DefaultChoice) -> u64 {
         0
     }
 }

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::chains::{Chain, Hop};
+use super::event_kind::{EventKind, EventKinds};
 use super::redirects::Redirects;
-use super::topic::{Topic, Topics};
-use super::{Check, Ending, Findings, Found, Known};
+use super::{Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_client::{ClientId, Note as ClientNote};
 use rebound_engine::Time;
@@ -18,7 +18,7 @@ pub(super) struct Bounce {
 }
 
 impl Check for Bounce {
-    const LISTENS: Topics = Topics::of(&[Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
     fn new(plan: &Arc<Plan>) -> Bounce {
         Bounce {
@@ -30,19 +30,25 @@ impl Check for Bounce {
     fn reset(&mut self) {}
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         if let Event::Client(client, ClientNote::Ended { hops, took, .. }) = event
             && *hops > 0
-            && let Some(chain) = known.chains.ended()
+            && let Some(chain) = shared.chains.ended()
         {
             let issued = Time(now.0 - took.0);
-            self.judge(now, (*client, chain), Some(issued), known, findings);
+            self.judge(now, (*client, chain), Some(issued), shared, findings);
         }
     }
 
-    fn end(&mut self, ending: &Ending<'_>, known: &Known, findings: &mut Findings) {
-        for chain in known.chains.unfinished() {
-            self.judge(ending.at, chain, None, known, findings);
+    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
+        for chain in shared.chains.unfinished() {
+            self.judge(ending.at, chain, None, shared, findings);
         }
     }
 }
@@ -54,7 +60,7 @@ impl Bounce {
         at: Time,
         (client, chain): (ClientId, &Chain),
         issued: Option<Time>,
-        known: &Known,
+        shared: &SharedCheckState,
         findings: &mut Findings,
     ) {
         if !chain.is_longer_than(self.max_hops) {
@@ -62,32 +68,35 @@ impl Bounce {
         }
         let redirects = Redirects {
             plan: &self.plan,
-            known,
+            shared,
             hops: &chain.hops,
             issued,
         };
-        let reason = redirects.why();
+        let reason = redirects.diagnose();
         let cause = reason.cause();
-        findings.harmed(cause, client);
+        findings.affected(cause, client);
         findings.add(cause, || {
-            let mut why = redirects.in_words(&reason);
+            let mut why = redirects.describe(&reason);
             if issued.is_none() {
                 why.push_str(" The command is unfinished.");
             }
-            let mut found = Found::of_command(cause, at, (client, chain.command, chain.kind), why);
-            found.chain = self.in_words(&chain.hops);
+            let mut found =
+                RawFinding::of_command(cause, at, (client, chain.command, chain.kind), why);
+            found.chain = self.describe(&chain.hops);
             let first = &chain.hops[0];
             found.about(first.from).during(first.at, at)
         });
     }
 
     /// Converts a chain for the report. Hops that differ only in time share one `Redirection`.
-    fn in_words(&self, hops: &[Hop]) -> Vec<ChainHop> {
+    fn describe(&self, hops: &[Hop]) -> Vec<ChainHop> {
         let mut different: Vec<(&Hop, Arc<Redirection>)> = Vec::new();
-        let told = hops.iter().map(|hop| {
-            let alike = different.iter().position(|(other, _)| hop.is_like(other));
+        let described = hops.iter().map(|hop| {
+            let alike = different
+                .iter()
+                .position(|(other, _)| hop.same_except_time(other));
             let place = alike.unwrap_or_else(|| {
-                different.push((hop, Arc::new(self.hop_in_words(hop))));
+                different.push((hop, Arc::new(self.redirection(hop))));
                 different.len() - 1
             });
             ChainHop {
@@ -95,10 +104,10 @@ impl Bounce {
                 what: Arc::clone(&different[place].1),
             }
         });
-        told.collect()
+        described.collect()
     }
 
-    fn hop_in_words(&self, hop: &Hop) -> Redirection {
+    fn redirection(&self, hop: &Hop) -> Redirection {
         Redirection {
             node: self.plan.node_name(hop.from).to_owned(),
             to: self.plan.addresses.text(hop.to),

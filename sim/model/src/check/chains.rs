@@ -3,14 +3,14 @@
 use std::collections::VecDeque;
 
 use crate::trace::Event;
-use rebound_client::{ClientId, Depth, Note as ClientNote};
-use rebound_engine::{Time, memory, prefetch};
+use rebound_client::{ClientId, Note as ClientNote};
+use rebound_engine::{Time, memory};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, Belief, CommandKind, NodeId, RedirectKind};
 
 /// One redirect that a command received.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Hop {
+pub(crate) struct Hop {
     pub(super) at: Time,
     pub(super) from: NodeId,
     pub(super) to: Addr,
@@ -21,7 +21,7 @@ pub(super) struct Hop {
 
 impl Hop {
     /// Returns whether two hops differ only in time.
-    pub(super) fn is_like(&self, other: &Hop) -> bool {
+    pub(super) fn same_except_time(&self, other: &Hop) -> bool {
         let what = |hop: &Hop| (hop.from, hop.to, hop.via, hop.bounce, hop.belief);
         what(self) == what(other)
     }
@@ -29,10 +29,10 @@ impl Hop {
 
 /// The redirects of one command.
 #[derive(Debug)]
-pub(super) struct Chain {
+pub(crate) struct Chain {
     pub(super) command: u32,
     pub(super) kind: CommandKind,
-    pub(super) hops: Vec<Hop>,
+    pub(crate) hops: Vec<Hop>,
 }
 
 impl Chain {
@@ -42,7 +42,7 @@ impl Chain {
 }
 
 /// Binary-searches a client's chains for that of `command`.
-fn place(chains: &VecDeque<Chain>, command: u32) -> Result<usize, usize> {
+fn position(chains: &VecDeque<Chain>, command: u32) -> Result<usize, usize> {
     chains.binary_search_by_key(&command, |chain| chain.command)
 }
 
@@ -50,7 +50,7 @@ fn place(chains: &VecDeque<Chain>, command: u32) -> Result<usize, usize> {
 pub(super) struct Chains {
     max_hops: u32,
     /// Indexed by client, and sorted by command number.
-    open: Vec<VecDeque<Chain>>,
+    pub(super) open: Vec<VecDeque<Chain>>,
     /// The total number of hops in `open`.
     redirects: usize,
     /// The chain of the command that ended last, or `None` if that command was not redirected.
@@ -86,21 +86,6 @@ impl Chains {
     /// Returns the bytes that the open chains use.
     pub(super) fn memory(&self) -> u64 {
         memory::of_list::<Hop>(self.redirects)
-    }
-
-    /// Prefetches for a client's next redirect.
-    #[inline(always)]
-    pub(super) fn prefetch(&self, client: ClientId, depth: Depth) {
-        let chains = &self.open[client.0 as usize];
-        match depth {
-            Depth::Own => prefetch::whole(chains),
-            Depth::Tables => prefetch::first(chains.as_slices().0, 1),
-            Depth::Members => {
-                if let Some(last) = chains.front().and_then(|chain| chain.hops.last()) {
-                    prefetch::beginning(last, 2 * size_of::<Hop>());
-                }
-            }
-        }
     }
 
     /// Extends a chain on a redirect, and closes it when its command ends.
@@ -156,9 +141,9 @@ impl Chains {
     fn add(&mut self, client: ClientId, command: u32, kind: CommandKind, hop: Hop) {
         self.redirects += 1;
         let chains = &mut self.open[client.0 as usize];
-        match place(chains, command) {
-            Ok(place) => chains[place].hops.push(hop),
-            Err(place) => {
+        match position(chains, command) {
+            Ok(position) => chains[position].hops.push(hop),
+            Err(position) => {
                 let mut hops = self.spare.pop().unwrap_or_default();
                 hops.clear();
                 hops.push(hop);
@@ -167,7 +152,7 @@ impl Chains {
                     kind,
                     hops,
                 };
-                chains.insert(place, chain);
+                chains.insert(position, chain);
             }
         }
     }
@@ -176,9 +161,9 @@ impl Chains {
     fn close(&mut self, client: ClientId, command: u32) {
         self.forget_ended();
         let chains = &mut self.open[client.0 as usize];
-        let Some(chain) = place(chains, command)
+        let Some(chain) = position(chains, command)
             .ok()
-            .and_then(|place| chains.remove(place))
+            .and_then(|position| chains.remove(position))
         else {
             return;
         };

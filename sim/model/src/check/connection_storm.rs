@@ -2,37 +2,43 @@
 
 use std::sync::Arc;
 
-use super::rush::Rush;
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::rate_window::RateWindow;
+use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::Time;
-use rebound_net::{HostId, Note as NetNote};
+use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::scenario::Plan;
 
 pub(super) struct ConnectionStorm {
     plan: Arc<Plan>,
-    hosts: Vec<Rush>,
+    hosts: Vec<RateWindow>,
 }
 
 impl Check for ConnectionStorm {
-    const LISTENS: Topics = Topics::of(&[Topic::Dialled]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Dialled]);
 
     fn new(plan: &Arc<Plan>) -> ConnectionStorm {
         let hosts = plan.hosts() as usize;
         ConnectionStorm {
             plan: plan.clone(),
-            hosts: vec![Rush::default(); hosts],
+            hosts: vec![RateWindow::default(); hosts],
         }
     }
 
     fn reset(&mut self) {
-        self.hosts.iter_mut().for_each(Rush::reset);
+        self.hosts.iter_mut().for_each(RateWindow::reset);
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, findings: &mut Findings) {
-        if let Event::Net(NetNote::Dialled { from, .. }) = *event {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
+        if let Event::Net(TcpEvent::Dialled { from, .. }) = *event {
             self.opened(from, now, findings);
         }
     }
@@ -41,8 +47,8 @@ impl Check for ConnectionStorm {
 impl ConnectionStorm {
     fn opened(&mut self, host: HostId, now: Time, findings: &mut Findings) {
         let config = &self.plan.checks.connection_storm;
-        let rush = &mut self.hosts[host.0 as usize];
-        let Some(took) = rush.another(now, config.max_opened, config.within) else {
+        let window = &mut self.hosts[host.0 as usize];
+        let Some(took) = window.record(now, config.max_opened, config.within) else {
             return;
         };
         let client = self.plan.client_at(host);
@@ -51,7 +57,7 @@ impl ConnectionStorm {
             None => Cause::ByServer,
         };
         if let Some(client) = client {
-            findings.harmed(cause, client);
+            findings.affected(cause, client);
         }
         findings.add(cause, || {
             let who = match client {
@@ -64,9 +70,9 @@ impl ConnectionStorm {
                 config.max_opened,
                 config.within
             );
-            Found {
+            RawFinding {
                 client,
-                ..Found::of_nodes(cause, now, why)
+                ..RawFinding::of_nodes(cause, now, why)
             }
         });
     }

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Ending, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_client::{ClientId, Note as ClientNote, WriteRange};
 use rebound_engine::{Time, memory};
@@ -26,10 +26,10 @@ struct Repeated {
 }
 
 /// The client, the write, and the sequence number of the repetition within the run.
-type Place = (ClientId, WriteId, u64);
+type RepetitionKey = (ClientId, WriteId, u64);
 
 /// Sorts repetitions by the order in which they happened.
-fn in_order(repeated: impl Iterator<Item = (Place, Repeated)>) -> Vec<Repeated> {
+fn in_order(repeated: impl Iterator<Item = (RepetitionKey, Repeated)>) -> Vec<Repeated> {
     let mut all: Vec<_> = repeated.collect();
     all.sort_by_key(|((.., number), _)| *number);
     all.into_iter().map(|(_, one)| one).collect()
@@ -38,13 +38,13 @@ fn in_order(repeated: impl Iterator<Item = (Place, Repeated)>) -> Vec<Repeated> 
 pub(super) struct DuplicateWrite {
     plan: Arc<Plan>,
     /// The repetitions of open commands.
-    repeated: BTreeMap<Place, Repeated>,
+    repeated: BTreeMap<RepetitionKey, Repeated>,
     /// The number of repetitions so far.
     count: u64,
 }
 
 impl Check for DuplicateWrite {
-    const LISTENS: Topics = Topics::of(&[Topic::Repeated, Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Repeated, EventKind::Ended]);
 
     fn new(plan: &Arc<Plan>) -> DuplicateWrite {
         DuplicateWrite {
@@ -55,7 +55,7 @@ impl Check for DuplicateWrite {
     }
 
     fn memory(&self) -> u64 {
-        memory::of_list::<(Place, Repeated)>(self.repeated.len())
+        memory::of_list::<(RepetitionKey, Repeated)>(self.repeated.len())
     }
 
     fn reset(&mut self) {
@@ -64,7 +64,13 @@ impl Check for DuplicateWrite {
     }
 
     #[inline(always)]
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         if let Event::Node(
             by,
             NodeNote::Repeated {
@@ -103,16 +109,19 @@ impl Check for DuplicateWrite {
     }
 
     /// Reports the repetitions of commands that never ended.
-    fn end(&mut self, _ending: &Ending<'_>, _known: &Known, findings: &mut Findings) {
+    fn end(&mut self, _ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
         for repeated in &in_order(std::mem::take(&mut self.repeated).into_iter()) {
             let cause = cause(&[*repeated]);
-            findings.harmed(cause, repeated.client);
-            findings.add(cause, || Found {
+            findings.affected(cause, repeated.client);
+            findings.add(cause, || RawFinding {
                 client: Some(repeated.client),
-                ..Found::of_nodes(
+                ..RawFinding::of_nodes(
                     cause,
                     repeated.at,
-                    format!("{} The command is still unfinished.", self.again(repeated)),
+                    format!(
+                        "{} The command is still unfinished.",
+                        self.describe_retry(repeated)
+                    ),
                 )
                 .about(repeated.by)
             });
@@ -143,14 +152,15 @@ impl DuplicateWrite {
         let all = in_order(self.repeated.extract_if(own, |_, _| true));
         if let Some(first) = all.first() {
             let cause = cause(&all);
-            findings.harmed(cause, client);
+            findings.affected(cause, client);
             findings.add(cause, || {
-                Found::of_command(cause, first.at, command, self.why(kind, &all)).about(first.by)
+                RawFinding::of_command(cause, first.at, command, self.describe(kind, &all))
+                    .about(first.by)
             });
         }
     }
 
-    fn again(&self, repeated: &Repeated) -> String {
+    fn describe_retry(&self, repeated: &Repeated) -> String {
         let name = self.plan.node_name(repeated.by);
         format!(
             "It was sent again, and {name} executed it although its dataset already contained it."
@@ -158,7 +168,7 @@ impl DuplicateWrite {
     }
 
     /// Describes the repetitions and their effect on the dataset.
-    fn why(&self, kind: CommandKind, all: &[Repeated]) -> String {
+    fn describe(&self, kind: CommandKind, all: &[Repeated]) -> String {
         let effect = if !all.iter().any(|one| one.changed) {
             "The data were as it had left them, so nothing changed."
         } else if kind == CommandKind::Incr {
@@ -178,7 +188,7 @@ impl DuplicateWrite {
             1 => String::new(),
             times => format!(" That happened {times} times."),
         };
-        format!("{}{more} {effect}", self.again(&all[0]))
+        format!("{}{more} {effect}", self.describe_retry(&all[0]))
     }
 }
 
@@ -209,7 +219,7 @@ mod tests {
         for (at, event) in &records {
             checks.observe(*at, event);
         }
-        let found = checks.take_found();
+        let found = checks.take_findings();
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].at, Time(40));
         assert_eq!(

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::Time;
-use rebound_net::{HostId, Note as NetNote};
+use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ErrorKind, Message, NodeId, Reply};
 
 /// A period during which a node was a primary.
 #[derive(Copy, Clone, Debug)]
-struct Reign {
+struct PrimaryTerm {
     node: NodeId,
     from: Time,
     /// `None` while the node is still a primary.
@@ -22,26 +22,32 @@ struct Reign {
 pub(super) struct EarlyUnblock {
     plan: Arc<Plan>,
     /// All terms of the run. A reply is judged by its send time, so past terms are needed too.
-    reigns: Vec<Reign>,
+    terms: Vec<PrimaryTerm>,
 }
 
 impl Check for EarlyUnblock {
-    const LISTENS: Topics = Topics::of(&[Topic::Delivered, Topic::Nodes]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Delivered, EventKind::Nodes]);
 
     fn new(plan: &Arc<Plan>) -> EarlyUnblock {
         EarlyUnblock {
             plan: plan.clone(),
-            reigns: Vec::new(),
+            terms: Vec::new(),
         }
     }
 
     fn reset(&mut self) {
-        self.reigns.clear();
+        self.terms.clear();
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings) {
-        if let Event::Net(NetNote::Delivered {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
+        if let Event::Net(TcpEvent::Delivered {
             from,
             to,
             sent_at,
@@ -49,9 +55,9 @@ impl Check for EarlyUnblock {
             ..
         }) = event
         {
-            self.delivered(now, (*from, *to), *sent_at, message, known, findings);
-        } else if known.primaries.changed().is_some() {
-            self.change(now, known.primaries.standing());
+            self.delivered(now, (*from, *to), *sent_at, message, shared, findings);
+        } else if shared.primaries.changed().is_some() {
+            self.change(now, shared.primaries.serving());
         }
     }
 }
@@ -59,15 +65,15 @@ impl Check for EarlyUnblock {
 impl EarlyUnblock {
     /// Ends and begins terms to match the current `primaries`.
     fn change(&mut self, now: Time, primaries: &[NodeId]) {
-        let lasting = |reign: &Reign, node| reign.until.is_none() && reign.node == node;
-        for reign in &mut self.reigns {
-            if reign.until.is_none() && !primaries.contains(&reign.node) {
-                reign.until = Some(now);
+        let lasting = |term: &PrimaryTerm, node| term.until.is_none() && term.node == node;
+        for term in &mut self.terms {
+            if term.until.is_none() && !primaries.contains(&term.node) {
+                term.until = Some(now);
             }
         }
         for node in primaries {
-            if !self.reigns.iter().any(|reign| lasting(reign, *node)) {
-                self.reigns.push(Reign {
+            if !self.terms.iter().any(|term| lasting(term, *node)) {
+                self.terms.push(PrimaryTerm {
                     node: *node,
                     from: now,
                     until: None,
@@ -83,7 +89,7 @@ impl EarlyUnblock {
         (from, to): (HostId, HostId),
         sent_at: Time,
         message: &Message,
-        known: &Known,
+        shared: &SharedCheckState,
         findings: &mut Findings,
     ) {
         let Message::Reply {
@@ -94,26 +100,26 @@ impl EarlyUnblock {
             return;
         };
         let node = NodeId(from.0 as u16);
-        let shards = known.primaries.shards();
+        let shards = shared.primaries.shards();
         let shard = shards.before(sent_at, node);
-        let other = |reign: &&Reign| {
-            reign.node != node
-                && shards.before(sent_at, reign.node) == shard
-                && reign.from <= sent_at
-                && reign.until.is_none_or(|until| sent_at < until)
+        let other = |term: &&PrimaryTerm| {
+            term.node != node
+                && shards.before(sent_at, term.node) == shard
+                && term.from <= sent_at
+                && term.until.is_none_or(|until| sent_at < until)
         };
-        if self.reigns.iter().any(|reign| other(&reign)) {
+        if self.terms.iter().any(|term| other(&term)) {
             return;
         }
         if let Some(client) = self.plan.client_at(to) {
-            findings.harmed(Cause::NoPrimaryYet, client);
+            findings.affected(Cause::NoPrimaryYet, client);
         }
         findings.add(Cause::NoPrimaryYet, || {
             let why = format!(
                 "{} unblocked the client's blocked command with an error at {sent_at}, when no other node was a primary: there was nowhere to block again.",
                 self.plan.node_name(node)
             );
-            let mut found = Found::of_nodes(Cause::NoPrimaryYet, now, why).about(node);
+            let mut found = RawFinding::of_nodes(Cause::NoPrimaryYet, now, why).about(node);
             found.client = self.plan.client_at(to);
             found
         });
@@ -152,8 +158,8 @@ mod tests {
     }
 
     /// What the check says of a reply of `old`, sent then and received 5 ms later.
-    fn said(checks: &mut Checks, sent: u64, reply: Reply) -> Vec<Found> {
-        let delivered = NetNote::Delivered {
+    fn said(checks: &mut Checks, sent: u64, reply: Reply) -> Vec<RawFinding> {
+        let delivered = TcpEvent::Delivered {
             conn: ConnId {
                 index: 0,
                 generation: 0,
@@ -167,7 +173,7 @@ mod tests {
             },
         };
         checks.observe(at(sent + 5), &Event::Net(delivered));
-        checks.take_found()
+        checks.take_findings()
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Sentences that explain why the elections of a shard produced no primary.
 
-use super::Known;
-use super::chronicle::Became;
-use super::listed::listed;
+use super::SharedCheckState;
+use super::prose::join_with_and;
+use super::role_log::Transition;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, NodeId};
@@ -10,23 +10,23 @@ use rebound_server::valkey::{ClusterEvent, NodeId};
 /// The elections of one shard during a period without a primary.
 pub(super) struct Elections<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) known: &'a Known,
+    pub(super) shared: &'a SharedCheckState,
     pub(super) shard: usize,
     pub(super) since: Time,
     pub(super) until: Time,
 }
 
 /// The most election attempts that are described for one replica.
-const TOLD: usize = 3;
+const MAX_ATTEMPTS_SHOWN: usize = 3;
 
 impl Elections<'_> {
     /// Describes what each replica of the shard did. Each sentence has a leading space.
-    pub(super) fn in_words(&self) -> String {
-        let chronicle = &self.known.chronicle;
-        let shards = self.known.primaries.shards();
+    pub(super) fn describe(&self) -> String {
+        let role_log = &self.shared.role_log;
+        let shards = self.shared.primaries.shards();
         let mut replicas = shards
             .nodes_before(self.until, self.shard)
-            .filter(|node| !chronicle.was_primary_before(*node, self.since))
+            .filter(|node| !role_log.was_primary_before(*node, self.since))
             .peekable();
         if replicas.peek().is_none() {
             return " It has no replica.".to_owned();
@@ -35,7 +35,7 @@ impl Elections<'_> {
     }
 
     fn events(&self) -> impl Iterator<Item = &(Time, NodeId, ClusterEvent)> {
-        self.known.chronicle.elections(self.since, self.until)
+        self.shared.role_log.elections(self.since, self.until)
     }
 
     /// Describes the election attempts of one replica.
@@ -52,15 +52,15 @@ impl Elections<'_> {
             })
             .collect();
         if tries.is_empty() {
-            return self.did_not_stand(node);
+            return self.explain_no_election(node);
         }
-        let mut told: String = (tries.iter().take(TOLD))
+        let mut described: String = (tries.iter().take(MAX_ATTEMPTS_SHOWN))
             .map(|epoch| format!(" {name} {}.", self.election(node, *epoch)))
             .collect();
-        if tries.len() > TOLD {
-            told += &format!(" It tried {} more times.", tries.len() - TOLD);
+        if tries.len() > MAX_ATTEMPTS_SHOWN {
+            described += &format!(" It tried {} more times.", tries.len() - MAX_ATTEMPTS_SHOWN);
         }
-        told
+        described
     }
 
     /// Describes the outcome of one election.
@@ -92,17 +92,17 @@ impl Elections<'_> {
         let refused = if refused.is_empty() {
             String::new()
         } else {
-            format!(", refused by {}", listed(&refused))
+            format!(", refused by {}", join_with_and(&refused))
         };
         format!("did not win the election of epoch {epoch}: {votes}{refused}")
     }
 
     /// Explains why a replica never requested votes.
-    fn did_not_stand(&self, node: NodeId) -> String {
+    fn explain_no_election(&self, node: NodeId) -> String {
         let name = self.plan.node_name(node);
-        let moments = self.known.chronicle.of(node);
-        let last = moments.take_while(|moment| moment.at <= self.until).last();
-        if last.is_none_or(|last| last.became == Became::Dead) {
+        let entries = self.shared.role_log.of(node);
+        let last = entries.take_while(|entry| entry.at <= self.until).last();
+        if last.is_none_or(|last| last.became == Transition::Dead) {
             return format!(" {name} was down.");
         }
         if self.plan.nodes[usize::from(node.0)]
@@ -124,7 +124,7 @@ impl Elections<'_> {
                 planned = Some(*at + *delay);
             }
             if let ClusterEvent::Failed { peer } = what {
-                let shards = self.known.primaries.shards();
+                let shards = self.shared.primaries.shards();
                 its_primary_failed |= shards.before(*at, *peer) == self.shard;
             }
         }

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Ending, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote};
 use rebound_engine::Time;
@@ -12,7 +12,7 @@ use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};
 
 /// The occurrences of one error code.
 #[derive(Clone, Debug)]
-struct Kind {
+struct ErrorCount {
     code: &'static str,
     text: &'static str,
     count: u64,
@@ -24,11 +24,11 @@ struct Kind {
 
 pub(super) struct ErrorSurfaced {
     plan: Arc<Plan>,
-    kinds: Vec<Kind>,
+    kinds: Vec<ErrorCount>,
 }
 
 impl Check for ErrorSurfaced {
-    const LISTENS: Topics = Topics::of(&[Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
     fn new(plan: &Arc<Plan>) -> ErrorSurfaced {
         ErrorSurfaced {
@@ -42,7 +42,13 @@ impl Check for ErrorSurfaced {
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         if let Event::Client(
             client,
             ClientNote::Ended {
@@ -59,7 +65,7 @@ impl Check for ErrorSurfaced {
         }
     }
 
-    fn end(&mut self, _ending: &Ending<'_>, _known: &Known, findings: &mut Findings) {
+    fn end(&mut self, _ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
         for kind in &self.kinds {
             let (at, command) = kind.first;
             let cause = Cause::Error(kind.code);
@@ -77,7 +83,7 @@ impl Check for ErrorSurfaced {
                     kind.text.trim_start_matches('-'),
                     from.unwrap_or_default()
                 );
-                Found::of_command(cause, at, command, why)
+                RawFinding::of_command(cause, at, command, why)
                     .about(kind.node)
                     .during(at, kind.last_at)
             });
@@ -104,7 +110,7 @@ impl ErrorSurfaced {
         if own_fault || ignore.iter().any(|ignored| ignored == code) {
             return;
         }
-        findings.harmed(Cause::Error(code), command.0);
+        findings.affected(Cause::Error(code), command.0);
         if let Some(kind) = self.kinds.iter_mut().find(|kind| kind.code == code) {
             kind.count += 1;
             kind.last_at = at;
@@ -119,7 +125,7 @@ impl ErrorSurfaced {
             CommandOutcome::Unreachable => "no connection",
         };
         let is_reply = matches!(outcome, CommandOutcome::Error(_) | CommandOutcome::Redirect);
-        self.kinds.push(Kind {
+        self.kinds.push(ErrorCount {
             code,
             text,
             count: 1,

@@ -6,8 +6,8 @@
 
 use rebound_engine::{Duration, Time, memory};
 
-use crate::check::Found;
-use crate::check::primaries::{Primaries, Standing};
+use crate::check::RawFinding;
+use crate::check::primaries::{Availability, PrimaryTracker};
 use crate::check::shards::Shard;
 use crate::trace::Event;
 use rebound_scenario::results::{Cause, CheckId, FailoverEvent, FailoverEventKind as Kind};
@@ -113,13 +113,13 @@ impl FailoverLog {
     }
 
     #[inline(never)]
-    pub(super) fn observe(&mut self, at: Time, event: &Event, primaries: &Primaries) {
+    pub(super) fn observe(&mut self, at: Time, event: &Event, primaries: &PrimaryTracker) {
         let Some((node, kind)) = self.classify(event) else {
             return;
         };
         // Sentinel marks a demoted primary down. That continues the episode that demoted it.
         let is_trigger = is_trigger(kind)
-            && !(matches!(kind, Kind::Sentinel(..)) && primaries.of(node) == Standing::Replica);
+            && !(matches!(kind, Kind::Sentinel(..)) && primaries.of(node) == Availability::Replica);
         let shard = primaries.shards().of(node);
         let event = FailoverEvent::new(at, node, kind);
         match self.episodes.iter_mut().rfind(|last| last.shard == shard) {
@@ -138,7 +138,7 @@ impl FailoverLog {
     }
 
     fn classify(&mut self, event: &Event) -> Option<(NodeId, Kind)> {
-        if let Some((node, Standing::Gone)) = Standing::after(event) {
+        if let Some((node, Availability::Gone)) = Availability::after(event) {
             return (self.role(node) == Some(Role::Primary)).then_some((node, Kind::Died));
         }
         match *event {
@@ -214,7 +214,11 @@ impl FailoverLog {
     }
 
     /// Returns the events that explain `found`, in order of time.
-    pub(super) fn explain(&self, found: &Found, primaries: &Primaries) -> Vec<FailoverEvent> {
+    pub(super) fn explain(
+        &self,
+        found: &RawFinding,
+        primaries: &PrimaryTracker,
+    ) -> Vec<FailoverEvent> {
         let check = found.cause.check();
         if matches!(
             check,

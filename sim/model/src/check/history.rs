@@ -11,7 +11,7 @@ pub(crate) type CommandRef = (ClientId, u32, CommandKind);
 
 /// One event of the read and write history.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum Step {
+pub(super) enum HistoryEvent {
     /// A command was issued. It may write.
     Issued {
         command: CommandRef,
@@ -34,10 +34,10 @@ pub(super) enum Step {
     },
 }
 
-impl Step {
+impl HistoryEvent {
     /// Converts a trace event, if it belongs to the history.
     #[inline]
-    pub(super) fn of(now: Time, event: &Event) -> Option<Step> {
+    pub(super) fn of(now: Time, event: &Event) -> Option<HistoryEvent> {
         match *event {
             Event::Client(
                 client,
@@ -48,7 +48,7 @@ impl Step {
                     keys,
                     ..
                 },
-            ) => Some(Step::Issued {
+            ) => Some(HistoryEvent::Issued {
                 command: (client, command, kind),
                 writes,
                 keys,
@@ -67,7 +67,7 @@ impl Step {
                     ..
                 },
             ) => Some(match saw {
-                Saw::Value(value) if kind == CommandKind::Get => Step::Read {
+                Saw::Value(value) if kind == CommandKind::Get => HistoryEvent::Read {
                     command: (client, command, kind),
                     from,
                     key,
@@ -75,7 +75,7 @@ impl Step {
                     issued: Time(now.0 - took.0),
                 },
                 Saw::Value(_) | Saw::Nothing | Saw::Elements(_) => {
-                    Step::Served { writes, from, saw }
+                    HistoryEvent::Served { writes, from, saw }
                 }
             }),
             Event::Client(
@@ -87,7 +87,7 @@ impl Step {
                     value,
                     took,
                 },
-            ) => Some(Step::Read {
+            ) => Some(HistoryEvent::Read {
                 command: (client, command, CommandKind::MGet),
                 from,
                 key,
@@ -112,16 +112,16 @@ impl Step {
 
 /// The readers and keys that a history check covers.
 #[derive(Clone, Debug)]
-pub(super) struct Scope {
+pub(super) struct HistoryScope {
     /// Indexed by client: `true` if its reads count.
     readers: Vec<bool>,
     /// The keys that the operator writes, sorted. The clients' history of them is incomplete.
     foreign: Vec<u32>,
 }
 
-impl Scope {
+impl HistoryScope {
     /// Covers all clients. Those that sent `READONLY` count only with `readonly_clients`.
-    pub(super) fn new(plan: &Plan, readonly_clients: bool) -> Scope {
+    pub(super) fn new(plan: &Plan, readonly_clients: bool) -> HistoryScope {
         let readers = plan.groups.iter().flat_map(|group| {
             let counts = readonly_clients || !group.policy.readonly;
             std::iter::repeat_n(counts, group.count as usize)
@@ -131,7 +131,7 @@ impl Scope {
         let mut foreign: Vec<u32> = written.filter_map(|command| command.key()).collect();
         foreign.sort_unstable();
         foreign.dedup();
-        Scope {
+        HistoryScope {
             readers: readers.collect(),
             foreign,
         }

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Ending, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote};
 use rebound_engine::{Duration, Time, memory};
@@ -25,7 +25,7 @@ struct Published {
 
 /// A subscription, as the application sees it.
 #[derive(Clone, Debug)]
-struct Listener {
+struct SubscriberView {
     client: ClientId,
     channel: u32,
     /// The number of the command that first subscribed.
@@ -34,7 +34,7 @@ struct Listener {
     /// The time at which the library reported the subscription lost.
     until: Option<Time>,
     /// Each change of the serving node, with its time. `None` means that the connection was lost.
-    stays: Vec<(Time, Option<Addr>)>,
+    servers: Vec<(Time, Option<Addr>)>,
     /// The received messages, as indices into the channel's list.
     heard: Vec<u32>,
 }
@@ -45,51 +45,57 @@ pub(super) struct LostMessage {
     /// By channel, in the order in which nodes accepted them.
     published: BTreeMap<u32, Vec<Published>>,
     /// The channel of each message, and its index in that channel's list.
-    places: BTreeMap<MessageId, (u32, u32)>,
+    indices: BTreeMap<MessageId, (u32, u32)>,
     /// The number of messages that all subscribers have received.
     heard: usize,
     /// The active subscriptions, by client and channel.
-    listening: BTreeMap<(ClientId, u32), Listener>,
+    listening: BTreeMap<(ClientId, u32), SubscriberView>,
     /// The subscriptions that were reported lost.
-    ended: Vec<Listener>,
+    ended: Vec<SubscriberView>,
 }
 
 impl Check for LostMessage {
-    const LISTENS: Topics = Topics::of(&[Topic::PubSub, Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::PubSub, EventKind::Ended]);
 
     fn new(plan: &Arc<Plan>) -> LostMessage {
         LostMessage {
             plan: plan.clone(),
             within: plan.checks.lost_message.within,
             published: BTreeMap::new(),
-            places: BTreeMap::new(),
+            indices: BTreeMap::new(),
             heard: 0,
             listening: BTreeMap::new(),
             ended: Vec::new(),
         }
     }
 
-    fn concerns(plan: &Plan) -> bool {
+    fn applies_to(plan: &Plan) -> bool {
         let mut groups = plan.groups.iter();
         plan.visit.is_some() || groups.any(|group| group.workload.mix.subscribe > 0)
     }
 
     fn memory(&self) -> u64 {
-        let listeners = self.listening.len() + self.ended.len();
-        memory::of_list::<(Published, MessageId, (u32, u32))>(self.places.len())
-            + memory::of_list::<Listener>(listeners)
+        let subscribers = self.listening.len() + self.ended.len();
+        memory::of_list::<(Published, MessageId, (u32, u32))>(self.indices.len())
+            + memory::of_list::<SubscriberView>(subscribers)
             + memory::of_list::<u32>(self.heard)
     }
 
     fn reset(&mut self) {
         self.published.clear();
-        self.places.clear();
+        self.indices.clear();
         self.heard = 0;
         self.listening.clear();
         self.ended.clear();
     }
 
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, _findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        _findings: &mut Findings,
+    ) {
         if let Event::Node(
             by,
             NodeNote::Published {
@@ -98,7 +104,7 @@ impl Check for LostMessage {
         ) = *event
         {
             let published = self.published.entry(channel).or_default();
-            self.places
+            self.indices
                 .insert(message, (channel, published.len() as u32));
             published.push(Published { at: now, by });
         } else if let Event::Client(client, ClientNote::Heard { message }) = *event {
@@ -128,29 +134,34 @@ impl Check for LostMessage {
         }
     }
 
-    fn end(&mut self, ending: &Ending<'_>, _known: &Known, findings: &mut Findings) {
-        let mut listeners = std::mem::take(&mut self.ended);
-        listeners.extend(std::mem::take(&mut self.listening).into_values());
-        listeners.sort_by_key(|listener| (listener.since, listener.client, listener.channel));
-        for listener in &mut listeners {
-            let Some(published) = self.published.get(&listener.channel) else {
+    fn end(&mut self, ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
+        let mut subscribers = std::mem::take(&mut self.ended);
+        subscribers.extend(std::mem::take(&mut self.listening).into_values());
+        subscribers
+            .sort_by_key(|subscriber| (subscriber.since, subscriber.client, subscriber.channel));
+        for subscriber in &mut subscribers {
+            let Some(published) = self.published.get(&subscriber.channel) else {
                 continue;
             };
-            let until = listener.until.unwrap_or(ending.at);
-            let owed = published.partition_point(|message| message.at <= listener.since) as u32
+            let until = subscriber.until.unwrap_or(ending.at);
+            let owed = published.partition_point(|message| message.at <= subscriber.since) as u32
                 ..published.partition_point(|message| message.at + self.within <= until) as u32;
             let all = owed.len();
-            if let Some((first, missed)) = listener.missed(owed) {
+            if let Some((first, missed)) = subscriber.missed(owed) {
                 let first = &published[first as usize];
-                let cause = match listener.stay(first.at) {
+                let cause = match subscriber.server_at(first.at) {
                     Some((_, Some(_))) => Cause::OtherNode,
                     Some((_, None)) | None => Cause::ConnectionLost,
                 };
-                findings.harmed(cause, listener.client);
+                findings.affected(cause, subscriber.client);
                 findings.add(cause, || {
-                    let why = self.why(listener, (missed, all), first);
-                    let command = (listener.client, listener.command, CommandKind::Subscribe);
-                    Found::of_command(cause, first.at, command, why)
+                    let why = self.describe(subscriber, (missed, all), first);
+                    let command = (
+                        subscriber.client,
+                        subscriber.command,
+                        CommandKind::Subscribe,
+                    );
+                    RawFinding::of_command(cause, first.at, command, why)
                 });
             }
         }
@@ -159,75 +170,80 @@ impl Check for LostMessage {
 
 impl LostMessage {
     fn heard(&mut self, client: ClientId, message: MessageId) {
-        if let Some(&(channel, place)) = self.places.get(&message)
-            && let Some(listener) = self.listening.get_mut(&(client, channel))
+        if let Some(&(channel, index)) = self.indices.get(&message)
+            && let Some(subscriber) = self.listening.get_mut(&(client, channel))
         {
-            listener.heard.push(place);
+            subscriber.heard.push(index);
             self.heard += 1;
         }
     }
 
     fn subscribed(&mut self, now: Time, who: (ClientId, u32), command: u32, at: Addr) {
         let (client, channel) = who;
-        let listener = self.listening.entry(who).or_insert_with(|| Listener {
+        let subscriber = self.listening.entry(who).or_insert_with(|| SubscriberView {
             client,
             channel,
             command,
             since: now,
             until: None,
-            stays: Vec::new(),
+            servers: Vec::new(),
             heard: Vec::new(),
         });
-        listener.stays.push((now, Some(at)));
+        subscriber.servers.push((now, Some(at)));
     }
 
     fn lost(&mut self, now: Time, who: (ClientId, u32), again: bool) {
         if again {
-            if let Some(listener) = self.listening.get_mut(&who) {
-                listener.stays.push((now, None));
+            if let Some(subscriber) = self.listening.get_mut(&who) {
+                subscriber.servers.push((now, None));
             }
-        } else if let Some(mut listener) = self.listening.remove(&who) {
-            listener.until = Some(now);
-            self.ended.push(listener);
+        } else if let Some(mut subscriber) = self.listening.remove(&who) {
+            subscriber.until = Some(now);
+            self.ended.push(subscriber);
         }
     }
 
-    fn why(&self, listener: &Listener, (missed, all): (usize, usize), first: &Published) -> String {
+    fn describe(
+        &self,
+        subscriber: &SubscriberView,
+        (missed, all): (usize, usize),
+        first: &Published,
+    ) -> String {
         let host = |at: Addr| &self.plan.addresses.entry(at).host;
-        let then = match listener.stay(first.at) {
+        let then = match subscriber.server_at(first.at) {
             Some((_, Some(at))) => format!("it was subscribed at {} then", host(*at)),
             Some((since, None)) => format!(
                 "its library had lost the connection at {since} and was not subscribed again then"
             ),
             None => "it was not subscribed anywhere then".to_owned(),
         };
-        let until = match listener.until {
+        let until = match subscriber.until {
             Some(until) => format!("until {until}"),
             None => "to the end".to_owned(),
         };
         format!(
             "It believed it was subscribed to channel {} from {} {until}, and missed {missed} of \
              {all} messages. {} accepted the first of them; {then}.",
-            self.plan.names().channel(listener.channel),
-            listener.since,
+            self.plan.names().channel(subscriber.channel),
+            subscriber.since,
             self.plan.node_name(first.by)
         )
     }
 }
 
-impl Listener {
+impl SubscriberView {
     /// Returns the entry of `servers` that was in effect at `at`.
-    fn stay(&self, at: Time) -> Option<&(Time, Option<Addr>)> {
-        self.stays.iter().rfind(|(since, _)| *since < at)
+    fn server_at(&self, at: Time) -> Option<&(Time, Option<Addr>)> {
+        self.servers.iter().rfind(|(since, _)| *since < at)
     }
 
     /// Returns the first index in `owed` that was not received, and how many were not.
     fn missed(&mut self, mut owed: Range<u32>) -> Option<(u32, usize)> {
-        self.heard.retain(|place| owed.contains(place));
+        self.heard.retain(|index| owed.contains(index));
         self.heard.sort_unstable();
         self.heard.dedup();
         let missed = owed.len() - self.heard.len();
-        let first = owed.find(|place| self.heard.binary_search(place).is_err())?;
+        let first = owed.find(|index| self.heard.binary_search(index).is_err())?;
         Some((first, missed))
     }
 }
@@ -273,20 +289,20 @@ mod tests {
     }
 
     /// What is found in a run of ten seconds.
-    fn found(records: &[(Time, Event)]) -> Vec<Found> {
+    fn found(records: &[(Time, Event)]) -> Vec<RawFinding> {
         let text = r#"{"name": "test", "nodes": [{"name": "old"}], "clients": [{"name": "app", "workload": {"mix": {"subscribe": 1}}}]}"#;
         let plan = rebound_scenario::scenario::parse(text, "test.json").expect("right");
         let mut checks = Checks::new(&Arc::new(plan), |check| check == CheckId::LostMessage);
         for (at, event) in records {
             checks.observe(*at, event);
         }
-        checks.end(&Ending {
+        checks.end(&RunEnd {
             at: at(10_000),
             healed_at: at(5_000),
             nodes: Vec::new(),
             unfinished: Vec::new(),
         });
-        checks.take_found()
+        checks.take_findings()
     }
 
     #[test]

@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
-use super::topic::{Topic, Topics};
-use super::whereabouts::Whereabouts;
-use super::{Cause, Check, Ending, Findings, Found, Known, NodeAtEnd};
+use super::event_kind::{EventKind, EventKinds};
+use super::write_provenance::WriteProvenance;
+use super::{Cause, Check, Findings, NodeAtEnd, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange};
 use rebound_engine::{Time, memory};
@@ -17,7 +17,7 @@ use rebound_server::valkey::{Addr, CommandKind, NodeId, Value, WriteId};
 
 /// The writes of one acknowledged command.
 #[derive(Copy, Clone, Debug)]
-struct Acknowledged {
+struct AcknowledgedCommand {
     at: Time,
     command: (ClientId, u32, CommandKind),
     writes: WriteRange,
@@ -26,11 +26,11 @@ struct Acknowledged {
 
 pub(super) struct LostWrite {
     plan: Arc<Plan>,
-    acknowledged: Vec<Acknowledged>,
+    acknowledged: Vec<AcknowledgedCommand>,
 }
 
 impl Check for LostWrite {
-    const LISTENS: Topics = Topics::of(&[Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
     fn new(plan: &Arc<Plan>) -> LostWrite {
         LostWrite {
@@ -40,7 +40,7 @@ impl Check for LostWrite {
     }
 
     fn memory(&self) -> u64 {
-        memory::of_list::<Acknowledged>(self.acknowledged.len())
+        memory::of_list::<AcknowledgedCommand>(self.acknowledged.len())
     }
 
     fn reset(&mut self) {
@@ -48,7 +48,13 @@ impl Check for LostWrite {
     }
 
     #[inline(always)]
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, _findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        _findings: &mut Findings,
+    ) {
         if let Event::Client(
             client,
             ClientNote::Ended {
@@ -68,7 +74,7 @@ impl Check for LostWrite {
             && (kind != CommandKind::Del || saw != Saw::Value(Value::Number(0)))
         {
             let command = (client, command, kind);
-            self.acknowledged.push(Acknowledged {
+            self.acknowledged.push(AcknowledgedCommand {
                 at: now,
                 command,
                 writes,
@@ -77,8 +83,8 @@ impl Check for LostWrite {
         }
     }
 
-    fn end(&mut self, ending: &Ending<'_>, known: &Known, findings: &mut Findings) {
-        let shards = known.primaries.shards();
+    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
+        let shards = shared.primaries.shards();
         let shard_of = |index: usize| shards.of(NodeId(index as u16));
         let with_primary: Vec<usize> = (ending.nodes.iter().enumerate())
             .filter(|(_, node)| node.is_primary && node.is_alive)
@@ -101,19 +107,17 @@ impl Check for LostWrite {
             let mut all_lost = writes.filter(is_lost);
             if let Some(write) = all_lost.next() {
                 let lost = 1 + all_lost.count();
-                let whereabouts = Whereabouts {
+                let provenance = WriteProvenance {
                     plan: &self.plan,
-                    known,
+                    shared,
                     ending,
                     by: self.plan.addresses.node(acknowledged.by),
                     at: acknowledged.at,
                     write,
                 };
-                let cause = whereabouts.cause();
-                findings.harmed(cause, acknowledged.command.0);
-                findings.add(cause, || {
-                    self.found(cause, acknowledged, lost, &whereabouts)
-                });
+                let cause = provenance.cause();
+                findings.affected(cause, acknowledged.command.0);
+                findings.add(cause, || self.found(cause, acknowledged, lost, &provenance));
             }
         }
     }
@@ -124,11 +128,11 @@ impl LostWrite {
     fn found(
         &self,
         cause: Cause,
-        acknowledged: &Acknowledged,
+        acknowledged: &AcknowledgedCommand,
         lost: usize,
-        whereabouts: &Whereabouts<'_>,
-    ) -> Found {
-        let Acknowledged {
+        provenance: &WriteProvenance<'_>,
+    ) -> RawFinding {
+        let AcknowledgedCommand {
             at,
             command,
             writes,
@@ -141,11 +145,11 @@ impl LostWrite {
         let why = format!(
             "{what} was acknowledged by {} at {at}.{}",
             self.plan.names().listener(by),
-            whereabouts.in_words()
+            provenance.describe()
         );
-        let (since, until) = whereabouts.period();
-        Found::of_command(cause, at, command, why)
-            .about(whereabouts.by)
+        let (since, until) = provenance.period();
+        RawFinding::of_command(cause, at, command, why)
+            .about(provenance.by)
             .during(since, until)
     }
 }

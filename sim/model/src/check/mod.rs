@@ -5,71 +5,73 @@
 
 mod bounce;
 mod chains;
-mod chronicle;
 mod connection_storm;
 mod duplicate_write;
 mod early_unblock;
 mod elections;
 mod error_surfaced;
+mod event_kind;
 mod failover_log;
-mod freshness;
 mod history;
 mod linearizability;
-mod listed;
 mod lost_message;
 mod lost_write;
 mod no_primary;
 mod orphaned_replica;
 mod primaries;
+mod prose;
+mod rate_window;
 mod redirects;
-mod rush;
+mod role_log;
 mod shards;
 mod stale_read;
 mod stale_redirect;
+mod stale_values;
 mod stuck_client;
 #[cfg(test)]
 mod testing;
 mod thundering_herd;
-mod topic;
 mod two_in_one_epoch;
 mod two_primaries;
 mod undone_migration;
 mod unvoted_election;
-mod whereabouts;
+mod write_provenance;
 
-pub use freshness::{Freshness, Stale};
+#[doc(hidden)]
+pub use crate::compat::check::*;
+pub(crate) use event_kind::EventKind;
 pub use linearizability::RunHistory;
-pub use primaries::Primaries;
+pub use primaries::PrimaryTracker;
 pub use shards::Shard;
-pub(crate) use topic::Topic;
+pub use stale_values::{StaleReadDetector, StaleValue};
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use self::bounce::Bounce;
-use self::chains::Chains;
-use self::chronicle::Chronicle;
+use self::chains::{Chain, Chains};
 use self::connection_storm::ConnectionStorm;
 use self::duplicate_write::DuplicateWrite;
 use self::early_unblock::EarlyUnblock;
 use self::error_surfaced::ErrorSurfaced;
+use self::event_kind::EventKinds;
 use self::failover_log::FailoverLog;
 use self::linearizability::Linearizability;
 use self::lost_message::LostMessage;
 use self::lost_write::LostWrite;
 use self::no_primary::NoPrimary;
 use self::orphaned_replica::OrphanedReplica;
+use self::role_log::RoleLog;
 use self::stale_read::StaleRead;
 use self::stale_redirect::StaleRedirect;
 use self::stuck_client::StuckClient;
 use self::thundering_herd::ThunderingHerd;
-use self::topic::Topics;
 use self::two_in_one_epoch::TwoInOneEpoch;
 use self::two_primaries::TwoPrimaries;
 use self::undone_migration::UndoneMigration;
 use self::unvoted_election::UnvotedElection;
 use crate::trace::Event;
-use rebound_client::{ClientId, Depth, Waits};
+use rebound_client::{ClientId, Waits};
 use rebound_engine::Time;
 use rebound_scenario::results::{
     Cause, CauseCount, Causes, ChainHop, CheckId, FailoverEvent, Finding,
@@ -79,7 +81,7 @@ use rebound_server::valkey::{CommandKind, Data, Dropped, NodeId};
 
 /// A finding with typed fields, before it is formatted for a report.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
+pub struct RawFinding {
     /// The cause, which also identifies the check.
     pub cause: Cause,
     /// The time of the violation.
@@ -96,14 +98,14 @@ pub struct Found {
     pub node: Option<NodeId>,
     /// The period that the finding covers.
     pub period: (Time, Time),
-    /// The failover events of that period, filled in by [`Checks::take_found`].
+    /// The failover events of that period, filled in by [`Checks::take_findings`].
     pub events: Vec<FailoverEvent>,
 }
 
-impl Found {
+impl RawFinding {
     /// Creates a finding that concerns no client.
-    pub(crate) fn of_nodes(cause: Cause, at: Time, why: String) -> Found {
-        Found {
+    pub(crate) fn of_nodes(cause: Cause, at: Time, why: String) -> RawFinding {
+        RawFinding {
             cause,
             at,
             command: None,
@@ -117,15 +119,15 @@ impl Found {
     }
 
     /// Sets the node that the finding is about.
-    fn about(self, node: impl Into<Option<NodeId>>) -> Found {
+    fn about(self, node: impl Into<Option<NodeId>>) -> RawFinding {
         let node = node.into();
-        Found { node, ..self }
+        RawFinding { node, ..self }
     }
 
     /// Sets the period that the finding covers.
-    fn during(self, since: Time, until: Time) -> Found {
+    fn during(self, since: Time, until: Time) -> RawFinding {
         let period = (since, until);
-        Found { period, ..self }
+        RawFinding { period, ..self }
     }
 
     /// Creates a finding that concerns a command.
@@ -134,10 +136,10 @@ impl Found {
         at: Time,
         command: (ClientId, u32, CommandKind),
         why: String,
-    ) -> Found {
-        Found {
+    ) -> RawFinding {
+        RawFinding {
             command: Some(command),
-            ..Found::of_nodes(cause, at, why)
+            ..RawFinding::of_nodes(cause, at, why)
         }
     }
 }
@@ -146,7 +148,7 @@ impl Found {
 #[derive(Debug)]
 pub(crate) struct Findings {
     /// One entry per cause. A run has few causes, so a linear search is fine.
-    alike: Vec<Alike>,
+    by_cause: Vec<CauseFindings>,
     /// The number of findings that are kept in full for each cause.
     kept: u64,
 }
@@ -154,7 +156,7 @@ pub(crate) struct Findings {
 impl Default for Findings {
     fn default() -> Findings {
         Findings {
-            alike: Vec::new(),
+            by_cause: Vec::new(),
             kept: Finding::KEPT_PER_CAUSE,
         }
     }
@@ -162,28 +164,28 @@ impl Default for Findings {
 
 /// The findings of one cause.
 #[derive(Debug)]
-struct Alike {
+struct CauseFindings {
     cause: Cause,
     total: u64,
     /// The affected clients, one bit each.
-    harmed: Vec<u64>,
-    kept: Vec<Found>,
+    affected: Vec<u64>,
+    kept: Vec<RawFinding>,
 }
 
 impl Findings {
     /// Counts a finding. Calls `found`, which formats it, only if it is kept.
-    pub(crate) fn add(&mut self, cause: Cause, found: impl FnOnce() -> Found) {
+    pub(crate) fn add(&mut self, cause: Cause, found: impl FnOnce() -> RawFinding) {
         let kept = self.kept;
-        let alike = self.alike(cause);
-        alike.total += 1;
-        if alike.total <= kept {
-            alike.kept.push(found());
+        let by_cause = self.by_cause(cause);
+        by_cause.total += 1;
+        if by_cause.total <= kept {
+            by_cause.kept.push(found());
         }
     }
 
     /// Marks `client` as affected by `cause`.
-    pub(crate) fn harmed(&mut self, cause: Cause, client: ClientId) {
-        let all = &mut self.alike(cause).harmed;
+    pub(crate) fn affected(&mut self, cause: Cause, client: ClientId) {
+        let all = &mut self.by_cause(cause).affected;
         let (word, bit) = (client.0 as usize / 64, client.0 % 64);
         if all.len() <= word {
             all.resize(word + 1, 0);
@@ -191,35 +193,38 @@ impl Findings {
         all[word] |= 1 << bit;
     }
 
-    fn alike(&mut self, cause: Cause) -> &mut Alike {
-        let place = self.alike.iter().position(|alike| alike.cause == cause);
+    fn by_cause(&mut self, cause: Cause) -> &mut CauseFindings {
+        let place = self
+            .by_cause
+            .iter()
+            .position(|by_cause| by_cause.cause == cause);
         let place = place.unwrap_or_else(|| {
-            self.alike.push(Alike {
+            self.by_cause.push(CauseFindings {
                 cause,
                 total: 0,
-                harmed: Vec::new(),
+                affected: Vec::new(),
                 kept: Vec::new(),
             });
-            self.alike.len() - 1
+            self.by_cause.len() - 1
         });
-        &mut self.alike[place]
+        &mut self.by_cause[place]
     }
 
-    fn of(&self, check: CheckId) -> impl Iterator<Item = &Alike> {
-        let all = self.alike.iter();
-        all.filter(move |alike| alike.cause.check() == check)
+    fn of(&self, check: CheckId) -> impl Iterator<Item = &CauseFindings> {
+        let all = self.by_cause.iter();
+        all.filter(move |by_cause| by_cause.cause.check() == check)
     }
 
     fn total(&self, check: CheckId) -> u64 {
-        self.of(check).map(|alike| alike.total).sum()
+        self.of(check).map(|by_cause| by_cause.total).sum()
     }
 
     /// Returns the number of distinct clients that a check's findings affect.
     fn clients(&self, check: CheckId) -> u64 {
         let mut all: Vec<u64> = Vec::new();
-        for alike in self.of(check) {
-            all.resize(all.len().max(alike.harmed.len()), 0);
-            let words = all.iter_mut().zip(&alike.harmed);
+        for by_cause in self.of(check) {
+            all.resize(all.len().max(by_cause.affected.len()), 0);
+            let words = all.iter_mut().zip(&by_cause.affected);
             words.for_each(|(word, more)| *word |= more);
         }
         ones(&all)
@@ -227,23 +232,23 @@ impl Findings {
 
     fn causes(&self) -> Causes<CauseCount> {
         let mut causes = Causes::new();
-        for alike in &self.alike {
-            let check = alike.cause.check().name().to_owned();
+        for by_cause in &self.by_cause {
+            let check = by_cause.cause.check().name().to_owned();
             let of_check: &mut BTreeMap<_, _> = causes.entry(check).or_default();
             let count = CauseCount {
-                findings: alike.total,
-                clients: ones(&alike.harmed),
+                findings: by_cause.total,
+                clients: ones(&by_cause.affected),
             };
-            of_check.insert(alike.cause.name().to_owned(), count);
+            of_check.insert(by_cause.cause.name().to_owned(), count);
         }
         causes
     }
 
     /// Removes the kept findings, sorted by the severity of check and cause, then by time. The
     /// counts stay.
-    fn take(&mut self) -> Vec<Found> {
-        let kept = self.alike.iter_mut().map(|alike| &mut alike.kept);
-        let mut kept: Vec<Found> = kept.flat_map(std::mem::take).collect();
+    fn take(&mut self) -> Vec<RawFinding> {
+        let kept = self.by_cause.iter_mut().map(|by_cause| &mut by_cause.kept);
+        let mut kept: Vec<RawFinding> = kept.flat_map(std::mem::take).collect();
         kept.sort_by_key(|found| (found.cause.check(), found.cause, found.at));
         kept
     }
@@ -255,7 +260,7 @@ fn ones(words: &[u64]) -> u64 {
 
 /// A command that was still open when the run ended.
 #[derive(Clone, Debug)]
-pub struct Unfinished {
+pub struct UnfinishedCommand {
     /// Its client, its number and its kind.
     pub command: (ClientId, u32, CommandKind),
     /// The time at which it was issued.
@@ -279,7 +284,7 @@ pub struct NodeAtEnd<'a> {
 }
 
 /// The final state of a run, for the checks that judge it.
-pub struct Ending<'a> {
+pub struct RunEnd<'a> {
     /// The time at which the run ended.
     pub at: Time,
     /// The time at which all faults healed.
@@ -287,26 +292,32 @@ pub struct Ending<'a> {
     /// The nodes in order. Empty if their state cannot be inspected.
     pub nodes: Vec<NodeAtEnd<'a>>,
     /// The oldest unfinished command of each client that has one.
-    pub unfinished: Vec<Unfinished>,
+    pub unfinished: Vec<UnfinishedCommand>,
 }
 
 /// A check. One value is reused for all runs of a plan.
 trait Check {
     /// The events that `observe` receives.
-    const LISTENS: Topics;
+    const SUBSCRIPTIONS: EventKinds;
 
     fn new(plan: &Arc<Plan>) -> Self;
 
     /// Returns whether the check can find anything in runs of `plan`.
-    fn concerns(_plan: &Plan) -> bool {
+    fn applies_to(_plan: &Plan) -> bool {
         true
     }
 
     /// Processes an event. `shared` has seen it already.
-    fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings);
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    );
 
     /// Judges the final state of the run.
-    fn end(&mut self, _ending: &Ending<'_>, _known: &Known, _findings: &mut Findings) {}
+    fn end(&mut self, _ending: &RunEnd<'_>, _known: &SharedCheckState, _findings: &mut Findings) {}
 
     /// Prepares for a new run.
     fn reset(&mut self);
@@ -318,49 +329,54 @@ trait Check {
 }
 
 /// State that several checks read, or that the report needs even if those checks are off.
-struct Known {
-    primaries: Primaries,
-    chronicle: Chronicle,
+struct SharedCheckState {
+    primaries: PrimaryTracker,
+    role_log: RoleLog,
     chains: Chains,
     failovers: FailoverLog,
 }
 
-impl Known {
-    const LISTENS: Topics = Topics::of(&[Topic::Nodes, Topic::Control, Topic::Hop, Topic::Ended]);
+impl SharedCheckState {
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
+        EventKind::Nodes,
+        EventKind::Control,
+        EventKind::Hop,
+        EventKind::Ended,
+    ]);
 
-    fn new(plan: &Plan) -> Known {
-        Known {
-            primaries: Primaries::new(plan),
-            chronicle: Chronicle::default(),
+    fn new(plan: &Plan) -> SharedCheckState {
+        SharedCheckState {
+            primaries: PrimaryTracker::new(plan),
+            role_log: RoleLog::default(),
             chains: Chains::new(plan),
             failovers: FailoverLog::new(plan),
         }
     }
 
     #[inline(always)]
-    fn observe(&mut self, now: Time, event: &Event, topic: Topic) {
-        match topic {
-            Topic::Nodes => {
+    fn observe(&mut self, now: Time, event: &Event, kind: EventKind) {
+        match kind {
+            EventKind::Nodes => {
                 self.primaries.observe(now, event);
-                self.chronicle.observe(now, event);
+                self.role_log.observe(now, event);
                 self.failovers.observe(now, event, &self.primaries);
             }
-            Topic::Control => self.failovers.observe(now, event, &self.primaries),
-            Topic::Hop | Topic::Ended => self.chains.observe(now, event),
-            Topic::Delivered
-            | Topic::Gate
-            | Topic::Dialled
-            | Topic::Issued
-            | Topic::Element
-            | Topic::Repeated
-            | Topic::PubSub
-            | Topic::Other => {}
+            EventKind::Control => self.failovers.observe(now, event, &self.primaries),
+            EventKind::Hop | EventKind::Ended => self.chains.observe(now, event),
+            EventKind::Delivered
+            | EventKind::Gate
+            | EventKind::Dialled
+            | EventKind::Issued
+            | EventKind::Element
+            | EventKind::Repeated
+            | EventKind::PubSub
+            | EventKind::Other => {}
         }
     }
 
     fn reset(&mut self) {
         self.primaries.reset();
-        self.chronicle.reset();
+        self.role_log.reset();
         self.chains.reset();
         self.failovers.reset();
     }
@@ -377,9 +393,9 @@ macro_rules! checks {
                 /// `None` if the check is turned off.
                 $field: Option<$Check>,
             )*
-            known: Known,
+            shared: SharedCheckState,
             /// The union of all subscriptions.
-            wanted: Topics,
+            wanted: EventKinds,
             pub(crate) findings: Findings,
         }
 
@@ -387,48 +403,48 @@ macro_rules! checks {
             /// Creates the checks that `plan` enables. `judged` excludes those that the source of
             /// the events cannot support.
             pub fn new(plan: &Arc<Plan>, judged: impl Fn(CheckId) -> bool) -> Checks {
-                let mut wanted = Known::LISTENS;
+                let mut wanted = SharedCheckState::SUBSCRIPTIONS;
                 $(
                     let enabled = plan.checks.$field.enabled
                         && judged(CheckId::$Check)
-                        && $Check::concerns(plan);
+                        && $Check::applies_to(plan);
                     let $field = enabled.then(|| $Check::new(plan));
                     if enabled {
-                        wanted = wanted.and($Check::LISTENS);
+                        wanted = wanted.and($Check::SUBSCRIPTIONS);
                     }
                 )*
                 Checks {
                     $($field,)*
-                    known: Known::new(plan),
+                    shared: SharedCheckState::new(plan),
                     wanted,
                     findings: Findings::default(),
                 }
             }
 
-            /// Like [`observe`](Self::observe), but specialized for a `topic` that is known at the
+            /// Like [`observe`](Self::observe), but specialized for a `kind` that is known at the
             /// call site.
             #[inline(always)]
-            pub(crate) fn observe_about(&mut self, topic: Topic, now: Time, event: &Event) {
-                self.known.observe(now, event, topic);
-                $(if $Check::LISTENS.has(topic) && let Some(check) = &mut self.$field {
-                    check.observe(now, event, &self.known, &mut self.findings);
+            pub(crate) fn observe_kind(&mut self, kind: EventKind, now: Time, event: &Event) {
+                self.shared.observe(now, event, kind);
+                $(if $Check::SUBSCRIPTIONS.has(kind) && let Some(check) = &mut self.$field {
+                    check.observe(now, event, &self.shared, &mut self.findings);
                 })*
             }
 
             /// Lets every check judge the final state of the run.
-            pub fn end(&mut self, ending: &Ending<'_>) {
-                self.known.chains.end();
+            pub fn end(&mut self, ending: &RunEnd<'_>) {
+                self.shared.chains.end();
                 $(if let Some(check) = &mut self.$field {
-                    check.end(ending, &self.known, &mut self.findings);
+                    check.end(ending, &self.shared, &mut self.findings);
                 })*
             }
 
             /// Returns the bytes that the checks use.
             pub(crate) fn memory(&self) -> u64 {
-                let mut bytes = self.known.chains.memory()
-                    + self.known.chronicle.memory()
-                    + self.known.failovers.memory()
-                    + self.known.primaries.shards().memory();
+                let mut bytes = self.shared.chains.memory()
+                    + self.shared.role_log.memory()
+                    + self.shared.failovers.memory()
+                    + self.shared.primaries.shards().memory();
                 $(if let Some(check) = &self.$field {
                     bytes += check.memory();
                 })*
@@ -440,7 +456,7 @@ macro_rules! checks {
                 $(if let Some(check) = &mut self.$field {
                     check.reset();
                 })*
-                self.known.reset();
+                self.shared.reset();
                 self.findings = Findings::default();
             }
         }
@@ -478,22 +494,22 @@ impl Checks {
     /// Passes an event to the checks that subscribe to it.
     #[inline]
     pub fn observe(&mut self, now: Time, event: &Event) {
-        let topic = Topic::of(event);
-        if self.wants(topic) {
-            self.observe_about(topic, now, event);
+        let kind = EventKind::of(event);
+        if self.wants(kind) {
+            self.observe_kind(kind, now, event);
         }
     }
 
-    /// Returns whether anything subscribes to `topic`.
+    /// Returns whether anything subscribes to `kind`.
     #[inline(always)]
-    pub(crate) fn wants(&self, topic: Topic) -> bool {
-        self.wanted.has(topic)
+    pub(crate) fn wants(&self, kind: EventKind) -> bool {
+        self.wanted.has(kind)
     }
 
-    /// Prefetches for a client's next redirect.
+    /// Returns the open redirect chains of `client`.
     #[inline(always)]
-    pub(crate) fn prefetch(&self, client: ClientId, depth: Depth) {
-        self.known.chains.prefetch(client, depth);
+    pub(crate) fn chains_of(&self, client: ClientId) -> &VecDeque<Chain> {
+        &self.shared.chains.open[client.0 as usize]
     }
 
     /// Sets the number of findings that are kept in full for each cause, until the next run.
@@ -518,21 +534,21 @@ impl Checks {
     }
 
     /// Removes and returns the first few findings of each cause, the most severe check first.
-    pub fn take_found(&mut self) -> Vec<Found> {
+    pub fn take_findings(&mut self) -> Vec<RawFinding> {
         let mut kept = self.findings.take();
         for found in &mut kept {
-            found.events = self.known.failovers.explain(found, &self.known.primaries);
+            found.events = self.shared.failovers.explain(found, &self.shared.primaries);
         }
         kept
     }
 
     /// Returns the number of hops and of bounces of each redirected command that is still open.
     pub(crate) fn open_chains(&self) -> impl Iterator<Item = (u32, u32)> {
-        self.known.chains.open()
+        self.shared.chains.open()
     }
 
     /// Returns the number of clients with a command that was redirected more often than allowed.
     pub(crate) fn flagged_clients(&self) -> u64 {
-        self.known.chains.flagged()
+        self.shared.chains.flagged()
     }
 }

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::chronicle::Became;
 use super::elections::Elections;
-use super::listed::listed;
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Ending, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::prose::join_with_and;
+use super::role_log::Transition;
+use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
@@ -34,7 +34,7 @@ pub(super) struct NoPrimary {
 }
 
 impl Check for NoPrimary {
-    const LISTENS: Topics = Topics::of(&[Topic::Nodes]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
     fn new(plan: &Arc<Plan>) -> NoPrimary {
         let mut check = NoPrimary {
@@ -54,21 +54,27 @@ impl Check for NoPrimary {
         }
     }
 
-    fn observe(&mut self, now: Time, _event: &Event, known: &Known, _findings: &mut Findings) {
-        let Some((shard, _)) = known.primaries.changed() else {
+    fn observe(
+        &mut self,
+        now: Time,
+        _event: &Event,
+        shared: &SharedCheckState,
+        _findings: &mut Findings,
+    ) {
+        let Some((shard, _)) = shared.primaries.changed() else {
             return;
         };
-        if known.primaries.lacks_one(shard) {
+        if shared.primaries.lacks_primary(shard) {
             self.since[shard].get_or_insert(now);
         } else if let Some(since) = self.since[shard].take() {
-            self.over(shard, (since, now), false, known);
+            self.close_outage(shard, (since, now), false, shared);
         }
     }
 
-    fn end(&mut self, ending: &Ending<'_>, known: &Known, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
         for shard in 0..self.since.len() {
             if let Some(since) = self.since[shard].take() {
-                self.over(shard, (since, ending.at), true, known);
+                self.close_outage(shard, (since, ending.at), true, shared);
             }
         }
         self.outages
@@ -78,12 +84,12 @@ impl Check for NoPrimary {
         // An outage by `CLUSTERDOWN` is a symptom. Report it once, with the first outage that it
         // overlaps.
         let source = |idle: &Outage| own.iter().position(|outage| outage.overlaps(idle));
-        for (place, outage) in own.iter().enumerate() {
-            let cause = self.cause(outage, known);
+        for (position, outage) in own.iter().enumerate() {
+            let cause = self.cause(outage, shared);
             findings.add(cause, || {
-                let suffers = |idle: &&Outage| source(idle) == Some(place);
+                let suffers = |idle: &&Outage| source(idle) == Some(position);
                 let suffered: Vec<&Outage> = idle.iter().copied().filter(suffers).collect();
-                self.found(cause, outage, &suffered, known)
+                self.found(cause, outage, &suffered, shared)
             });
         }
         let mut alone = idle.iter().copied().filter(|idle| source(idle).is_none());
@@ -105,40 +111,54 @@ impl Outage {
 impl NoPrimary {
     /// Records a finished outage if it was too long. `lasts` means that the end of the run finished
     /// it.
-    fn over(&mut self, shard: usize, (since, until): (Time, Time), lasts: bool, known: &Known) {
+    fn close_outage(
+        &mut self,
+        shard: usize,
+        (since, until): (Time, Time),
+        lasts: bool,
+        shared: &SharedCheckState,
+    ) {
         if until.since(since) > self.allowed {
-            let mut its = known.primaries.shards().nodes_before(until, shard);
+            let mut its = shared.primaries.shards().nodes_before(until, shard);
             self.outages.push(Outage {
                 shard,
                 since,
                 until,
                 lasts,
-                idle: its.find(|node| known.chronicle.was_primary(*node, since, until)),
+                idle: its.find(|node| shared.role_log.was_primary(*node, since, until)),
             });
         }
     }
 
     /// Classifies an outage by how it began.
-    fn cause(&self, outage: &Outage, known: &Known) -> Cause {
-        let resigned = known.chronicle.resigned(outage.since);
-        match resigned.map(|moment| moment.became) {
-            Some(Became::Dead) => Cause::PrimaryDied,
-            Some(Became::Replica | Became::Primary | Became::Forced) => Cause::PrimaryDemoted,
+    fn cause(&self, outage: &Outage, shared: &SharedCheckState) -> Cause {
+        let resigned = shared.role_log.primary_lost_at(outage.since);
+        match resigned.map(|entry| entry.became) {
+            Some(Transition::Dead) => Cause::PrimaryDied,
+            Some(Transition::Replica | Transition::Primary | Transition::Forced) => {
+                Cause::PrimaryDemoted
+            }
             None => Cause::NeverOne,
         }
     }
 
     /// Builds the finding for a shard without a primary. `suffered` lists the other shards that
     /// answered `CLUSTERDOWN` meanwhile.
-    fn found(&self, cause: Cause, outage: &Outage, suffered: &[&Outage], known: &Known) -> Found {
+    fn found(
+        &self,
+        cause: Cause,
+        outage: &Outage,
+        suffered: &[&Outage],
+        shared: &SharedCheckState,
+    ) -> RawFinding {
         let Outage {
             shard,
             since,
             until,
             ..
         } = *outage;
-        let span = self.span(outage, known);
-        let whose = match self.plan.cluster {
+        let span = self.describe_period(outage, shared);
+        let origin = match self.plan.cluster {
             Some(_) => format!(
                 "The shard of {} had no primary",
                 self.plan.node_name(NodeId(shard as u16))
@@ -146,16 +166,16 @@ impl NoPrimary {
             None => "There was no primary".to_owned(),
         };
         let allowed = self.allowed;
-        let mut why = format!("{whose} {span}; {allowed} is allowed.");
+        let mut why = format!("{origin} {span}; {allowed} is allowed.");
         if self.plan.cluster.is_some() {
             why += &Elections {
                 plan: &self.plan,
-                known,
+                shared,
                 shard,
                 since,
                 until,
             }
-            .in_words();
+            .describe();
         }
         if !suffered.is_empty() {
             why += &format!(
@@ -163,16 +183,16 @@ impl NoPrimary {
                 self.idle_names(suffered)
             );
         }
-        let resigned = known.chronicle.resigned(since);
-        let node = resigned.map_or(NodeId(shard as u16), |moment| moment.node);
-        Found::of_nodes(cause, since + allowed, why)
+        let resigned = shared.role_log.primary_lost_at(since);
+        let node = resigned.map_or(NodeId(shard as u16), |entry| entry.node);
+        RawFinding::of_nodes(cause, since + allowed, why)
             .about(node)
             .during(since, until)
     }
 
     /// Builds the finding for primaries that considered the cluster down although every shard had
     /// one.
-    fn all_idle(&self, outages: &[&Outage]) -> Found {
+    fn all_idle(&self, outages: &[&Outage]) -> RawFinding {
         let since = outages[0].since;
         let why = format!(
             "{} served no commands for up to {}, from {since} on, because they considered the cluster down.",
@@ -183,7 +203,7 @@ impl NoPrimary {
                 .max()
                 .unwrap_or_default()
         );
-        Found::of_nodes(Cause::ClusterDown, since + self.allowed, why)
+        RawFinding::of_nodes(Cause::ClusterDown, since + self.allowed, why)
             .about(outages[0].idle)
             .during(since, outages[0].until)
     }
@@ -192,17 +212,17 @@ impl NoPrimary {
         let nodes = outages.iter().filter_map(|outage| outage.idle);
         let mut names: Vec<&str> = nodes.map(|node| self.plan.node_name(node)).collect();
         names.dedup();
-        listed(&names)
+        join_with_and(&names)
     }
 
     /// Describes the length of an outage and the events at its two ends.
-    fn span(&self, outage: &Outage, known: &Known) -> String {
+    fn describe_period(&self, outage: &Outage, shared: &SharedCheckState) -> String {
         let Outage { since, until, .. } = *outage;
-        let from = known.chronicle.resigned(since).map(|moment| {
-            let name = self.plan.node_name(moment.node);
-            match moment.became {
-                Became::Dead => format!(", when {name} died"),
-                Became::Replica | Became::Primary | Became::Forced => {
+        let from = shared.role_log.primary_lost_at(since).map(|entry| {
+            let name = self.plan.node_name(entry.node);
+            match entry.became {
+                Transition::Dead => format!(", when {name} died"),
+                Transition::Replica | Transition::Primary | Transition::Forced => {
                     format!(", when {name} became a replica")
                 }
             }
@@ -212,8 +232,8 @@ impl NoPrimary {
         if outage.lasts {
             return format!("for {lasted}: from {since}{from}, until the end of the run");
         }
-        let to = known.chronicle.promoted(until).map(|moment| {
-            let name = self.plan.node_name(moment.node);
+        let to = shared.role_log.promoted(until).map(|entry| {
+            let name = self.plan.node_name(entry.node);
             format!(", when {name} became one")
         });
         let to = to.unwrap_or_default();

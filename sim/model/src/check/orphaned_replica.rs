@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 
-use crate::check::primaries::Standing;
-use crate::check::topic::{Topic, Topics};
-use crate::check::{Check, Ending, Findings, Found, Known};
+use crate::check::event_kind::{EventKind, EventKinds};
+use crate::check::primaries::Availability;
+use crate::check::{Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
@@ -15,7 +15,7 @@ use rebound_server::valkey::{Addr, LinkState, NodeId, Note};
 
 /// A replica's link to its primary.
 #[derive(Copy, Clone, Debug)]
-struct Link {
+struct UpstreamLink {
     primary: Addr,
     /// The time at which the replica began to follow `primary`.
     since: Time,
@@ -26,13 +26,13 @@ struct Link {
 pub(super) struct OrphanedReplica {
     plan: Arc<Plan>,
     /// By node. Primaries and dead nodes have none.
-    links: Vec<Option<Link>>,
+    links: Vec<Option<UpstreamLink>>,
     /// The time at which the last fault began or ended.
     last_fault: Time,
 }
 
 impl Check for OrphanedReplica {
-    const LISTENS: Topics = Topics::of(&[Topic::Nodes]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
     fn new(plan: &Arc<Plan>) -> OrphanedReplica {
         OrphanedReplica {
@@ -47,17 +47,23 @@ impl Check for OrphanedReplica {
         self.last_fault = Time::ZERO;
     }
 
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, _findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        _findings: &mut Findings,
+    ) {
         if let Event::Fault { .. } = event {
             self.last_fault = now;
         }
-        if let Some((node, Standing::Gone)) = Standing::after(event) {
+        if let Some((node, Availability::Gone)) = Availability::after(event) {
             self.links[usize::from(node.0)] = None;
         } else if let Event::Node(node, Note::Role { primary, link, .. }) = *event {
             let slot = &mut self.links[usize::from(node.0)];
             let before = slot.filter(|before| Some(before.primary) == primary);
             let down_since = before.and_then(|before| before.down_since).unwrap_or(now);
-            *slot = primary.map(|primary| Link {
+            *slot = primary.map(|primary| UpstreamLink {
                 primary,
                 since: before.map_or(now, |before| before.since),
                 down_since: (link != LinkState::Up).then_some(down_since),
@@ -65,14 +71,14 @@ impl Check for OrphanedReplica {
         }
     }
 
-    fn end(&mut self, ending: &Ending<'_>, known: &Known, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
         // A run that stopped during the faults gave its replicas no chance to recover.
         if ending.at < ending.healed_at {
             return;
         }
         for (node, link) in (0..).map(NodeId).zip(&self.links) {
             if let Some(link) = link
-                && let Some(found) = self.judge(node, *link, ending.at, known)
+                && let Some(found) = self.judge(node, *link, ending.at, shared)
             {
                 findings.add(found.cause, || found);
             }
@@ -81,17 +87,23 @@ impl Check for OrphanedReplica {
 }
 
 impl OrphanedReplica {
-    fn judge(&self, replica: NodeId, link: Link, end: Time, known: &Known) -> Option<Found> {
-        let last_change = |node| Some(known.chronicle.of(node).next_back()?.at);
+    fn judge(
+        &self,
+        replica: NodeId,
+        link: UpstreamLink,
+        end: Time,
+        shared: &SharedCheckState,
+    ) -> Option<RawFinding> {
+        let last_change = |node| Some(shared.role_log.of(node).next_back()?.at);
         // `no-primary` reports a shard without a primary.
-        let primary = known.primaries.beside(replica).next()?;
+        let primary = shared.primaries.in_shard_of(replica).next()?;
         let primary_since = last_change(primary)?;
         let allowed = self.plan.checks.orphaned_replica.allowed_for;
         let names = self.plan.names();
         let (name, followed) = (names.node(replica), names.listener(link.primary));
         let upstream = self.plan.addresses.node(link.primary);
         let dead_since = match upstream {
-            Some(node) if known.primaries.of(node) == Standing::Gone => last_change(node),
+            Some(node) if shared.primaries.of(node) == Availability::Gone => last_change(node),
             None if self.plan.led_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };
@@ -120,7 +132,7 @@ impl OrphanedReplica {
             (Cause::NeverSynced, since, why)
         };
         Some(
-            Found::of_nodes(cause, since, why)
+            RawFinding::of_nodes(cause, since, why)
                 .about(replica)
                 .during(since, end),
         )

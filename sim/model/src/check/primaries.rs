@@ -8,7 +8,7 @@ use rebound_server::valkey::{ClusterEvent, ClusterHealth, NodeId, Note as NodeNo
 
 /// A node's role, or the fact that it is down.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum Availability {
     /// A primary that is up.
     Primary,
     /// A replica that is up.
@@ -17,19 +17,19 @@ pub(super) enum Standing {
     Gone,
 }
 
-impl Standing {
+impl Availability {
     /// Returns the node whose status `event` reports, and that status.
-    pub(super) fn after(event: &Event) -> Option<(NodeId, Standing)> {
+    pub(super) fn after(event: &Event) -> Option<(NodeId, Availability)> {
         match *event {
             Event::Node(node, NodeNote::Role { role, .. }) => match role {
-                Role::Primary => Some((node, Standing::Primary)),
-                Role::Replica => Some((node, Standing::Replica)),
+                Role::Primary => Some((node, Availability::Primary)),
+                Role::Replica => Some((node, Availability::Replica)),
             },
             Event::Fault {
                 kind: FaultKind::Crash | FaultKind::HostDown,
                 from,
                 ..
-            } => Some((NodeId(from.0 as u16), Standing::Gone)),
+            } => Some((NodeId(from.0 as u16), Availability::Gone)),
             Event::Fault { .. }
             | Event::Net(_)
             | Event::Node(
@@ -52,8 +52,8 @@ impl Standing {
 
 /// The tracked state of one node.
 #[derive(Copy, Clone, Debug)]
-struct Known {
-    standing: Standing,
+struct TrackedNode {
+    standing: Availability,
     /// In a cluster: it considers the cluster down, so it serves no commands.
     down: bool,
     /// In a cluster: it has paused writes for a manual failover.
@@ -63,16 +63,16 @@ struct Known {
     starting: bool,
 }
 
-impl Known {
-    const NOTHING: Known = Known {
-        standing: Standing::Gone,
+impl TrackedNode {
+    const NOTHING: TrackedNode = TrackedNode {
+        standing: Availability::Gone,
         down: false,
         paused: false,
         starting: false,
     };
 
     fn serves(self) -> bool {
-        self.standing == Standing::Primary && !self.down
+        self.standing == Availability::Primary && !self.down
     }
 
     fn accepts_writes(self) -> bool {
@@ -87,14 +87,14 @@ fn takes_slots(node: NodeId, what: ClusterEvent) -> bool {
 }
 
 /// Tracks the primaries of each shard from trace events.
-pub struct Primaries {
-    nodes: Vec<Known>,
+pub struct PrimaryTracker {
+    nodes: Vec<TrackedNode>,
     shards: Shards,
     /// Indexed by shard. A shard without slots needs no primary.
     has_slots: Vec<bool>,
     /// `has_slots` at the start of a run.
     had_slots: Vec<bool>,
-    standing: Vec<NodeId>,
+    serving: Vec<NodeId>,
     /// The nodes of the `changed` shard that accept writes.
     accepting: Vec<NodeId>,
     /// The shard whose primaries the last event changed.
@@ -102,18 +102,18 @@ pub struct Primaries {
     is_cluster: bool,
 }
 
-impl Primaries {
+impl PrimaryTracker {
     /// Creates a tracker for the start of a run of `plan`.
-    pub fn new(plan: &Plan) -> Primaries {
+    pub fn new(plan: &Plan) -> PrimaryTracker {
         let alone = |node| plan.cluster.as_ref().is_some_and(|all| all.is_alone(node));
         let nodes = (0..plan.nodes.len() as u16).map(NodeId);
         let had_slots: Vec<bool> = nodes.map(|node| !alone(node)).collect();
-        Primaries {
-            nodes: vec![Known::NOTHING; plan.nodes.len()],
+        PrimaryTracker {
+            nodes: vec![TrackedNode::NOTHING; plan.nodes.len()],
             shards: Shards::new(plan),
             has_slots: had_slots.clone(),
             had_slots,
-            standing: Vec::new(),
+            serving: Vec::new(),
             accepting: Vec::new(),
             changed: None,
             is_cluster: plan.cluster.is_some(),
@@ -121,10 +121,10 @@ impl Primaries {
     }
 
     pub(super) fn reset(&mut self) {
-        self.nodes.fill(Known::NOTHING);
+        self.nodes.fill(TrackedNode::NOTHING);
         self.shards.reset();
         self.has_slots.copy_from_slice(&self.had_slots);
-        self.standing.clear();
+        self.serving.clear();
         self.changed = None;
     }
 
@@ -138,7 +138,7 @@ impl Primaries {
             };
             self.accepting.clear();
             self.accepting
-                .extend(self.standing.iter().copied().filter(accepts));
+                .extend(self.serving.iter().copied().filter(accepts));
         }
     }
 
@@ -148,20 +148,20 @@ impl Primaries {
             // The node joins another shard as a replica. Its role event follows.
             let standing = &mut self.nodes[usize::from(node.0)].standing;
             // A primary can leave its shard only if that has no slots.
-            self.has_slots[left] &= *standing != Standing::Primary;
-            *standing = Standing::Replica;
-            self.list_standing();
+            self.has_slots[left] &= *standing != Availability::Primary;
+            *standing = Availability::Replica;
+            self.update_serving();
             return Some(left);
         }
-        let (node, now) = if let Some((node, standing)) = Standing::after(event) {
+        let (node, now) = if let Some((node, standing)) = Availability::after(event) {
             let before = match standing {
-                Standing::Primary | Standing::Replica => self.nodes[usize::from(node.0)],
-                Standing::Gone => Known {
+                Availability::Primary | Availability::Replica => self.nodes[usize::from(node.0)],
+                Availability::Gone => TrackedNode {
                     starting: self.is_cluster,
-                    ..Known::NOTHING
+                    ..TrackedNode::NOTHING
                 },
             };
-            (node, Known { standing, ..before })
+            (node, TrackedNode { standing, ..before })
         } else if let Event::Node(node, NodeNote::Cluster(what)) = *event {
             if takes_slots(node, what) {
                 self.has_slots[self.shards.of(node)] = true;
@@ -174,32 +174,34 @@ impl Primaries {
         if before.serves() == now.serves() && before.accepts_writes() == now.accepts_writes() {
             return None;
         }
-        self.list_standing();
+        self.update_serving();
         Some(self.shards.of(node))
     }
 
-    fn list_standing(&mut self) {
+    fn update_serving(&mut self) {
         let nodes = (0..self.nodes.len() as u16).map(NodeId);
-        self.standing.clear();
-        self.standing
+        self.serving.clear();
+        self.serving
             .extend(nodes.filter(|node| self.nodes[usize::from(node.0)].serves()));
     }
 
     /// Returns the state of `node` after a cluster event, or `None` if the event is irrelevant.
     #[cold]
-    fn in_cluster(&self, node: NodeId, what: ClusterEvent) -> Option<Known> {
+    fn in_cluster(&self, node: NodeId, what: ClusterEvent) -> Option<TrackedNode> {
         let before = self.nodes[usize::from(node.0)];
         match what {
-            ClusterEvent::State { state } => Some(Known {
+            ClusterEvent::State { state } => Some(TrackedNode {
                 down: state != ClusterHealth::Ok,
                 starting: false,
                 ..before
             }),
-            ClusterEvent::ManualFailoverStarted { replica } if replica != node => Some(Known {
-                paused: true,
-                ..before
-            }),
-            ClusterEvent::ManualFailoverEnded { .. } => Some(Known {
+            ClusterEvent::ManualFailoverStarted { replica } if replica != node => {
+                Some(TrackedNode {
+                    paused: true,
+                    ..before
+                })
+            }
+            ClusterEvent::ManualFailoverEnded { .. } => Some(TrackedNode {
                 paused: false,
                 ..before
             }),
@@ -231,28 +233,28 @@ impl Primaries {
     }
 
     /// Returns whether `shard` has slots and no serving primary.
-    pub(super) fn lacks_one(&self, shard: Shard) -> bool {
+    pub(super) fn lacks_primary(&self, shard: Shard) -> bool {
         let its = |node: &NodeId| self.shards.of(*node) == shard;
-        self.has_slots[shard] && !self.standing.iter().any(its)
+        self.has_slots[shard] && !self.serving.iter().any(its)
     }
 
     /// Returns the serving primaries of `node`'s shard, in node order.
-    pub(super) fn beside(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+    pub(super) fn in_shard_of(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
         let shard = self.shards.of(node);
         let its = move |node: &NodeId| self.shards.of(*node) == shard;
-        self.standing.iter().copied().filter(its)
+        self.serving.iter().copied().filter(its)
     }
 
     /// Returns all serving primaries, in node order.
-    pub(super) fn standing(&self) -> &[NodeId] {
-        &self.standing
+    pub(super) fn serving(&self) -> &[NodeId] {
+        &self.serving
     }
 
     pub(super) fn shards(&self) -> &Shards {
         &self.shards
     }
 
-    pub(super) fn of(&self, node: NodeId) -> Standing {
+    pub(super) fn of(&self, node: NodeId) -> Availability {
         self.nodes[usize::from(node.0)].standing
     }
 }

@@ -1,9 +1,9 @@
 //! Diagnosis of a redirect chain, from its hops and from the roles and slot owners at the time.
 
 use super::chains::Hop;
-use super::chronicle::{Became, Moment};
-use super::listed::listed;
-use super::{Cause, Known};
+use super::prose::join_with_and;
+use super::role_log::{RoleLogEntry, Transition};
+use super::{Cause, SharedCheckState};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
@@ -13,7 +13,7 @@ use rebound_server::valkey::{
 /// A command's redirect chain, with the state needed to explain it.
 pub(super) struct Redirects<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) known: &'a Known,
+    pub(super) shared: &'a SharedCheckState,
     pub(super) hops: &'a [Hop],
     /// The time at which the command was issued, or `None` if it is unfinished.
     pub(super) issued: Option<Time>,
@@ -21,14 +21,14 @@ pub(super) struct Redirects<'a> {
 
 /// One owner of a slot. The initial owner has no epoch.
 #[derive(Copy, Clone, PartialEq, Eq)]
-pub(super) struct Owner {
+pub(super) struct SlotOwner {
     node: NodeId,
     since: Time,
     epoch: Option<u64>,
 }
 
 /// The reason why a command kept being redirected.
-pub(super) enum Why<'a> {
+pub(super) enum Diagnosis<'a> {
     /// This redirect named a DNS name that resolved to the redirecting node.
     OwnName(&'a Hop),
     /// The first node had demoted itself, and the second had not promoted itself yet.
@@ -36,7 +36,7 @@ pub(super) enum Why<'a> {
     /// The two nodes were replicas of each other.
     MutualReplicas(NodeId, NodeId),
     /// Roles changed while the command was being redirected.
-    RoleChanges(Vec<Moment>),
+    RoleChanges(Vec<RoleLogEntry>),
     /// Every redirecting node was a replica.
     ReplicaChain,
     /// The slot was migrating away from this node.
@@ -46,44 +46,44 @@ pub(super) enum Why<'a> {
     /// The scenario moves slots by `CLUSTER SETSLOT`, possibly this one.
     SetSlot(HashSlot),
     /// This redirect named a node that no longer owned the slot.
-    LateNews(HashSlot, &'a Hop, Owner),
+    LateNews(HashSlot, &'a Hop, SlotOwner),
     /// Every redirect was correct when it was sent. Holds the slot's latest new owner, if any.
-    SlotMoved(HashSlot, Option<Owner>),
+    SlotMoved(HashSlot, Option<SlotOwner>),
 }
 
-impl Why<'_> {
+impl Diagnosis<'_> {
     pub(super) const fn cause(&self) -> Cause {
         match self {
-            Why::OwnName(_) => Cause::OwnName,
-            Why::HandOver(..) => Cause::HandOver,
-            Why::MutualReplicas(..) => Cause::MutualReplicas,
-            Why::RoleChanges(_) => Cause::RoleChanges,
-            Why::ReplicaChain => Cause::ReplicaChain,
-            Why::SlotMigration(..) => Cause::SlotMigration,
-            Why::OwnersDisagree(..) => Cause::OwnersDisagree,
-            Why::SetSlot(_) => Cause::SetSlot,
-            Why::LateNews(..) => Cause::LateNews,
-            Why::SlotMoved(..) => Cause::SlotMoved,
+            Diagnosis::OwnName(_) => Cause::OwnName,
+            Diagnosis::HandOver(..) => Cause::HandOver,
+            Diagnosis::MutualReplicas(..) => Cause::MutualReplicas,
+            Diagnosis::RoleChanges(_) => Cause::RoleChanges,
+            Diagnosis::ReplicaChain => Cause::ReplicaChain,
+            Diagnosis::SlotMigration(..) => Cause::SlotMigration,
+            Diagnosis::OwnersDisagree(..) => Cause::OwnersDisagree,
+            Diagnosis::SetSlot(_) => Cause::SetSlot,
+            Diagnosis::LateNews(..) => Cause::LateNews,
+            Diagnosis::SlotMoved(..) => Cause::SlotMoved,
         }
     }
 }
 
 impl<'a> Redirects<'a> {
-    pub(super) fn why(&self) -> Why<'a> {
-        if let Some(hop) = self.led_back() {
-            return Why::OwnName(hop);
+    pub(super) fn diagnose(&self) -> Diagnosis<'a> {
+        if let Some(hop) = self.redirect_to_own_name() {
+            return Diagnosis::OwnName(hop);
         }
-        let mut pairs = self.there_and_back();
+        let mut pairs = self.back_and_forth();
         match self.hops[0].via.slot() {
             Some(slot) => self.in_cluster(slot, pairs.next()),
             None => pairs
-                .find_map(|(one, other)| self.to_each_other(one, other))
-                .unwrap_or_else(|| self.as_roles_changed()),
+                .find_map(|(one, other)| self.diagnose_pair(one, other))
+                .unwrap_or_else(|| self.diagnose_role_changes()),
         }
     }
 
     /// Describes the length of the chain and its diagnosis.
-    pub(super) fn in_words(&self, why: &Why<'_>) -> String {
+    pub(super) fn describe(&self, why: &Diagnosis<'_>) -> String {
         let hops = self.hops;
         let counted = match hops.iter().filter(|hop| hop.bounce).count() {
             0 => format!("{} redirects in a row, none of them back.", hops.len()),
@@ -92,51 +92,52 @@ impl<'a> Redirects<'a> {
                 hops.len()
             ),
         };
-        format!("{counted} {}", self.told(why))
+        format!("{counted} {}", self.describe_one(why))
     }
 
-    fn told(&self, why: &Why<'_>) -> String {
+    fn describe_one(&self, why: &Diagnosis<'_>) -> String {
         match why {
-            Why::OwnName(hop) => {
+            Diagnosis::OwnName(hop) => {
                 let from = self.name(hop.from);
                 format!(
                     "{from} sent the client to {}, and by that name the client came back to {from}.",
                     self.plan.names().address(hop.to)
                 )
             }
-            Why::HandOver(old, new) => format!(
+            Diagnosis::HandOver(old, new) => format!(
                 "{} had demoted itself for a failover that was still in progress, and {} had not promoted itself yet: both were replicas, and each sent the client to the other (gate StandaloneRedirect).",
                 self.name(*old),
                 self.name(*new)
             ),
-            Why::MutualReplicas(one, other) => format!(
+            Diagnosis::MutualReplicas(one, other) => format!(
                 "{} and {} were replicas of each other outside any failover, so each sent the client to the other (gate StandaloneRedirect).",
                 self.name(*one),
                 self.name(*other)
             ),
-            Why::RoleChanges(moments) => {
-                let told: Vec<String> = moments.iter().map(|moment| self.became(moment)).collect();
-                format!("Meanwhile {}.", listed(&told))
+            Diagnosis::RoleChanges(entries) => {
+                let described: Vec<String> =
+                    entries.iter().map(|entry| self.became(entry)).collect();
+                format!("Meanwhile {}.", join_with_and(&described))
             }
-            Why::ReplicaChain => {
+            Diagnosis::ReplicaChain => {
                 "Each of these nodes was a replica, and sent the client to its primary.".to_owned()
             }
-            Why::SlotMigration(slot, from) => format!(
+            Diagnosis::SlotMigration(slot, from) => format!(
                 "Slot {} was being moved from {}, which redirected commands for keys that it did not have (ASK).",
                 slot.0,
                 self.name(*from)
             ),
-            Why::OwnersDisagree(slot, one, other) => {
+            Diagnosis::OwnersDisagree(slot, one, other) => {
                 let (slot, one, other) = (slot.0, self.name(*one), self.name(*other));
                 format!(
                     "{one} considered {other} the owner of slot {slot}, and {other} considered {one} the owner (gate ClusterRedirect)."
                 )
             }
-            Why::SetSlot(slot) => format!(
+            Diagnosis::SetSlot(slot) => format!(
                 "Slots were being moved by hand (CLUSTER SETSLOT), {} perhaps among them.",
                 slot.0
             ),
-            Why::LateNews(slot, hop, owner) => {
+            Diagnosis::LateNews(slot, hop, owner) => {
                 let under = owner
                     .epoch
                     .map_or(String::new(), |epoch| format!(" under epoch {epoch}"));
@@ -149,25 +150,25 @@ impl<'a> Redirects<'a> {
                     owner.since
                 )
             }
-            Why::SlotMoved(slot, Some(owner)) => format!(
+            Diagnosis::SlotMoved(slot, Some(owner)) => format!(
                 "None of them was wrong when it was given: {} took slot {} at {}.",
                 self.name(owner.node),
                 slot.0,
                 owner.since
             ),
-            Why::SlotMoved(_, None) => "None of them was wrong when it was given.".to_owned(),
+            Diagnosis::SlotMoved(_, None) => "None of them was wrong when it was given.".to_owned(),
         }
     }
 
-    fn became(&self, moment: &Moment) -> String {
-        let name = self.name(moment.node);
-        let became = match moment.became {
-            Became::Primary => "became a primary",
-            Became::Replica => "became a replica",
-            Became::Forced => "handed over by FORCE",
-            Became::Dead => "died",
+    fn became(&self, entry: &RoleLogEntry) -> String {
+        let name = self.name(entry.node);
+        let became = match entry.became {
+            Transition::Primary => "became a primary",
+            Transition::Replica => "became a replica",
+            Transition::Forced => "handed over by FORCE",
+            Transition::Dead => "died",
         };
-        format!("{name} {became} at {}", moment.at)
+        format!("{name} {became} at {}", entry.at)
     }
 
     fn name(&self, node: NodeId) -> &str {
@@ -179,7 +180,7 @@ impl<'a> Redirects<'a> {
     }
 
     /// Finds a redirect to a name that led the client back to the same node.
-    fn led_back(&self) -> Option<&'a Hop> {
+    fn redirect_to_own_name(&self) -> Option<&'a Hop> {
         let mut pairs = self.hops.windows(2);
         let pair = pairs
             .find(|pair| pair[0].from == pair[1].from && self.plan.led_at(pair[0].to).is_some());
@@ -187,63 +188,64 @@ impl<'a> Redirects<'a> {
     }
 
     /// Returns the consecutive hops in which two nodes redirected to each other.
-    fn there_and_back(&self) -> impl Iterator<Item = (&'a Hop, &'a Hop)> {
+    fn back_and_forth(&self) -> impl Iterator<Item = (&'a Hop, &'a Hop)> {
         let pairs = self.hops.windows(2).map(|pair| (&pair[0], &pair[1]));
         pairs.filter(|(one, other)| {
             self.target(one) == Some(other.from) && self.target(other) == Some(one.from)
         })
     }
 
-    fn to_each_other(&self, one: &Hop, other: &Hop) -> Option<Why<'a>> {
+    fn diagnose_pair(&self, one: &Hop, other: &Hop) -> Option<Diagnosis<'a>> {
         let in_progress = |hop: &&Hop| hop.belief.failover == FailoverState::InProgress;
         if let Some(old) = [one, other].into_iter().find(in_progress) {
             let new = if old.from == one.from { other } else { one };
-            return Some(Why::HandOver(old.from, new.from));
+            return Some(Diagnosis::HandOver(old.from, new.from));
         }
         let is_replica = |hop: &Hop| hop.belief.role == Role::Replica;
         // If the first node was promoted in between, the second one redirected correctly.
-        let is_promoted = self.known.chronicle.was_primary_before(one.from, other.at);
+        let is_promoted = self.shared.role_log.was_primary_before(one.from, other.at);
         (is_replica(one) && is_replica(other) && !is_promoted)
-            .then_some(Why::MutualReplicas(one.from, other.from))
+            .then_some(Diagnosis::MutualReplicas(one.from, other.from))
     }
 
     /// Diagnoses a chain in which no two nodes were replicas of each other.
-    fn as_roles_changed(&self) -> Why<'a> {
+    fn diagnose_role_changes(&self) -> Diagnosis<'a> {
         let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
         let since = self.issued.unwrap_or(first);
-        let changes: Vec<Moment> = self.known.chronicle.changes(since, last).copied().collect();
+        let changes: Vec<RoleLogEntry> =
+            self.shared.role_log.changes(since, last).copied().collect();
         if changes.is_empty() {
-            Why::ReplicaChain
+            Diagnosis::ReplicaChain
         } else {
-            Why::RoleChanges(changes)
+            Diagnosis::RoleChanges(changes)
         }
     }
 
-    fn in_cluster(&self, slot: HashSlot, back: Option<(&Hop, &Hop)>) -> Why<'a> {
+    fn in_cluster(&self, slot: HashSlot, back: Option<(&Hop, &Hop)>) -> Diagnosis<'a> {
         let asks = |hop: &&Hop| matches!(hop.via, RedirectKind::Ask(_));
         if let Some(hop) = self.hops.iter().find(asks) {
-            return Why::SlotMigration(slot, hop.from);
+            return Diagnosis::SlotMigration(slot, hop.from);
         }
         if let Some((one, other)) = back
             && (one.bounce || self.hops.len() > 2)
         {
-            return Why::OwnersDisagree(slot, one.from, other.from);
+            return Diagnosis::OwnersDisagree(slot, one.from, other.from);
         }
         let mut by_hand = self.plan.operators_commands();
         if by_hand.any(|command| matches!(command, Command::ClusterSetSlot(..))) {
-            Why::SetSlot(slot)
+            Diagnosis::SetSlot(slot)
         } else {
-            self.who_was_wrong(slot)
+            self.diagnose_owners(slot)
         }
     }
 
     /// Looks for the first redirect to a node that no longer owned the slot when the redirect was
     /// sent.
-    fn who_was_wrong(&self, slot: HashSlot) -> Why<'a> {
+    fn diagnose_owners(&self, slot: HashSlot) -> Diagnosis<'a> {
         let owners = self.owners(slot);
         let mut given_since = self.issued.unwrap_or(self.hops[0].at);
         for hop in self.hops {
-            let owned = |owner: &&Owner| owner.since <= hop.at;
+            let owned = |owner: &&SlotOwner| owner.since <= hop.at;
             let at_follow = owners.iter().rev().find(owned);
             // A hop has the time of its arrival. The node sent it at some point since the previous
             // hop, so any owner in that interval is a correct target.
@@ -255,17 +257,17 @@ impl<'a> Redirects<'a> {
             if let (Some(to), Some(owner)) = (self.target(hop), at_follow)
                 && !possible.any(|owner| owner.node == to)
             {
-                return Why::LateNews(slot, hop, *owner);
+                return Diagnosis::LateNews(slot, hop, *owner);
             }
             given_since = hop.at;
         }
         let last = self.hops[self.hops.len() - 1].at;
-        let taken = |owner: &&Owner| owner.epoch.is_some() && owner.since <= last;
-        Why::SlotMoved(slot, owners.iter().rfind(taken).copied())
+        let taken = |owner: &&SlotOwner| owner.epoch.is_some() && owner.since <= last;
+        Diagnosis::SlotMoved(slot, owners.iter().rfind(taken).copied())
     }
 
     /// Returns the successive owners of `slot`. A failover moves all slots of a shard.
-    fn owners(&self, slot: HashSlot) -> Vec<Owner> {
+    fn owners(&self, slot: HashSlot) -> Vec<SlotOwner> {
         let Some(cluster) = &self.plan.cluster else {
             return Vec::new();
         };
@@ -278,17 +280,17 @@ impl<'a> Redirects<'a> {
             return Vec::new();
         };
         let first = NodeId(first as u16);
-        let shards = self.known.primaries.shards();
-        let mut owners = vec![Owner {
+        let shards = self.shared.primaries.shards();
+        let mut owners = vec![SlotOwner {
             node: first,
             since: Time::ZERO,
             epoch: None,
         }];
-        for (at, node, what) in self.known.chronicle.elections(Time::ZERO, Time::NEVER) {
+        for (at, node, what) in self.shared.role_log.elections(Time::ZERO, Time::NEVER) {
             if let ClusterEvent::SlotsMoved { epoch, .. } = what
                 && shards.before(*at, *node) == shards.before(Time::ZERO, first)
             {
-                owners.push(Owner {
+                owners.push(SlotOwner {
                     node: *node,
                     since: *at,
                     epoch: Some(*epoch),

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::freshness::{Freshness, Stale};
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::stale_values::{StaleReadDetector, StaleValue};
+use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -14,44 +14,57 @@ use rebound_server::valkey::{
 
 pub(super) struct StaleRead {
     plan: Arc<Plan>,
-    freshness: Freshness,
+    detector: StaleReadDetector,
     /// Indexed by client: the node that admitted its last read, and that node's replication status.
     served_by: Vec<Option<(NodeId, Belief)>>,
 }
 
 impl Check for StaleRead {
-    const LISTENS: Topics = Topics::of(&[Topic::Gate, Topic::Issued, Topic::Element, Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
+        EventKind::Gate,
+        EventKind::Issued,
+        EventKind::Element,
+        EventKind::Ended,
+    ]);
 
     fn new(plan: &Arc<Plan>) -> StaleRead {
         StaleRead {
             plan: plan.clone(),
-            freshness: Freshness::new(plan),
+            detector: StaleReadDetector::new(plan),
             served_by: vec![None; plan.clients() as usize],
         }
     }
 
     fn memory(&self) -> u64 {
-        self.freshness.memory()
+        self.detector.memory()
     }
 
     fn reset(&mut self) {
-        self.freshness.reset();
+        self.detector.reset();
         self.served_by.fill(None);
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, findings: &mut Findings) {
-        match Topic::of(event) {
-            Topic::Gate => self.gate(event),
-            Topic::Issued | Topic::Element | Topic::Ended => self.step(now, event, findings),
-            Topic::Delivered
-            | Topic::Dialled
-            | Topic::Nodes
-            | Topic::Hop
-            | Topic::Repeated
-            | Topic::PubSub
-            | Topic::Control
-            | Topic::Other => {}
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
+        match EventKind::of(event) {
+            EventKind::Gate => self.gate(event),
+            EventKind::Issued | EventKind::Element | EventKind::Ended => {
+                self.step(now, event, findings)
+            }
+            EventKind::Delivered
+            | EventKind::Dialled
+            | EventKind::Nodes
+            | EventKind::Hop
+            | EventKind::Repeated
+            | EventKind::PubSub
+            | EventKind::Control
+            | EventKind::Other => {}
         }
     }
 }
@@ -77,30 +90,30 @@ impl StaleRead {
 
     /// Passes an event to the detector, and reports a stale read.
     fn step(&mut self, now: Time, event: &Event, findings: &mut Findings) {
-        if let Some(stale) = self.freshness.observe(now, event) {
+        if let Some(stale) = self.detector.observe(now, event) {
             let cause = match self.belief(&stale).map(|belief| belief.role) {
                 Some(Role::Replica) => Cause::FromReplica,
                 Some(Role::Primary) => Cause::FromPrimary,
                 None => Cause::FromNode,
             };
-            findings.harmed(cause, stale.command.0);
+            findings.affected(cause, stale.command.0);
             findings.add(cause, || {
-                let why = self.in_words(&stale);
-                Found::of_command(cause, now, stale.command, why)
+                let why = self.describe(&stale);
+                RawFinding::of_command(cause, now, stale.command, why)
             });
         }
     }
 
     /// Returns the replication status of the node that replied. A node admits and answers a read in
     /// the same turn, so the status at the gate applies.
-    fn belief(&self, stale: &Stale) -> Option<Belief> {
+    fn belief(&self, stale: &StaleValue) -> Option<Belief> {
         let (served_by, belief) = self.served_by[stale.command.0.0 as usize]?;
         (Some(served_by) == self.plan.addresses.node(stale.from)).then_some(belief)
     }
 
-    fn in_words(&self, stale: &Stale) -> String {
+    fn describe(&self, stale: &StaleValue) -> String {
         let names = |write| {
-            let (client, number, kind) = self.freshness.written(write)?.command;
+            let (client, number, kind) = self.detector.written(write)?.command;
             let client = self.plan.client_name(client);
             Some(format!("{} #{number} of {client}", kind.name()))
         };
@@ -115,7 +128,7 @@ impl StaleRead {
         let key = self.plan.names().key(stale.key);
         let by = names(stale.overwritten_by).unwrap_or_default();
         let acknowledged = self
-            .freshness
+            .detector
             .written(stale.overwritten_by)
             .map_or(stale.issued, |written| written.ended);
         let age = stale.issued.since(acknowledged);
@@ -140,7 +153,7 @@ mod tests {
     }
 
     /// The finding for a GET that returns the value of write 0 long after write 1.
-    fn found(checks: &str, passed_by: u16) -> Vec<Found> {
+    fn found(checks: &str, passed_by: u16) -> Vec<RawFinding> {
         let mut checks = Checks::new(&plan(checks), |_| true);
         for (number, from, until) in [(0, 0, 10), (1, 20, 30)] {
             for (at, event) in write(CommandKind::Set, number, 5, at(from), Some(at(until))) {
@@ -150,7 +163,7 @@ mod tests {
         checks.observe(at(100), &gate(passed_by, GateVerdict::Passed));
         let event = read(5, Value::Text(WriteId(0)), at(100), at(101));
         checks.observe(at(101), &event);
-        checks.take_found()
+        checks.take_findings()
     }
 
     #[test]

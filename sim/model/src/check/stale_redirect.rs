@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::primaries::Standing;
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::primaries::Availability;
+use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_client::Note as ClientNote;
 use rebound_engine::Time;
@@ -18,7 +18,7 @@ pub(super) struct StaleRedirect {
 }
 
 impl Check for StaleRedirect {
-    const LISTENS: Topics = Topics::of(&[Topic::Hop]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Hop]);
 
     fn new(plan: &Arc<Plan>) -> StaleRedirect {
         let config = &plan.checks.stale_redirect;
@@ -34,8 +34,14 @@ impl Check for StaleRedirect {
     }
 
     #[cold]
-    fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings) {
-        let primaries = &known.primaries;
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
+        let primaries = &shared.primaries;
         let Event::Client(
             client,
             ClientNote::Hop {
@@ -57,18 +63,18 @@ impl Check for StaleRedirect {
         }
         let target = self.plan.addresses.node(to);
         let (cause, was) = match target.map(|node| primaries.of(node)) {
-            Some(Standing::Primary) => return,
-            Some(Standing::Replica) => (Cause::ToReplica, "which was a replica"),
-            Some(Standing::Gone) => (Cause::ToDeadNode, "which was not running"),
+            Some(Availability::Primary) => return,
+            Some(Availability::Replica) => (Cause::ToReplica, "which was a replica"),
+            Some(Availability::Gone) => (Cause::ToDeadNode, "which was not running"),
             None => (Cause::ToNobody, "where no server of the scenario listens"),
         };
         self.met += 1;
         if self.met <= self.most {
             return;
         }
-        findings.harmed(cause, client);
+        findings.affected(cause, client);
         findings.add(cause, || {
-            let standing = primaries.beside(target.unwrap_or(from));
+            let standing = primaries.in_shard_of(target.unwrap_or(from));
             let names: Vec<_> = standing.map(|node| self.plan.node_name(node)).collect();
             let others = if names.is_empty() {
                 "there was no primary".to_owned()
@@ -81,7 +87,7 @@ impl Check for StaleRedirect {
                 from = self.plan.node_name(from),
                 by = via.slot().map_or(String::new(), |_| format!(" by {via}")),
             );
-            Found::of_command(
+            RawFinding::of_command(
                 cause,
                 now,
                 (client, command, kind),
@@ -128,7 +134,7 @@ mod tests {
     }
 
     /// What the check says of a hop to an address after these records.
-    fn said(most: u64, before: &[Record], hops: &[Addr]) -> (u64, Vec<Found>) {
+    fn said(most: u64, before: &[Record], hops: &[Addr]) -> (u64, Vec<RawFinding>) {
         let plan = plan(&format!(
             r#"{{"stale-redirect": {{"enabled": true, "most": {most}}}}}"#
         ));
@@ -138,7 +144,7 @@ mod tests {
             checks.observe(record.at, &record.event);
         }
         let total = checks.total(CheckId::StaleRedirect);
-        (total, checks.take_found())
+        (total, checks.take_findings())
     }
 
     #[test]

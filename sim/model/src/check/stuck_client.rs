@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::chronicle::Became;
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Ending, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::role_log::Transition;
+use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_client::{ClientId, Note as ClientNote, Waits};
 use rebound_engine::{Duration, Time};
@@ -32,7 +32,7 @@ impl StuckClient {
         let waited = now.since(issued_at.max(self.healed_at));
         if waited > self.within {
             let (within, healed_at) = (self.within, self.healed_at);
-            findings.harmed(Cause::EndedLate, command.0);
+            findings.affected(Cause::EndedLate, command.0);
             findings.add(Cause::EndedLate, || {
                     let why = if issued_at < healed_at {
 format!(
@@ -41,14 +41,14 @@ format!(
 } else {
 format!("It took {took}; {within} is allowed.")
 };
-                    Found::of_command(Cause::EndedLate, now, command, why).during(issued_at, now)
+                    RawFinding::of_command(Cause::EndedLate, now, command, why).during(issued_at, now)
                 });
         }
     }
 }
 
 impl Check for StuckClient {
-    const LISTENS: Topics = Topics::of(&[Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
     fn new(plan: &Arc<Plan>) -> StuckClient {
         let config = &plan.checks.stuck_client;
@@ -62,7 +62,13 @@ impl Check for StuckClient {
     fn reset(&mut self) {}
 
     #[inline(always)]
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         if let Event::Client(client, ClientNote::Ended { command, kind, took, .. }) = *event
             && took > self.within
             // A blocking pop waits for its list, not for a failover.
@@ -72,7 +78,7 @@ impl Check for StuckClient {
         }
     }
 
-    fn end(&mut self, ending: &Ending<'_>, known: &Known, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
         for unfinished in &ending.unfinished {
             let waited = ending.at.since(unfinished.issued_at.max(ending.healed_at));
             let after = if unfinished.issued_at < ending.healed_at {
@@ -81,15 +87,15 @@ impl Check for StuckClient {
                 "that"
             };
             let cause = cause(unfinished.waits);
-            findings.harmed(cause, unfinished.command.0);
+            findings.affected(cause, unfinished.command.0);
             findings.add(cause, || {
                 let why = format!(
                     "It was issued at {} and is unfinished at the end, {waited} after {after}: it {}.{}",
                     unfinished.issued_at,
                     unfinished.reason,
-                    self.dead(known)
+                    self.describe_dead_nodes(shared)
                 );
-                Found::of_command(cause, ending.at, unfinished.command, why).during(unfinished.issued_at, ending.at)
+                RawFinding::of_command(cause, ending.at, unfinished.command, why).during(unfinished.issued_at, ending.at)
             });
         }
     }
@@ -108,13 +114,13 @@ fn cause(waits: Option<Waits>) -> Cause {
 
 impl StuckClient {
     /// Describes the nodes that died and have not restarted.
-    fn dead(&self, known: &Known) -> String {
+    fn describe_dead_nodes(&self, shared: &SharedCheckState) -> String {
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
         nodes
             .filter_map(|node| {
-                let last = known.chronicle.of(node).next_back()?;
+                let last = shared.role_log.of(node).next_back()?;
                 let name = self.plan.node_name(node);
-                (last.became == Became::Dead)
+                (last.became == Transition::Dead)
                     .then(|| format!(" {name} died at {}, and is not back.", last.at))
             })
             .collect()

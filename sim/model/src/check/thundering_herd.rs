@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use super::rush::Rush;
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::rate_window::RateWindow;
+use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
@@ -12,25 +12,31 @@ use rebound_server::valkey::{NodeId, Note as NodeNote};
 
 pub(super) struct ThunderingHerd {
     plan: Arc<Plan>,
-    nodes: Vec<Rush>,
+    nodes: Vec<RateWindow>,
 }
 
 impl Check for ThunderingHerd {
-    const LISTENS: Topics = Topics::of(&[Topic::Gate]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Gate]);
 
     fn new(plan: &Arc<Plan>) -> ThunderingHerd {
         ThunderingHerd {
             plan: plan.clone(),
-            nodes: vec![Rush::default(); plan.nodes.len()],
+            nodes: vec![RateWindow::default(); plan.nodes.len()],
         }
     }
 
     fn reset(&mut self) {
-        self.nodes.iter_mut().for_each(Rush::reset);
+        self.nodes.iter_mut().for_each(RateWindow::reset);
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         if let Event::Node(node, NodeNote::Gate { .. }) = event {
             self.request(now, *node, findings);
         }
@@ -40,8 +46,8 @@ impl Check for ThunderingHerd {
 impl ThunderingHerd {
     fn request(&mut self, now: Time, node: NodeId, findings: &mut Findings) {
         let config = &self.plan.checks.thundering_herd;
-        let rush = &mut self.nodes[usize::from(node.0)];
-        let Some(took) = rush.another(now, config.max_requests, config.within) else {
+        let window = &mut self.nodes[usize::from(node.0)];
+        let Some(took) = window.record(now, config.max_requests, config.within) else {
             return;
         };
         findings.add(Cause::Requests, || {
@@ -56,7 +62,7 @@ impl ThunderingHerd {
                 config.max_requests,
                 config.within
             );
-            Found::of_nodes(Cause::Requests, now, why).about(node)
+            RawFinding::of_nodes(Cause::Requests, now, why).about(node)
         });
     }
 }
@@ -69,20 +75,20 @@ mod tests {
     use rebound_server::valkey::GateVerdict;
 
     /// What the check finds if requests reach nodes at these times, in microseconds.
-    fn found(requests: &[(u64, u16)]) -> Vec<Found> {
+    fn found(requests: &[(u64, u16)]) -> Vec<RawFinding> {
         found_by(
             r#"{"thundering-herd": {"enabled": true, "max_requests": 3, "within": "10us"}}"#,
             requests,
         )
     }
 
-    fn found_by(configured: &str, requests: &[(u64, u16)]) -> Vec<Found> {
+    fn found_by(configured: &str, requests: &[(u64, u16)]) -> Vec<RawFinding> {
         let mut checks = Checks::new(&plan(configured), |_| true);
         for (at, node) in requests {
             let at = Time::ZERO + Duration::micros(*at);
             checks.observe(at, &gate(*node, GateVerdict::Passed));
         }
-        checks.take_found()
+        checks.take_findings()
     }
 
     #[test]

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -11,7 +11,7 @@ use rebound_server::valkey::{ClusterEvent, NodeId, Note as NodeNote};
 
 /// The way in which a node obtained a config epoch.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum How {
+enum EpochSource {
     /// It won an election.
     Won,
     /// It bumped the epoch itself: after `TAKEOVER`, `SETSLOT`, or an epoch collision.
@@ -20,20 +20,20 @@ enum How {
 
 /// A node's acquisition of a config epoch.
 #[derive(Copy, Clone, Debug)]
-struct Claim {
+struct EpochClaim {
     at: Time,
     node: NodeId,
     epoch: u64,
-    how: How,
+    how: EpochSource,
 }
 
 pub(super) struct TwoInOneEpoch {
     plan: Arc<Plan>,
-    claims: Vec<Claim>,
+    claims: Vec<EpochClaim>,
 }
 
 impl Check for TwoInOneEpoch {
-    const LISTENS: Topics = Topics::of(&[Topic::Nodes]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
     fn new(plan: &Arc<Plan>) -> TwoInOneEpoch {
         TwoInOneEpoch {
@@ -42,7 +42,7 @@ impl Check for TwoInOneEpoch {
         }
     }
 
-    fn concerns(plan: &Plan) -> bool {
+    fn applies_to(plan: &Plan) -> bool {
         plan.cluster.is_some()
     }
 
@@ -51,60 +51,73 @@ impl Check for TwoInOneEpoch {
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         let Event::Node(node, NodeNote::Cluster(what)) = *event else {
             return;
         };
         let (epoch, how) = if let ClusterEvent::ElectionWon { epoch } = what {
-            (epoch, How::Won)
+            (epoch, EpochSource::Won)
         } else if let ClusterEvent::EpochTaken { epoch, .. } = what {
-            (epoch, How::Taken)
+            (epoch, EpochSource::Taken)
         } else {
             return;
         };
-        let claim = Claim {
+        let claim = EpochClaim {
             at: now,
             node,
             epoch,
             how,
         };
-        self.claim(claim, known, findings);
+        self.claim(claim, shared, findings);
     }
 }
 
 impl TwoInOneEpoch {
     #[cold]
-    fn claim(&mut self, claim: Claim, known: &Known, findings: &mut Findings) {
-        let same = |other: &&Claim| other.epoch == claim.epoch && other.node != claim.node;
+    fn claim(&mut self, claim: EpochClaim, shared: &SharedCheckState, findings: &mut Findings) {
+        let same = |other: &&EpochClaim| other.epoch == claim.epoch && other.node != claim.node;
         if let Some(first) = self.claims.iter().find(same) {
             let cause = match (first.how, claim.how) {
-                (How::Won, How::Won) => Cause::BothWon,
-                (How::Won, How::Taken) | (How::Taken, How::Won) => Cause::WonAndTaken,
-                (How::Taken, How::Taken) => Cause::BothTaken,
+                (EpochSource::Won, EpochSource::Won) => Cause::BothWon,
+                (EpochSource::Won, EpochSource::Taken) | (EpochSource::Taken, EpochSource::Won) => {
+                    Cause::WonAndTaken
+                }
+                (EpochSource::Taken, EpochSource::Taken) => Cause::BothTaken,
             };
             findings.add(cause, || {
-                let why = self.in_words(first, &claim, known);
-                Found::of_nodes(cause, claim.at, why).about(claim.node)
+                let why = self.describe(first, &claim, shared);
+                RawFinding::of_nodes(cause, claim.at, why).about(claim.node)
             });
         }
         self.claims.push(claim);
     }
 
-    fn in_words(&self, first: &Claim, second: &Claim, known: &Known) -> String {
-        let name = |claim: &Claim| self.plan.node_name(claim.node);
-        let votes = |claim: &Claim| match known.chronicle.votes(claim.node, claim.epoch) {
+    fn describe(
+        &self,
+        first: &EpochClaim,
+        second: &EpochClaim,
+        shared: &SharedCheckState,
+    ) -> String {
+        let name = |claim: &EpochClaim| self.plan.node_name(claim.node);
+        let votes = |claim: &EpochClaim| match shared.role_log.votes(claim.node, claim.epoch) {
             0 => "nobody".to_owned(),
             1 => "1 node".to_owned(),
             votes => format!("{votes} nodes"),
         };
         let epoch = first.epoch;
         let had = match first.how {
-            How::Won => "had won it",
-            How::Taken => "had given itself that epoch",
+            EpochSource::Won => "had won it",
+            EpochSource::Taken => "had given itself that epoch",
         };
         let now = match second.how {
-            How::Won => format!("won the election of epoch {epoch}"),
-            How::Taken => format!("gave itself epoch {epoch}"),
+            EpochSource::Won => format!("won the election of epoch {epoch}"),
+            EpochSource::Taken => format!("gave itself epoch {epoch}"),
         };
         format!(
             "{} {now}, though {} {had} at {}. In that epoch {} had voted for {}, and {} for {}.",
@@ -139,7 +152,7 @@ mod tests {
             checks.observe(Time(1_000_000_000), &happens(*node, *what));
         }
         checks
-            .take_found()
+            .take_findings()
             .into_iter()
             .map(|found| found.why)
             .collect()

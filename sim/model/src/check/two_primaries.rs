@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use super::listed::listed;
-use super::primaries::Standing;
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Ending, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::primaries::Availability;
+use super::prose::join_with_and;
+use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_client::{CommandOutcome, Note as ClientNote};
 use rebound_engine::{Duration, Time};
@@ -14,7 +14,7 @@ use rebound_server::valkey::NodeId;
 
 /// A period in which a shard has several primaries.
 #[derive(Clone, Debug)]
-struct Together {
+struct Overlap {
     since: Time,
     /// The current primaries.
     now: Vec<NodeId>,
@@ -30,7 +30,7 @@ pub(super) struct TwoPrimaries {
     plan: Arc<Plan>,
     allowed: Duration,
     /// Indexed by shard. There are no more shards than nodes.
-    together: Vec<Option<Together>>,
+    overlap: Vec<Option<Overlap>>,
     /// `true` while any shard has several primaries.
     any: bool,
     /// Indexed by node: the writes that it acknowledged since its shard has had several primaries.
@@ -38,37 +38,43 @@ pub(super) struct TwoPrimaries {
 }
 
 impl Check for TwoPrimaries {
-    const LISTENS: Topics = Topics::of(&[Topic::Nodes, Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes, EventKind::Ended]);
 
     fn new(plan: &Arc<Plan>) -> TwoPrimaries {
         TwoPrimaries {
             plan: plan.clone(),
             allowed: plan.checks.two_primaries.allowed_for,
-            together: vec![None; plan.nodes.len()],
+            overlap: vec![None; plan.nodes.len()],
             any: false,
             acknowledged: vec![0; plan.nodes.len()],
         }
     }
 
     fn reset(&mut self) {
-        self.together.fill(None);
+        self.overlap.fill(None);
         self.any = false;
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         if let Event::Client(..) = event {
             if self.any {
                 self.acknowledge(event);
             }
-        } else if let Some((shard, accepting)) = known.primaries.changed() {
-            self.change(now, shard, accepting, known, findings);
+        } else if let Some((shard, accepting)) = shared.primaries.changed() {
+            self.change(now, shard, accepting, shared, findings);
         }
     }
 
-    fn end(&mut self, ending: &Ending<'_>, _known: &Known, findings: &mut Findings) {
-        for together in self.together.iter().flatten() {
-            self.judge(ending.at, together, "the end of the run", findings);
+    fn end(&mut self, ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
+        for overlap in self.overlap.iter().flatten() {
+            self.judge(ending.at, overlap, "the end of the run", findings);
         }
     }
 }
@@ -98,34 +104,40 @@ impl TwoPrimaries {
         now: Time,
         shard: usize,
         primaries: &[NodeId],
-        known: &Known,
+        shared: &SharedCheckState,
         findings: &mut Findings,
     ) {
         if primaries.len() > 1 {
-            let newcomer = known.chronicle.promoted(now).map(|moment| moment.node);
-            self.more(now, shard, primaries, newcomer);
+            let newcomer = shared.role_log.promoted(now).map(|entry| entry.node);
+            self.extend_overlap(now, shard, primaries, newcomer);
             return;
         }
-        let Some(together) = self.together[shard].take() else {
+        let Some(overlap) = self.overlap[shard].take() else {
             return;
         };
-        self.any = self.together.iter().any(Option::is_some);
-        let gone = together.now.iter().find(|node| !primaries.contains(node));
+        self.any = self.overlap.iter().any(Option::is_some);
+        let gone = overlap.now.iter().find(|node| !primaries.contains(node));
         let until = gone.map_or(String::new(), |node| {
             let name = self.plan.node_name(*node);
-            match known.primaries.of(*node) {
-                Standing::Replica => format!("{name} became a replica"),
-                Standing::Gone => format!("{name} was down"),
-                Standing::Primary => format!("{name} accepted no more"),
+            match shared.primaries.of(*node) {
+                Availability::Replica => format!("{name} became a replica"),
+                Availability::Gone => format!("{name} was down"),
+                Availability::Primary => format!("{name} accepted no more"),
             }
         });
-        self.judge(now, &together, &until, findings);
+        self.judge(now, &overlap, &until, findings);
     }
 
     /// Records that `shard` has several `primaries`.
-    fn more(&mut self, now: Time, shard: usize, primaries: &[NodeId], newcomer: Option<NodeId>) {
+    fn extend_overlap(
+        &mut self,
+        now: Time,
+        shard: usize,
+        primaries: &[NodeId],
+        newcomer: Option<NodeId>,
+    ) {
         let acknowledged = &mut self.acknowledged;
-        let together = self.together[shard].get_or_insert_with(|| Together {
+        let overlap = self.overlap[shard].get_or_insert_with(|| Overlap {
             since: now,
             now: Vec::new(),
             all: Vec::new(),
@@ -133,19 +145,19 @@ impl TwoPrimaries {
             newcomer,
         });
         for node in primaries {
-            if !together.all.contains(node) {
-                together.all.push(*node);
+            if !overlap.all.contains(node) {
+                overlap.all.push(*node);
                 acknowledged[usize::from(node.0)] = 0;
             }
         }
-        together.now.clear();
-        together.now.extend(primaries);
-        together.most = together.most.max(primaries.len());
+        overlap.now.clear();
+        overlap.now.extend(primaries);
+        overlap.most = overlap.most.max(primaries.len());
         self.any = true;
     }
 
-    fn judge(&self, now: Time, together: &Together, until: &str, findings: &mut Findings) {
-        let Together { since, all, .. } = together;
+    fn judge(&self, now: Time, overlap: &Overlap, until: &str, findings: &mut Findings) {
+        let Overlap { since, all, .. } = overlap;
         let lasted = now.since(*since);
         if lasted <= self.allowed {
             return;
@@ -158,24 +170,24 @@ impl TwoPrimaries {
         };
         findings.add(cause, || {
             let names: Vec<&str> = all.iter().map(|node| self.plan.node_name(*node)).collect();
-            let how = if together.most == all.len() {
+            let how = if overlap.most == all.len() {
                 "were primaries at the same time".to_owned()
             } else {
-                format!("were primaries, {} at a time,", together.most)
+                format!("were primaries, {} at a time,", overlap.most)
             };
             let why = format!(
                 "{} {how} for {lasted}, until {until}. {}",
-                listed(&names),
-                self.who_wrote(all)
+                join_with_and(&names),
+                self.describe_writes(all)
             );
-            Found::of_nodes(cause, *since, why)
-                .about(together.newcomer.unwrap_or(all[0]))
+            RawFinding::of_nodes(cause, *since, why)
+                .about(overlap.newcomer.unwrap_or(all[0]))
                 .during(*since, now)
         });
     }
 
     /// Describes how many writes each of `nodes` acknowledged during the overlap.
-    fn who_wrote(&self, nodes: &[NodeId]) -> String {
+    fn describe_writes(&self, nodes: &[NodeId]) -> String {
         let writes = |node: &NodeId| self.acknowledged[usize::from(node.0)];
         if nodes.iter().all(|node| writes(node) == 0) {
             return "No client had a write acknowledged in that time.".to_owned();
@@ -190,7 +202,7 @@ impl TwoPrimaries {
         let all: Vec<String> = nodes.iter().map(by).collect();
         format!(
             "Writes that clients had acknowledged in that time: {}.",
-            listed(&all)
+            join_with_and(&all)
         )
     }
 }

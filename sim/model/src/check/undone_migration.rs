@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -26,7 +26,7 @@ pub(super) struct UndoneMigration {
 }
 
 impl Check for UndoneMigration {
-    const LISTENS: Topics = Topics::of(&[Topic::Nodes]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
     fn new(plan: &Arc<Plan>) -> UndoneMigration {
         UndoneMigration {
@@ -35,7 +35,7 @@ impl Check for UndoneMigration {
         }
     }
 
-    fn concerns(plan: &Plan) -> bool {
+    fn applies_to(plan: &Plan) -> bool {
         plan.cluster.is_some() && plan.moves_slots()
     }
 
@@ -44,11 +44,17 @@ impl Check for UndoneMigration {
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         if let Event::Node(node, NodeNote::Cluster(what)) = *event
             && let ClusterEvent::SlotMigration { slots, peer, step } = what
         {
-            self.gets_on(now, node, (slots, peer, step), known, findings);
+            self.observe_migration(now, node, (slots, peer, step), shared, findings);
         }
     }
 }
@@ -63,15 +69,15 @@ impl UndoneMigration {
     }
 
     #[cold]
-    fn gets_on(
+    fn observe_migration(
         &mut self,
         now: Time,
         node: NodeId,
         (slots, peer, step): (SlotRange, NodeId, MigrationStep),
-        known: &Known,
+        shared: &SharedCheckState,
         findings: &mut Findings,
     ) {
-        let shards = known.primaries.shards();
+        let shards = shared.primaries.shards();
         if step == MigrationStep::Succeeds {
             self.taken.push(Taken {
                 at: now,
@@ -99,7 +105,7 @@ impl UndoneMigration {
                     taken.at,
                     name(peer),
                 );
-                Found::of_nodes(cause, now, why).about(node)
+                RawFinding::of_nodes(cause, now, why).about(node)
             });
         }
     }
@@ -130,9 +136,9 @@ mod tests {
         let at = Time(1_000_000_000);
         checks.observe(at, &happens(1, step(0, MigrationStep::Succeeds)));
         checks.observe(at, &happens(0, step(1, MigrationStep::Succeeds)));
-        assert_eq!(checks.take_found(), []);
+        assert_eq!(checks.take_findings(), []);
         checks.observe(at, &happens(1, step(3, MigrationStep::Undone)));
-        let found = checks.take_found();
+        let found = checks.take_findings();
         assert_eq!(found[0].cause, Cause::BackToSource);
         assert_eq!(
             found[0].why,

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -16,7 +16,7 @@ pub(super) struct UnvotedElection {
 }
 
 impl Check for UnvotedElection {
-    const LISTENS: Topics = Topics::of(&[Topic::Nodes]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
     fn new(plan: &Arc<Plan>) -> UnvotedElection {
         UnvotedElection {
@@ -25,29 +25,42 @@ impl Check for UnvotedElection {
         }
     }
 
-    fn concerns(plan: &Plan) -> bool {
+    fn applies_to(plan: &Plan) -> bool {
         plan.cluster.is_some()
     }
 
     fn reset(&mut self) {}
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, known: &Known, findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
         if let Event::Node(node, NodeNote::Cluster(ClusterEvent::ElectionWon { epoch })) = *event {
-            self.won(now, node, epoch, known, findings);
+            self.won(now, node, epoch, shared, findings);
         }
     }
 }
 
 impl UnvotedElection {
     #[cold]
-    fn won(&self, now: Time, node: NodeId, epoch: u64, known: &Known, findings: &mut Findings) {
-        let votes = known.chronicle.votes(node, epoch);
+    fn won(
+        &self,
+        now: Time,
+        node: NodeId,
+        epoch: u64,
+        shared: &SharedCheckState,
+        findings: &mut Findings,
+    ) {
+        let votes = shared.role_log.votes(node, epoch);
         let needed = self.shards.map_or(1, |shards| shards / 2 + 1);
         if votes >= needed {
             return;
         }
-        let before = known.chronicle.last_voted(node, epoch);
+        let before = shared.role_log.last_voted(node, epoch);
         let cause = match before {
             Some(_) => Cause::OldVotes,
             None => Cause::TooFewVotes,
@@ -63,10 +76,10 @@ impl UnvotedElection {
                 counted(votes)
             );
             if let Some(before) = before {
-                let votes = counted(known.chronicle.votes(node, before));
+                let votes = counted(shared.role_log.votes(node, before));
                 why += &format!(" In epoch {before} it had got {votes}.");
             }
-            Found::of_nodes(cause, now, why).about(node)
+            RawFinding::of_nodes(cause, now, why).about(node)
         });
     }
 }
@@ -105,7 +118,7 @@ mod tests {
         let won = ClusterEvent::ElectionWon { epoch: 9 };
         checks.observe(Time::ZERO, &happens(A2, won));
         checks
-            .take_found()
+            .take_findings()
             .into_iter()
             .map(|found| found.why)
             .collect()

@@ -19,7 +19,7 @@ use std::sync::Arc;
 use rebound_server::valkey::{Behaviour, Binaries, binaries_missing};
 
 use rebound_engine::{Chooser, Duration, Time};
-use rebound_net::{Closing, ConnectFailure, HostId};
+use rebound_net::{CloseReason, ConnectFailure, HostId};
 
 use crate::trace::Event;
 use rebound_scenario::guests::Guests;
@@ -165,7 +165,7 @@ pub enum Input {
     /// A message has arrived.
     Received(SocketId, Message),
     /// The peer or the network has ended a connection.
-    Closed(SocketId, Closing),
+    Closed(SocketId, CloseReason),
 }
 
 /// The target of a connection attempt.

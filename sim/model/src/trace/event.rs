@@ -51,7 +51,7 @@ hashed!(list FaultKind);
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Event {
     /// An event of the network.
-    Net(rebound_net::Note<Message>),
+    Net(rebound_net::TcpEvent<Message>),
     /// An event of a server.
     Node(NodeId, valkey::Note),
     /// An event of a client.

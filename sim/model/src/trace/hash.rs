@@ -1,7 +1,7 @@
 //! The trace hash: a streaming XXH3-128 over the bytes of all records.
 
-use rebound_engine::{Hashed, MOST_BYTES, Time};
-use rebound_net::{ConnId, HostId};
+use rebound_engine::{Hashed, MAX_RECORD_BYTES, Time};
+use rebound_net::HostId;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 use super::event::Event;
@@ -10,7 +10,7 @@ use rebound_server::valkey::{self, Message, NodeId};
 
 /// The size of the input buffer. Longer inputs hash faster per byte, and this is exactly eight of
 /// XXH3's 256-byte blocks.
-const GATHERED: usize = 2_048;
+const BUFFER_BYTES: usize = 2_048;
 
 /// A running hash of a trace.
 ///
@@ -18,7 +18,7 @@ const GATHERED: usize = 2_048;
 /// different bytes.
 pub struct TraceHash {
     state: Xxh3,
-    gathered: [u8; GATHERED + MOST_BYTES],
+    buffer: [u8; BUFFER_BYTES + MAX_RECORD_BYTES],
     used: usize,
 }
 
@@ -26,7 +26,7 @@ impl Default for TraceHash {
     fn default() -> Self {
         TraceHash {
             state: Xxh3::new(),
-            gathered: [0; GATHERED + MOST_BYTES],
+            buffer: [0; BUFFER_BYTES + MAX_RECORD_BYTES],
             used: 0,
         }
     }
@@ -51,27 +51,8 @@ impl TraceHash {
 
     /// Equivalent to `absorb` of an [`Event::Net`], without building one.
     #[inline(always)]
-    pub(crate) fn absorb_net(&mut self, at: Time, note: &rebound_net::Note<Message>) {
+    pub(crate) fn absorb_net(&mut self, at: Time, note: &rebound_net::TcpEvent<Message>) {
         self.absorb_parts(at, &0_u8, &(), note);
-    }
-
-    /// The same as of an [`Event::Net`] that delivers this message, which is its last field.
-    #[inline(always)]
-    pub(crate) fn absorb_delivery(
-        &mut self,
-        at: Time,
-        (conn, from, to): (ConnId, HostId, HostId),
-        sent_at: Time,
-        message: &Message,
-    ) {
-        let rest = rebound_net::Note::Delivered {
-            conn,
-            from,
-            to,
-            sent_at,
-            message: (),
-        };
-        self.absorb_parts(at, &0_u8, &rest, message);
     }
 
     /// Equivalent to `absorb` of an [`Event::Node`], without building one.
@@ -96,29 +77,29 @@ impl TraceHash {
     ) {
         // `used` is always below `BUFFER_BYTES`. The remainder proves that to the compiler, which
         // drops the bounds checks.
-        if let Some(bytes) = self.gathered[self.used % GATHERED..].first_chunk_mut() {
+        if let Some(bytes) = self.buffer[self.used % BUFFER_BYTES..].first_chunk_mut() {
             let next = at.put(bytes, 0);
             let next = variant.put(bytes, next);
             let next = who.put(bytes, next);
             self.used += what.put(bytes, next);
         }
-        if self.used >= GATHERED {
+        if self.used >= BUFFER_BYTES {
             self.flush();
         }
     }
 
     /// Returns the hash of all records so far.
     pub fn finish(&mut self) -> u128 {
-        self.state.update(&self.gathered[..self.used]);
+        self.state.update(&self.buffer[..self.used]);
         self.used = 0;
         self.state.digest128()
     }
 
     #[cold]
     fn flush(&mut self) {
-        self.state.update(&self.gathered[..GATHERED]);
-        self.gathered.copy_within(GATHERED..self.used, 0);
-        self.used -= GATHERED;
+        self.state.update(&self.buffer[..BUFFER_BYTES]);
+        self.buffer.copy_within(BUFFER_BYTES..self.used, 0);
+        self.used -= BUFFER_BYTES;
     }
 }
 
@@ -186,13 +167,6 @@ mod tests {
             let event = Event::any(&mut |bound| chooser.below(stream, "value", bound));
             whole.absorb(at, &event);
             match &event {
-                &Event::Net(rebound_net::Note::Delivered {
-                    conn,
-                    from,
-                    to,
-                    ref message,
-                    sent_at,
-                }) => parts.absorb_delivery(at, (conn, from, to), sent_at, message),
                 Event::Net(note) => parts.absorb_net(at, note),
                 Event::Node(id, note) => parts.absorb_node(at, *id, note),
                 Event::Client(id, note) => parts.absorb_client(at, *id, note),
@@ -203,7 +177,7 @@ mod tests {
     }
 
     fn bytes(record: &Record) -> Vec<u8> {
-        let mut bytes = [0xaa; MOST_BYTES];
+        let mut bytes = [0xaa; MAX_RECORD_BYTES];
         let at = record.at.put(&mut bytes, 0);
         let end = record.event.put(&mut bytes, at);
         bytes[..end].to_vec()

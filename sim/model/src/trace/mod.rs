@@ -8,6 +8,8 @@ use rebound_net::HostId;
 use rebound_scenario::results::Finding;
 use rebound_server::valkey::Message;
 
+#[doc(hidden)]
+pub use crate::compat::trace::*;
 pub use event::{Event, FaultKind, Record};
 pub use hash::TraceHash;
 
@@ -16,7 +18,7 @@ pub type Sending = rebound_net::Sending<Message>;
 
 /// The level of detail that a [`Sink`] receives. It is read once per run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Wants {
+pub enum TraceLevel {
     /// No records. Tracing then costs nothing.
     Nothing,
     /// All records.
@@ -29,8 +31,8 @@ pub enum Wants {
 /// Receives the records of a run.
 pub trait Sink {
     /// Returns the level of detail to receive.
-    fn wants(&self) -> Wants {
-        Wants::Records
+    fn wants(&self) -> TraceLevel {
+        TraceLevel::Records
     }
 
     /// Returns how many findings per cause the report keeps in full. All findings are counted.
@@ -49,25 +51,25 @@ pub trait Sink {
 }
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
-pub(crate) struct Listener<'a> {
+pub(crate) struct ActiveSink<'a> {
     sink: &'a mut dyn Sink,
-    wants: Wants,
+    wants: TraceLevel,
 }
 
-impl<'a> Listener<'a> {
-    pub(crate) fn new(sink: &'a mut dyn Sink) -> Listener<'a> {
+impl<'a> ActiveSink<'a> {
+    pub(crate) fn new(sink: &'a mut dyn Sink) -> ActiveSink<'a> {
         let wants = sink.wants();
-        Listener { sink, wants }
+        ActiveSink { sink, wants }
     }
 
     #[inline(always)]
     pub(crate) fn wants_records(&self) -> bool {
-        self.wants != Wants::Nothing
+        self.wants != TraceLevel::Nothing
     }
 
     #[inline(always)]
     pub(crate) fn wants_sendings(&self) -> bool {
-        self.wants == Wants::Sendings
+        self.wants == TraceLevel::Sendings
     }
 
     #[inline(always)]
@@ -98,8 +100,8 @@ impl<'a> Listener<'a> {
 pub struct NoTrace;
 
 impl Sink for NoTrace {
-    fn wants(&self) -> Wants {
-        Wants::Nothing
+    fn wants(&self) -> TraceLevel {
+        TraceLevel::Nothing
     }
 
     fn record(&mut self, _: &Record) {}

@@ -3,15 +3,15 @@
 //! Each node opens one connection to every other, so each pair has two. A node identifies a
 //! connection by the peer and by which end opened it. Events on a replaced connection are dropped.
 
-use super::nodes::Node;
-use super::{Pending, Session};
+use super::nodes::NodeProcess;
+use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;
-use rebound_engine::{Calm, Chooser, StreamId, Time};
-use rebound_net::{ConnId, HostId, Note as NetNote, Side};
+use rebound_engine::{Chooser, DefaultChoice, StreamId, Time};
+use rebound_net::{ConnId, HostId, Side, TcpEvent};
 use rebound_server::valkey::{BusInput, BusMessage, Chance, Input, Message, NodeId, Way};
 
 /// A node's cluster bus connections.
-pub(super) struct Bus {
+pub(super) struct BusLinks {
     /// The outbound links, indexed by peer.
     out: Vec<Option<ConnId>>,
     /// The inbound links, indexed by peer.
@@ -20,9 +20,9 @@ pub(super) struct Bus {
     pub(super) stream: StreamId,
 }
 
-impl Bus {
-    pub(super) fn new(nodes: usize, stream: StreamId) -> Bus {
-        Bus {
+impl BusLinks {
+    pub(super) fn new(nodes: usize, stream: StreamId) -> BusLinks {
+        BusLinks {
             out: vec![None; nodes],
             accepted: vec![None; nodes],
             stream,
@@ -34,7 +34,7 @@ impl Bus {
         self.accepted.fill(None);
     }
 
-    fn place(&mut self, peer: NodeId, way: Way) -> &mut Option<ConnId> {
+    fn link_mut(&mut self, peer: NodeId, way: Way) -> &mut Option<ConnId> {
         let conns = match way {
             Way::Out => &mut self.out,
             Way::In => &mut self.accepted,
@@ -44,30 +44,30 @@ impl Bus {
 }
 
 /// A node's random choices, drawn from its own stream.
-pub(super) struct NodeChance<'a> {
+pub(super) struct NodeRandom<'a> {
     chooser: &'a mut Chooser,
     stream: StreamId,
 }
 
-impl<'a> NodeChance<'a> {
+impl<'a> NodeRandom<'a> {
     #[inline]
-    pub(super) fn of(node: &Node, chooser: &'a mut Chooser) -> NodeChance<'a> {
-        NodeChance {
+    pub(super) fn of(node: &NodeProcess, chooser: &'a mut Chooser) -> NodeRandom<'a> {
+        NodeRandom {
             chooser,
             stream: node.bus.as_ref().map_or(node.run_ids, |bus| bus.stream),
         }
     }
 }
 
-impl Chance for NodeChance<'_> {
-    fn below(&mut self, topic: &'static str, n: u64, calm: Calm) -> u64 {
+impl Chance for NodeRandom<'_> {
+    fn below(&mut self, topic: &'static str, n: u64, calm: DefaultChoice) -> u64 {
         self.chooser.one_of(self.stream, topic, n, calm)
     }
 }
 
 /// An event on a cluster bus connection.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum BusNews {
+pub(super) enum BusEvent {
     Connected,
     Failed,
     Message(BusMessage),
@@ -88,8 +88,8 @@ fn side_of(way: Way) -> Side {
     }
 }
 
-impl Session<'_> {
-    fn bus(&mut self, id: NodeId) -> Option<&mut Bus> {
+impl ActiveRun<'_> {
+    fn bus(&mut self, id: NodeId) -> Option<&mut BusLinks> {
         self.state.nodes[usize::from(id.0)].bus.as_mut()
     }
 
@@ -103,36 +103,38 @@ impl Session<'_> {
 
     /// Returns the node at the other end of a bus connection.
     fn bus_peer(&self, conn: ConnId, side: Side) -> NodeId {
-        let other = match side {
-            Side::Initiator => Side::Acceptor,
-            Side::Acceptor => Side::Initiator,
-        };
-        let host = self.state.net.host(conn, other);
+        let host = self.state.net.host(conn, side.other());
         NodeId((host.0 as usize - self.state.nodes.len()) as u16)
     }
 
     /// Opens a bus connection. Only the accepting end sets `TCP_NODELAY` (`clusterAcceptHandler`;
     /// `anetTcpGenericConnect` does not, up to 9.1).
-    pub(super) fn bus_dials(&mut self, id: NodeId, peer: NodeId, at: Time, agenda: &mut Pending) {
+    pub(super) fn bus_dials(
+        &mut self,
+        id: NodeId,
+        peer: NodeId,
+        at: Time,
+        scheduler: &mut Scheduler,
+    ) {
         let from = self.state.plan.bus_host(id);
         let to = self.state.plan.bus_host(peer);
-        let conn = self.state.net.connect(agenda, at, from, to, 0);
+        let conn = self.state.net.connect(scheduler, at, from, to, 0);
         self.state.net.clear_nodelay(conn);
         if let Some(bus) = self.bus(id) {
-            *bus.place(peer, Way::Out) = Some(conn);
+            *bus.link_mut(peer, Way::Out) = Some(conn);
         }
-        let now = agenda.now();
-        self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
+        let now = scheduler.now();
+        self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
     }
 
     /// Accepts a bus connection, which replaces an older inbound link from the same peer
     /// (`setClusterNodeToInboundClusterLink`).
-    pub(super) fn bus_accepts(&mut self, id: NodeId, conn: ConnId, agenda: &mut Pending) {
+    pub(super) fn bus_accepts(&mut self, id: NodeId, conn: ConnId, scheduler: &mut Scheduler) {
         let peer = self.bus_peer(conn, Side::Acceptor);
         let Some(bus) = self.bus(id) else { return };
-        if let Some(old) = bus.place(peer, Way::In).replace(conn) {
-            let now = agenda.now();
-            self.state.net.close(agenda, now, old, Side::Acceptor);
+        if let Some(old) = bus.link_mut(peer, Way::In).replace(conn) {
+            let now = scheduler.now();
+            self.state.net.close(scheduler, now, old, Side::Acceptor);
         }
     }
 
@@ -142,13 +144,13 @@ impl Session<'_> {
         (peer, way): (NodeId, Way),
         message: BusMessage,
         at: Time,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
-        let Some(conn) = self.bus(id).and_then(|bus| *bus.place(peer, way)) else {
+        let Some(conn) = self.bus(id).and_then(|bus| *bus.link_mut(peer, way)) else {
             return;
         };
         let message = Message::Bus(message);
-        self.transmit(at, (conn, side_of(way)), message, agenda);
+        self.transmit(at, (conn, side_of(way)), message, scheduler);
     }
 
     pub(super) fn bus_closes(
@@ -156,30 +158,36 @@ impl Session<'_> {
         id: NodeId,
         (peer, way): (NodeId, Way),
         at: Time,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
-        if let Some(conn) = self.bus(id).and_then(|bus| bus.place(peer, way).take()) {
-            self.state.net.close(agenda, at, conn, side_of(way));
+        if let Some(conn) = self.bus(id).and_then(|bus| bus.link_mut(peer, way).take()) {
+            self.state.net.close(scheduler, at, conn, side_of(way));
         }
     }
 
     /// Queues a bus event for the node's next turn, unless the connection has been replaced.
-    pub(super) fn bus_hears(&mut self, id: NodeId, conn: ConnId, side: Side, news: BusNews) {
+    pub(super) fn queue_bus_event(
+        &mut self,
+        id: NodeId,
+        conn: ConnId,
+        side: Side,
+        event: BusEvent,
+    ) {
         let (peer, way) = (self.bus_peer(conn, side), way_of(side));
         let Some(bus) = self.bus(id) else { return };
-        let place = bus.place(peer, way);
-        if *place != Some(conn) {
+        let link = bus.link_mut(peer, way);
+        if *link != Some(conn) {
             return;
         }
-        let input = match news {
-            BusNews::Connected => BusInput::Connected,
-            BusNews::Failed => {
-                *place = None;
+        let input = match event {
+            BusEvent::Connected => BusInput::Connected,
+            BusEvent::Failed => {
+                *link = None;
                 BusInput::Failed
             }
-            BusNews::Message(message) => BusInput::Message(way, message),
-            BusNews::Closed => {
-                *place = None;
+            BusEvent::Message(message) => BusInput::Message(way, message),
+            BusEvent::Closed => {
+                *link = None;
                 BusInput::Closed(way)
             }
         };
@@ -194,11 +202,11 @@ impl Session<'_> {
         id: NodeId,
         conn: ConnId,
         side: Side,
-        news: BusNews,
-        agenda: &mut Pending,
+        event: BusEvent,
+        scheduler: &mut Scheduler,
     ) {
-        self.bus_hears(id, conn, side, news);
-        self.node_ready(id, agenda);
+        self.queue_bus_event(id, conn, side, event);
+        self.node_ready(id, scheduler);
     }
 
     /// Returns the network hosts of a node: its client port and, in a cluster, its bus port.

@@ -1,10 +1,10 @@
 //! Simulated clients in the world: their wake-ups, and the execution of their effects.
 
-use super::{Event, Pending, Session, transmit};
+use super::{ActiveRun, Event, Scheduler, transmit};
 use crate::trace::Event as TraceEvent;
 use rebound_client::{Client, ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
 use rebound_engine::Time;
-use rebound_net::{ConnId, HostId, Note as NetNote, Side};
+use rebound_net::{ConnId, HostId, Side, TcpEvent};
 use rebound_server::valkey::{Addr, Message, Reply, Request, Tag};
 
 /// A simulated client, with its connections and random streams.
@@ -37,10 +37,10 @@ impl ClientPort {
     }
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     #[inline(never)]
-    pub(super) fn client_wake(&mut self, id: ClientId, agenda: &mut Pending) {
-        self.client_input_inline(id, Input::Wake, agenda);
+    pub(super) fn client_wake(&mut self, id: ClientId, scheduler: &mut Scheduler) {
+        self.client_input_inline(id, Input::Wake, scheduler);
     }
 
     #[inline(never)]
@@ -50,28 +50,28 @@ impl Session<'_> {
         slot: ConnSlot,
         tag: Tag,
         reply: &Reply,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
-        self.client_input_inline(id, Input::Reply(slot, tag, *reply), agenda);
+        self.client_input_inline(id, Input::Reply(slot, tag, *reply), scheduler);
     }
 
     /// Hands a client an input and applies its effects.
     #[inline(never)]
-    pub(super) fn client_input(&mut self, id: ClientId, input: Input, agenda: &mut Pending) {
-        self.client_input_inline(id, input, agenda);
+    pub(super) fn client_input(&mut self, id: ClientId, input: Input, scheduler: &mut Scheduler) {
+        self.client_input_inline(id, input, scheduler);
     }
 
     /// The body of `client_input`. Inlining specializes it for the caller's kind of input.
     #[inline(always)]
-    fn client_input_inline(&mut self, id: ClientId, input: Input, agenda: &mut Pending) {
-        let now = agenda.now();
+    fn client_input_inline(&mut self, id: ClientId, input: Input, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         let state = &mut *self.state;
         let Some(port) = state.clients.get_mut(id.0 as usize) else {
-            return self.guests_turn(Some(input), agenda);
+            return self.external_turn(Some(input), scheduler);
         };
         let mut context = Context {
             now,
-            chooser: &mut agenda.chooser,
+            chooser: &mut scheduler.chooser,
             workload_stream: port.streams.workload,
             policy_stream: port.streams.policy,
             next_write: &mut state.next_write,
@@ -83,16 +83,16 @@ impl Session<'_> {
             .client
             .step(&state.specs[port.group], input, &mut context)
         else {
-            return self.apply_client_effects(id, agenda);
+            return self.apply_client_effects(id, scheduler);
         };
         let (recorder, sink) = (&mut state.recorder, &mut self.sink);
-        recorder.note_elements(sink, now, (id, &step.note), &state.payloads.elements);
-        recorder.note_of_client(sink, now, id, &step.note);
+        recorder.record_elements(sink, now, (id, &step.note), &state.payloads.elements);
+        recorder.record_client(sink, now, id, &step.note);
         if let Some((slot, request)) = step.send {
-            self.client_sends(id, slot, request, agenda);
+            self.client_sends(id, slot, request, scheduler);
         }
         if let Some(at) = step.wake_at {
-            agenda.schedule(at, Event::ClientWake(id).into());
+            scheduler.schedule(at, Event::ClientWake(id).into());
         }
     }
 
@@ -102,57 +102,66 @@ impl Session<'_> {
         id: ClientId,
         slot: ConnSlot,
         request: Request,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
         let state = &mut *self.state;
         let port = &mut state.clients[id.0 as usize];
         port.latest = slot;
         if let Some(conn) = port.slots[slot.0 as usize] {
             let (end, message) = ((conn, Side::Initiator), Message::Request(request));
-            let now = agenda.now();
-            transmit(&mut state.net, &mut self.sink, now, end, &message, agenda);
+            let now = scheduler.now();
+            transmit(
+                &mut state.net,
+                &mut self.sink,
+                now,
+                end,
+                &message,
+                scheduler,
+            );
         }
     }
 
     #[inline(never)]
-    fn apply_client_effects(&mut self, id: ClientId, agenda: &mut Pending) {
-        let now = agenda.now();
+    fn apply_client_effects(&mut self, id: ClientId, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         // No effect gives a client another input, so this vector needs no stack discipline.
         for index in 0..self.state.client_effects.len() {
             let state = &mut *self.state;
             match &state.client_effects[index] {
-                &Effect::Dial(slot, address) => self.client_dials(id, slot, address, now, agenda),
-                &Effect::Send(slot, request) => self.client_sends(id, slot, request, agenda),
+                &Effect::Dial(slot, address) => {
+                    self.client_dials(id, slot, address, now, scheduler)
+                }
+                &Effect::Send(slot, request) => self.client_sends(id, slot, request, scheduler),
                 &Effect::Close(slot) => {
                     if let Some(conn) = state.clients[id.0 as usize].slots[slot.0 as usize].take() {
-                        state.net.close(agenda, now, conn, Side::Initiator);
+                        state.net.close(scheduler, now, conn, Side::Initiator);
                     }
                 }
-                &Effect::WakeAt(at) => agenda.schedule(at, Event::ClientWake(id).into()),
+                &Effect::WakeAt(at) => scheduler.schedule(at, Event::ClientWake(id).into()),
                 Effect::Note(note) => {
                     let recorder = &mut state.recorder;
-                    recorder.note_elements(
+                    recorder.record_elements(
                         &mut self.sink,
                         now,
                         (id, note),
                         &state.payloads.elements,
                     );
-                    recorder.note_of_client(&mut self.sink, now, id, note);
+                    recorder.record_client(&mut self.sink, now, id, note);
                 }
             }
         }
         self.state.client_effects.clear();
         if !self.state.unresolved.is_empty() {
-            self.tell_unresolved(id, agenda);
+            self.report_unresolved(id, scheduler);
         }
     }
 
     /// Tells a client which addresses failed to resolve.
     #[cold]
-    fn tell_unresolved(&mut self, id: ClientId, agenda: &mut Pending) {
+    fn report_unresolved(&mut self, id: ClientId, scheduler: &mut Scheduler) {
         for slot in std::mem::take(&mut self.state.unresolved) {
             let why = rebound_net::ConnectFailure::TimedOut;
-            self.client_input(id, Input::ConnectFailed(slot, why), agenda);
+            self.client_input(id, Input::ConnectFailed(slot, why), scheduler);
         }
     }
 
@@ -165,14 +174,14 @@ impl Session<'_> {
         slot: ConnSlot,
         address: Addr,
         now: Time,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
         let from = self.state.plan.client_host(id);
-        let Some(to) = self.host_at(address) else {
+        let Some(to) = self.resolve_host(address) else {
             self.state.unresolved.push(slot);
             return;
         };
-        let conn = self.state.net.connect(agenda, now, from, to, slot.0);
+        let conn = self.state.net.connect(scheduler, now, from, to, slot.0);
         let slots = &mut self.state.clients[id.0 as usize].slots;
         let index = slot.0 as usize;
         if index >= slots.len() {
@@ -183,15 +192,15 @@ impl Session<'_> {
             let client = &mut self.state.clients[id.0 as usize].client;
             client.leads_to(slot, node);
         }
-        self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
+        self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
     }
 
     /// Resolves `address` to the host of a node or Sentinel, for a new connection.
-    pub(super) fn host_at(&mut self, address: Addr) -> Option<HostId> {
+    pub(super) fn resolve_host(&mut self, address: Addr) -> Option<HostId> {
         if let Some(sentinel) = self.state.plan.sentinel_listening(address) {
             return Some(self.state.plan.sentinel_host(sentinel));
         }
-        let node = self.reached_at(address)?;
+        let node = self.resolve_node(address)?;
         Some(self.state.plan.node_host(node))
     }
 

@@ -1,45 +1,68 @@
 //! Dispatch of network events to servers, cluster bus ports, clients and Sentinels.
 
-use super::bus::BusNews;
-use super::{Party, Pending, Session};
+use super::bus::BusEvent;
+use super::{ActiveRun, HostOwner, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_client as client;
+use rebound_engine::Time;
 use rebound_net::{
-    Arrival, Closing, ConnId, ConnectFailure, HostId, More, NetEvent, Note as NetNote, Notice,
-    Parcel, Side,
+    CloseReason, ConnId, ConnectFailure, HostId, More, NetEvent, Notice, Side, TcpEvent,
 };
 use rebound_scenario::scenario::Trigger;
 use rebound_server::sentinel;
 use rebound_server::valkey::{ConnSlot, ErrorKind, Input, LinkNo, Message, Reply, Tag};
 
-impl Session<'_> {
+/// The receiving end of a connection.
+#[derive(Copy, Clone)]
+struct Inbound {
+    conn: ConnId,
+    side: Side,
+    from: HostId,
+    to: HostId,
+    /// The number by which the receiver knows the connection.
+    cookie: u32,
+}
+
+impl ActiveRun<'_> {
+    #[inline(always)]
+    fn inbound(&self, conn: ConnId, side: Side) -> Inbound {
+        let (from, to, cookie) = self.state.net.receiver(conn, side);
+        Inbound {
+            conn,
+            side,
+            from,
+            to,
+            cookie,
+        }
+    }
+
     /// Handles a network event on the general path.
     #[inline(never)]
-    pub(super) fn net_event(&mut self, event: NetEvent, agenda: &mut Pending) {
-        if let Some(notice) = self.state.net.handle(agenda, event) {
-            self.notice(notice, agenda);
+    pub(super) fn net_event(&mut self, event: NetEvent, scheduler: &mut Scheduler) {
+        if let Some(notice) = self.state.net.handle(scheduler, event) {
+            self.notice(notice, scheduler);
         }
     }
 
     /// Passes a network notice to a modelled process.
     #[inline(always)]
-    pub(super) fn notice(&mut self, notice: Notice, agenda: &mut Pending) {
+    pub(super) fn notice(&mut self, notice: Notice, scheduler: &mut Scheduler) {
         match notice {
-            Notice::Arrivals(conn, side) => self.arrivals(conn, side, agenda),
-            Notice::Accepted(conn) => self.accepted(conn, agenda),
-            Notice::Connected(conn) => self.connected(conn, agenda),
-            Notice::ConnectFailed(conn, why) => self.connect_failed(conn, why, agenda),
+            Notice::Arrivals(conn, side) => self.arrivals(conn, side, scheduler),
+            Notice::Accepted(conn) => self.accepted(conn, scheduler),
+            Notice::Connected(conn) => self.connected(conn, scheduler),
+            Notice::ConnectFailed(conn, why) => self.connect_failed(conn, why, scheduler),
         }
     }
 
     /// Offers an accepted connection to its server, which closes it if `maxclients` is reached.
-    fn accepted(&mut self, conn: ConnId, agenda: &mut Pending) {
+    fn accepted(&mut self, conn: ConnId, scheduler: &mut Scheduler) {
         let peer = self.state.net.host(conn, Side::Initiator);
         let host = self.state.net.host(conn, Side::Acceptor);
-        match self.party(host) {
-            Party::Bus(id) => return self.bus_accepts(id, conn, agenda),
-            Party::Sentinel(id) => return self.sentinel_accepts(id, conn),
-            Party::Node(_) | Party::Client(_) => {}
+        match self.owner_of(host) {
+            HostOwner::Bus(id) => return self.bus_accepts(id, conn, scheduler),
+            HostOwner::Sentinel(id) => return self.sentinel_accepts(id, conn),
+            HostOwner::Node(_) | HostOwner::Client(_) => {}
         }
         let node = &mut self.state.nodes[host.0 as usize];
         match node.server.accept(peer, &node.config) {
@@ -52,181 +75,201 @@ impl Session<'_> {
                 self.state.net.set_cookie(conn, Side::Acceptor, slot.0);
             }
             None => {
-                let now = agenda.now();
+                let now = scheduler.now();
                 // `acceptCommonHandler` (8.0.1, networking.c); the model's clients would not read it.
-                if self.guests.is_some() && matches!(self.party(peer), Party::Client(_)) {
+                if self.guests.is_some() && matches!(self.owner_of(peer), HostOwner::Client(_)) {
                     let (tag, reply) = (Tag::PUSHED, Reply::Error(ErrorKind::MaxClients));
                     self.transmit(
                         now,
                         (conn, Side::Acceptor),
                         Message::Reply { tag, reply },
-                        agenda,
+                        scheduler,
                     );
                 }
-                self.state.net.close(agenda, now, conn, Side::Acceptor);
+                self.state.net.close(scheduler, now, conn, Side::Acceptor);
             }
         }
     }
 
-    fn connected(&mut self, conn: ConnId, agenda: &mut Pending) {
-        let now = agenda.now();
+    fn connected(&mut self, conn: ConnId, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         let from = self.state.net.host(conn, Side::Initiator);
         let to = self.state.net.host(conn, Side::Acceptor);
-        self.emit(now, &TraceEvent::Net(NetNote::Connected { conn, from, to }));
+        self.emit(
+            now,
+            &TraceEvent::Net(TcpEvent::Connected { conn, from, to }),
+        );
         let cookie = self.state.net.cookie(conn, Side::Initiator);
-        match self.party(from) {
-            Party::Node(id) => {
+        match self.owner_of(from) {
+            HostOwner::Node(id) => {
                 self.node(id)
                     .server
                     .deliver(Input::LinkConnected(LinkNo(cookie)));
-                self.node_ready(id, agenda);
+                self.node_ready(id, scheduler);
             }
-            Party::Bus(id) => self.bus_input(id, conn, Side::Initiator, BusNews::Connected, agenda),
-            Party::Client(id) => {
+            HostOwner::Bus(id) => {
+                self.bus_input(id, conn, Side::Initiator, BusEvent::Connected, scheduler)
+            }
+            HostOwner::Client(id) => {
                 self.client_input(
                     id,
                     client::Input::Connected(client::ConnSlot(cookie)),
-                    agenda,
+                    scheduler,
                 );
             }
-            Party::Sentinel(id) => {
+            HostOwner::Sentinel(id) => {
                 let slot = sentinel::ConnSlot(cookie);
-                self.sentinel_input(id, sentinel::Input::Connected(slot), agenda);
+                self.sentinel_input(id, sentinel::Input::Connected(slot), scheduler);
             }
         }
     }
 
-    fn connect_failed(&mut self, conn: ConnId, why: ConnectFailure, agenda: &mut Pending) {
-        let now = agenda.now();
+    fn connect_failed(&mut self, conn: ConnId, why: ConnectFailure, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         let from = self.state.net.host(conn, Side::Initiator);
         let to = self.state.net.host(conn, Side::Acceptor);
         let cookie = self.state.net.cookie(conn, Side::Initiator);
         self.emit(
             now,
-            &TraceEvent::Net(NetNote::ConnectFailed { from, to, why }),
+            &TraceEvent::Net(TcpEvent::ConnectFailed { from, to, why }),
         );
-        match self.party(from) {
-            Party::Node(id) => {
+        match self.owner_of(from) {
+            HostOwner::Node(id) => {
                 let node = self.node(id);
                 node.forget_link(LinkNo(cookie));
                 node.server.deliver(Input::LinkFailed(LinkNo(cookie), why));
-                self.node_ready(id, agenda);
+                self.node_ready(id, scheduler);
             }
-            Party::Bus(id) => self.bus_input(id, conn, Side::Initiator, BusNews::Failed, agenda),
-            Party::Client(id) => {
+            HostOwner::Bus(id) => {
+                self.bus_input(id, conn, Side::Initiator, BusEvent::Failed, scheduler)
+            }
+            HostOwner::Client(id) => {
                 let slot = client::ConnSlot(cookie);
                 self.forget_client_slot(id, slot);
-                self.client_input(id, client::Input::ConnectFailed(slot, why), agenda);
+                self.client_input(id, client::Input::ConnectFailed(slot, why), scheduler);
             }
-            Party::Sentinel(id) => self.sentinel_loses(id, sentinel::ConnSlot(cookie), agenda),
+            HostOwner::Sentinel(id) => {
+                self.sentinel_disconnected(id, sentinel::ConnSlot(cookie), scheduler)
+            }
         }
     }
 
     /// Delivers everything that has arrived at one end of a connection.
-    fn arrivals(&mut self, conn: ConnId, side: Side, agenda: &mut Pending) {
-        let (from, to, cookie) = self.state.net.receiver(conn, side);
-        while let Some((arrival, more)) = self.state.net.take(agenda, conn, side) {
-            match arrival {
-                Arrival::Message(parcel) => {
-                    self.deliver(parcel, (conn, side), (from, to, cookie), agenda);
+    fn arrivals(&mut self, conn: ConnId, side: Side, scheduler: &mut Scheduler) {
+        let end = self.inbound(conn, side);
+        while let Some((received, more)) = self.state.net.receive(scheduler, conn, side) {
+            match received {
+                Ok((sent_at, message)) => {
+                    self.deliver(end, sent_at, message, scheduler);
                 }
-                Arrival::Closed(how) => {
-                    self.emit(
-                        agenda.now(),
-                        &TraceEvent::Net(NetNote::Closed {
-                            conn,
-                            from,
-                            to,
-                            how,
-                        }),
-                    );
-                    self.closed(self.party(to), (conn, side), cookie, how, agenda);
-                }
+                Err(how) => self.closed(end, how, scheduler),
             }
             if more == More::No {
                 break;
             }
         }
-        self.all_arrived(self.party(to), agenda);
+        self.all_arrived(self.owner_of(end.to), scheduler);
     }
 
     /// The fast path for [`NetEvent::Arrives`], the most frequent event. It is compiled once per
     /// side, and falls back to the general path unless exactly one message is due.
     #[inline(never)]
-    pub(super) fn arrives<const AT_ACCEPTOR: bool>(&mut self, conn: ConnId, agenda: &mut Pending) {
+    pub(super) fn arrives<const AT_ACCEPTOR: bool>(
+        &mut self,
+        conn: ConnId,
+        scheduler: &mut Scheduler,
+    ) {
         let side = if AT_ACCEPTOR {
             Side::Acceptor
         } else {
             Side::Initiator
         };
-        let (from, to, cookie) = self.state.net.receiver(conn, side);
-        let Some(parcel) = self.state.net.take_single(agenda, conn, side) else {
-            return self.net_event(NetEvent::Arrives(conn, side), agenda);
+        let end = self.inbound(conn, side);
+        let Some((sent_at, message)) = self.state.net.receive_single(scheduler, conn, side) else {
+            return self.net_event(NetEvent::Arrives(conn, side), scheduler);
         };
-        let party = self.deliver(parcel, (conn, side), (from, to, cookie), agenda);
-        self.all_arrived(party, agenda);
+        let owner = self.deliver(end, sent_at, message, scheduler);
+        self.all_arrived(owner, scheduler);
     }
 
     /// Traces a message and hands it to its receiver, which is returned.
     #[inline(always)]
     fn deliver(
         &mut self,
-        parcel: Parcel,
-        (conn, side): (ConnId, Side),
-        (from, to, cookie): (HostId, HostId, u32),
-        agenda: &mut Pending,
-    ) -> Party {
+        end: Inbound,
+        sent_at: Time,
+        message: Message,
+        scheduler: &mut Scheduler,
+    ) -> HostOwner {
+        let Inbound {
+            conn,
+            side,
+            from,
+            to,
+            cookie,
+        } = end;
         let state = &mut *self.state;
-        let (sent_at, message) = state.net.read(parcel);
-        let way = (conn, from, to);
-        (state.recorder).note_delivery(&mut self.sink, agenda.now(), way, sent_at, message);
-        let party = state.party(to);
-        match (party, message) {
-            (Party::Node(id), _) => {
+        let delivered = TcpEvent::Delivered {
+            conn,
+            from,
+            to,
+            message,
+            sent_at,
+        };
+        (state.recorder).record_net(&mut self.sink, scheduler.now(), &delivered);
+        let owner = state.owner_of(to);
+        match (owner, &message) {
+            (HostOwner::Node(id), _) => {
                 let node = &mut state.nodes[usize::from(id.0)];
-                if let Some(awaited) = node.receive(side, cookie, message) {
-                    self.trigger(Trigger::Receives(id, awaited), agenda);
+                if let Some(awaited) = node.receive(side, cookie, &message) {
+                    self.trigger(Trigger::Receives(id, awaited), scheduler);
                 }
             }
-            (Party::Client(id), &Message::Reply { tag, ref reply }) => {
-                let reply = *reply;
-                self.client_reply(id, client::ConnSlot(cookie), tag, &reply, agenda);
+            (HostOwner::Client(id), &Message::Reply { tag, ref reply }) => {
+                self.client_reply(id, client::ConnSlot(cookie), tag, reply, scheduler);
             }
-            (Party::Bus(id), &Message::Bus(message)) => {
-                self.bus_hears(id, conn, side, BusNews::Message(message));
+            (HostOwner::Bus(id), &Message::Bus(message)) => {
+                self.queue_bus_event(id, conn, side, BusEvent::Message(message));
             }
-            (Party::Sentinel(id), &Message::Reply { tag, reply }) => {
+            (HostOwner::Sentinel(id), &Message::Reply { tag, reply }) => {
                 let slot = sentinel::ConnSlot(cookie);
-                self.sentinel_input(id, sentinel::Input::Reply(slot, tag, reply), agenda);
+                self.sentinel_input(id, sentinel::Input::Reply(slot, tag, reply), scheduler);
             }
-            (Party::Sentinel(id), &Message::Request(request)) => {
+            (HostOwner::Sentinel(id), &Message::Request(request)) => {
                 let slot = sentinel::PeerSlot(cookie);
-                self.sentinel_input(id, sentinel::Input::Request(slot, request), agenda);
+                self.sentinel_input(id, sentinel::Input::Request(slot, request), scheduler);
             }
-            (Party::Client(_) | Party::Bus(_) | Party::Sentinel(_), _) => {}
+            (HostOwner::Client(_) | HostOwner::Bus(_) | HostOwner::Sentinel(_), _) => {}
         }
-        party
+        owner
     }
 
     /// Starts a server's turn after the last delivery, so that it reads them all at once.
     #[inline(always)]
-    fn all_arrived(&mut self, at: Party, agenda: &mut Pending) {
+    fn all_arrived(&mut self, at: HostOwner, scheduler: &mut Scheduler) {
         match at {
-            Party::Node(id) | Party::Bus(id) => self.node_ready(id, agenda),
-            Party::Client(_) | Party::Sentinel(_) => {}
+            HostOwner::Node(id) | HostOwner::Bus(id) => self.node_ready(id, scheduler),
+            HostOwner::Client(_) | HostOwner::Sentinel(_) => {}
         }
     }
 
-    fn closed(
-        &mut self,
-        party: Party,
-        (conn, side): (ConnId, Side),
-        cookie: u32,
-        how: Closing,
-        agenda: &mut Pending,
-    ) {
-        match (party, side) {
-            (Party::Node(id), Side::Acceptor) => {
+    fn closed(&mut self, end: Inbound, how: CloseReason, scheduler: &mut Scheduler) {
+        let Inbound {
+            conn,
+            side,
+            from,
+            to,
+            cookie,
+        } = end;
+        let closed = TcpEvent::Closed {
+            conn,
+            from,
+            to,
+            how,
+        };
+        self.emit(scheduler.now(), &TraceEvent::Net(closed));
+        match (self.owner_of(to), side) {
+            (HostOwner::Node(id), Side::Acceptor) => {
                 let node = self.node(id);
                 let slot = ConnSlot(cookie);
                 if let Some(conn) = node.slots.get_mut(cookie as usize) {
@@ -237,22 +280,22 @@ impl Session<'_> {
                 }
                 node.server.deliver(Input::Closed(slot, how));
             }
-            (Party::Node(id), Side::Initiator) => {
+            (HostOwner::Node(id), Side::Initiator) => {
                 let node = self.node(id);
                 node.forget_link(LinkNo(cookie));
                 node.server.deliver(Input::LinkClosed(LinkNo(cookie)));
             }
-            (Party::Bus(id), _) => self.bus_hears(id, conn, side, BusNews::Closed),
-            (Party::Client(id), _) => {
+            (HostOwner::Bus(id), _) => self.queue_bus_event(id, conn, side, BusEvent::Closed),
+            (HostOwner::Client(id), _) => {
                 let slot = client::ConnSlot(cookie);
                 self.forget_client_slot(id, slot);
-                self.client_input(id, client::Input::Closed(slot, how), agenda);
+                self.client_input(id, client::Input::Closed(slot, how), scheduler);
             }
-            (Party::Sentinel(id), Side::Initiator) => {
-                self.sentinel_loses(id, sentinel::ConnSlot(cookie), agenda);
+            (HostOwner::Sentinel(id), Side::Initiator) => {
+                self.sentinel_disconnected(id, sentinel::ConnSlot(cookie), scheduler);
             }
-            (Party::Sentinel(id), Side::Acceptor) => {
-                self.sentinel_left(id, sentinel::PeerSlot(cookie), agenda);
+            (HostOwner::Sentinel(id), Side::Acceptor) => {
+                self.sentinel_left(id, sentinel::PeerSlot(cookie), scheduler);
             }
         }
     }

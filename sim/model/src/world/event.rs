@@ -39,15 +39,15 @@ pub(super) enum Event {
 
 /// An [`Event`] in two words.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Packed {
-    what: What,
-    whom: u64,
+pub(crate) struct PackedEvent {
+    tag: EventTag,
+    payload: u64,
 }
 
 /// The variant of an [`Event`], widened to a word.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u64)]
-enum What {
+enum EventTag {
     ArrivesAtInitiator,
     ArrivesAtAcceptor,
     InitiatorsRetriesOver,
@@ -68,45 +68,45 @@ enum What {
     RealWake,
 }
 
-impl From<NetEvent> for Packed {
+impl From<NetEvent> for PackedEvent {
     #[inline(always)]
-    fn from(event: NetEvent) -> Packed {
-        let (what, conn) = match event {
-            NetEvent::Arrives(conn, Side::Initiator) => (What::ArrivesAtInitiator, conn),
-            NetEvent::Arrives(conn, Side::Acceptor) => (What::ArrivesAtAcceptor, conn),
-            NetEvent::RetriesOver(conn, Side::Initiator) => (What::InitiatorsRetriesOver, conn),
-            NetEvent::RetriesOver(conn, Side::Acceptor) => (What::AcceptorsRetriesOver, conn),
-            NetEvent::SynArrives(conn) => (What::SynArrives, conn),
-            NetEvent::SynAnswered(conn) => (What::SynAnswered, conn),
-            NetEvent::SynGivenUp(conn) => (What::SynGivenUp, conn),
+    fn from(event: NetEvent) -> PackedEvent {
+        let (tag, conn) = match event {
+            NetEvent::Arrives(conn, Side::Initiator) => (EventTag::ArrivesAtInitiator, conn),
+            NetEvent::Arrives(conn, Side::Acceptor) => (EventTag::ArrivesAtAcceptor, conn),
+            NetEvent::RetriesOver(conn, Side::Initiator) => (EventTag::InitiatorsRetriesOver, conn),
+            NetEvent::RetriesOver(conn, Side::Acceptor) => (EventTag::AcceptorsRetriesOver, conn),
+            NetEvent::SynArrives(conn) => (EventTag::SynArrives, conn),
+            NetEvent::SynAnswered(conn) => (EventTag::SynAnswered, conn),
+            NetEvent::SynGivenUp(conn) => (EventTag::SynGivenUp, conn),
         };
-        let whom = u64::from(conn.index) | u64::from(conn.generation) << 32;
-        Packed { what, whom }
+        let payload = u64::from(conn.index) | u64::from(conn.generation) << 32;
+        PackedEvent { tag, payload }
     }
 }
 
-impl From<Event> for Packed {
+impl From<Event> for PackedEvent {
     #[inline(always)]
-    fn from(event: Event) -> Packed {
-        let (what, whom) = match event {
+    fn from(event: Event) -> PackedEvent {
+        let (tag, payload) = match event {
             Event::Net(event) => return event.into(),
-            Event::NodeWake(node) => (What::NodeWake, u64::from(node.0)),
-            Event::ClientWake(client) => (What::ClientWake, u64::from(client.0)),
-            Event::ClientStart(client) => (What::ClientStart, u64::from(client.0)),
+            Event::NodeWake(node) => (EventTag::NodeWake, u64::from(node.0)),
+            Event::ClientWake(client) => (EventTag::ClientWake, u64::from(client.0)),
+            Event::ClientStart(client) => (EventTag::ClientStart, u64::from(client.0)),
             Event::SentinelWake(sentinel, process) => {
-                (What::SentinelWake, process_of(sentinel, process))
+                (EventTag::SentinelWake, process_of(sentinel, process))
             }
             Event::SentinelReady(sentinel, process) => {
-                (What::SentinelReady, process_of(sentinel, process))
+                (EventTag::SentinelReady, process_of(sentinel, process))
             }
-            Event::SentinelBoot(sentinel) => (What::SentinelBoot, u64::from(sentinel.0)),
-            Event::Timeline(item) => (What::Timeline, u64::from(item)),
-            Event::Fault(fault) => (What::Fault, u64::from(fault)),
-            Event::FaultOver(fault) => (What::FaultOver, u64::from(fault)),
-            Event::RealWake(host) => (What::RealWake, u64::from(host.0)),
-            Event::Boot(node) => (What::Boot, u64::from(node.0)),
+            Event::SentinelBoot(sentinel) => (EventTag::SentinelBoot, u64::from(sentinel.0)),
+            Event::Timeline(item) => (EventTag::Timeline, u64::from(item)),
+            Event::Fault(fault) => (EventTag::Fault, u64::from(fault)),
+            Event::FaultOver(fault) => (EventTag::FaultOver, u64::from(fault)),
+            Event::RealWake(host) => (EventTag::RealWake, u64::from(host.0)),
+            Event::Boot(node) => (EventTag::Boot, u64::from(node.0)),
         };
-        Packed { what, whom }
+        PackedEvent { tag, payload }
     }
 }
 
@@ -115,33 +115,41 @@ fn process_of(sentinel: SentinelId, process: u16) -> u64 {
     u64::from(sentinel.0) << 16 | u64::from(process)
 }
 
-impl Packed {
+impl PackedEvent {
     #[inline(always)]
     pub(super) fn unpack(self) -> Event {
-        let small = self.whom as u16;
+        let small = self.payload as u16;
         let conn = ConnId {
-            index: self.whom as u32,
-            generation: (self.whom >> 32) as u32,
+            index: self.payload as u32,
+            generation: (self.payload >> 32) as u32,
         };
-        match self.what {
-            What::ArrivesAtInitiator => Event::Net(NetEvent::Arrives(conn, Side::Initiator)),
-            What::ArrivesAtAcceptor => Event::Net(NetEvent::Arrives(conn, Side::Acceptor)),
-            What::InitiatorsRetriesOver => Event::Net(NetEvent::RetriesOver(conn, Side::Initiator)),
-            What::AcceptorsRetriesOver => Event::Net(NetEvent::RetriesOver(conn, Side::Acceptor)),
-            What::SynArrives => Event::Net(NetEvent::SynArrives(conn)),
-            What::SynAnswered => Event::Net(NetEvent::SynAnswered(conn)),
-            What::SynGivenUp => Event::Net(NetEvent::SynGivenUp(conn)),
-            What::NodeWake => Event::NodeWake(NodeId(small)),
-            What::ClientWake => Event::ClientWake(ClientId(self.whom as u32)),
-            What::ClientStart => Event::ClientStart(ClientId(self.whom as u32)),
-            What::Timeline => Event::Timeline(small),
-            What::Fault => Event::Fault(small),
-            What::FaultOver => Event::FaultOver(small),
-            What::RealWake => Event::RealWake(HostId(self.whom as u32)),
-            What::Boot => Event::Boot(NodeId(small)),
-            What::SentinelWake => Event::SentinelWake(SentinelId((self.whom >> 16) as u8), small),
-            What::SentinelReady => Event::SentinelReady(SentinelId((self.whom >> 16) as u8), small),
-            What::SentinelBoot => Event::SentinelBoot(SentinelId(small as u8)),
+        match self.tag {
+            EventTag::ArrivesAtInitiator => Event::Net(NetEvent::Arrives(conn, Side::Initiator)),
+            EventTag::ArrivesAtAcceptor => Event::Net(NetEvent::Arrives(conn, Side::Acceptor)),
+            EventTag::InitiatorsRetriesOver => {
+                Event::Net(NetEvent::RetriesOver(conn, Side::Initiator))
+            }
+            EventTag::AcceptorsRetriesOver => {
+                Event::Net(NetEvent::RetriesOver(conn, Side::Acceptor))
+            }
+            EventTag::SynArrives => Event::Net(NetEvent::SynArrives(conn)),
+            EventTag::SynAnswered => Event::Net(NetEvent::SynAnswered(conn)),
+            EventTag::SynGivenUp => Event::Net(NetEvent::SynGivenUp(conn)),
+            EventTag::NodeWake => Event::NodeWake(NodeId(small)),
+            EventTag::ClientWake => Event::ClientWake(ClientId(self.payload as u32)),
+            EventTag::ClientStart => Event::ClientStart(ClientId(self.payload as u32)),
+            EventTag::Timeline => Event::Timeline(small),
+            EventTag::Fault => Event::Fault(small),
+            EventTag::FaultOver => Event::FaultOver(small),
+            EventTag::RealWake => Event::RealWake(HostId(self.payload as u32)),
+            EventTag::Boot => Event::Boot(NodeId(small)),
+            EventTag::SentinelWake => {
+                Event::SentinelWake(SentinelId((self.payload >> 16) as u8), small)
+            }
+            EventTag::SentinelReady => {
+                Event::SentinelReady(SentinelId((self.payload >> 16) as u8), small)
+            }
+            EventTag::SentinelBoot => Event::SentinelBoot(SentinelId(small as u8)),
         }
     }
 }
@@ -176,7 +184,7 @@ mod tests {
             events.push(Event::Net(NetEvent::RetriesOver(conn, side)));
         }
         for event in events {
-            assert_eq!(Packed::from(event).unpack(), event);
+            assert_eq!(PackedEvent::from(event).unpack(), event);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Fault injection: the start of each fault, and its reversal when it expires or the run heals.
 
-use super::{Event, Pending, Session};
+use super::{ActiveRun, Event, Scheduler};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
@@ -11,22 +11,22 @@ use rebound_server::valkey::{NodeId, Way};
 
 /// A fault that has begun. It stays in the list after it ends, so indices are stable.
 #[derive(Clone, Debug)]
-pub(super) struct Active {
-    undo: Undo,
+pub(super) struct ActiveFault {
+    undo: FaultUndo,
     over: bool,
 }
 
 /// The action that ends a fault.
 #[derive(Clone, Debug)]
-pub(super) enum Undo {
+pub(super) enum FaultUndo {
     Paths(Paths, PathFault),
     /// The number is the generation of the stopped process.
     Continue(NodeId, u32),
-    UsualSpeed(NodeId, u32, u32),
+    RestoreSpeed(NodeId, u32, u32),
     HostUp(NodeId),
     Listen(NodeId),
     ContinueSentinel(SentinelId, u16),
-    SentinelsHostUp(SentinelId),
+    SentinelHostUp(SentinelId),
 }
 
 /// Returns the given direction, or both for `None`.
@@ -47,7 +47,7 @@ fn kind_of(fault: PathFault) -> FaultKind {
 
 /// One seed's draws for one of the plan's random faults.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct DrawnFault {
+pub struct RandomFault {
     /// `true` if the fault occurs in this run.
     pub happens: bool,
     /// Its start time, if it occurs.
@@ -58,7 +58,7 @@ pub struct DrawnFault {
 
 /// Draws the plan's random faults. Each takes three draws from its own stream whether it occurs or
 /// not, so that none shifts the draws of another.
-fn draw(plan: &Plan, chooser: &mut Chooser, streams: &[StreamId], drawn: &mut Vec<DrawnFault>) {
+fn draw(plan: &Plan, chooser: &mut Chooser, streams: &[StreamId], drawn: &mut Vec<RandomFault>) {
     let mut left = plan.faults.budget;
     drawn.clear();
     for (spec, stream) in plan.faults.specs.iter().zip(streams) {
@@ -69,7 +69,7 @@ fn draw(plan: &Plan, chooser: &mut Chooser, streams: &[StreamId], drawn: &mut Ve
         let lasts = chooser.between(*stream, "lasts", shortest, longest);
         let happens = happens && left > 0;
         left -= u32::from(happens);
-        drawn.push(DrawnFault {
+        drawn.push(RandomFault {
             happens,
             begins,
             lasts,
@@ -85,7 +85,7 @@ pub(super) fn fault_streams(plan: &Plan, chooser: &mut Chooser) -> Vec<StreamId>
 }
 
 /// Returns the draws of `seed` for the plan's random faults, in the plan's order.
-pub fn drawn_faults(plan: &Plan, seed: u64) -> Vec<DrawnFault> {
+pub fn random_faults(plan: &Plan, seed: u64) -> Vec<RandomFault> {
     let mut chooser = Chooser::default();
     let streams = fault_streams(plan, &mut chooser);
     chooser.reset(seed);
@@ -97,31 +97,31 @@ pub fn drawn_faults(plan: &Plan, seed: u64) -> Vec<DrawnFault> {
     drawn
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     /// Draws this seed's faults and schedules those that occur.
-    pub(super) fn plan_faults(&mut self, agenda: &mut Pending) {
+    pub(super) fn plan_faults(&mut self, scheduler: &mut Scheduler) {
         let state = &mut *self.state;
         draw(
             &state.plan,
-            &mut agenda.chooser,
+            &mut scheduler.chooser,
             &state.fault_streams,
             &mut state.drawn,
         );
         for (index, drawn) in state.drawn.iter().enumerate() {
             if drawn.happens {
-                agenda.schedule(drawn.begins, Event::Fault(index as u16).into());
+                scheduler.schedule(drawn.begins, Event::Fault(index as u16).into());
             }
         }
     }
 
     /// Begins the random fault at `index`.
-    pub(super) fn drawn_fault(&mut self, index: u16, agenda: &mut Pending) {
+    pub(super) fn begin_random_fault(&mut self, index: u16, scheduler: &mut Scheduler) {
         let plan = self.state.plan.clone();
         let lasts = self.state.drawn[usize::from(index)].lasts;
         self.begin_fault(
             &plan.faults.specs[usize::from(index)].action,
             Some(lasts),
-            agenda,
+            scheduler,
         );
     }
 
@@ -131,12 +131,12 @@ impl Session<'_> {
         kind: FaultKind,
         of: FaultKind,
         paths: &[(HostId, HostId)],
-        agenda: &Pending,
+        scheduler: &Scheduler,
     ) {
         self.state.paths_changed += paths.len() as u64;
         for (from, to) in paths {
             self.emit(
-                agenda.now(),
+                scheduler.now(),
                 &TraceEvent::Fault {
                     kind,
                     of,
@@ -147,10 +147,10 @@ impl Session<'_> {
         }
     }
 
-    fn trace_node(&mut self, kind: FaultKind, of: FaultKind, node: NodeId, agenda: &Pending) {
+    fn trace_node(&mut self, kind: FaultKind, of: FaultKind, node: NodeId, scheduler: &Scheduler) {
         let host = HostId(u32::from(node.0));
         self.emit(
-            agenda.now(),
+            scheduler.now(),
             &TraceEvent::Fault {
                 kind,
                 of,
@@ -165,7 +165,7 @@ impl Session<'_> {
         &mut self,
         action: &Action,
         lasts: Option<Duration>,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
         if self.state.healed {
             return;
@@ -173,82 +173,82 @@ impl Session<'_> {
         match *action {
             Action::Operator(node, ref commands) => {
                 for command in commands {
-                    self.operator(node, *command, agenda);
+                    self.operator(node, *command, scheduler);
                 }
             }
-            Action::Point(name, ref nodes) => self.point(name, nodes, agenda),
-            Action::Sentinel(id, ref done) => self.on_sentinel(id, done, lasts, agenda),
+            Action::Point(name, ref nodes) => self.point(name, nodes, scheduler),
+            Action::Sentinel(id, ref done) => self.on_sentinel(id, done, lasts, scheduler),
             Action::Paths(ref paths, fault, own) => {
                 let pairs = self.state.plan.pairs(paths);
-                self.trace_paths(kind_of(fault), kind_of(fault), &pairs, agenda);
-                self.lasting(
-                    Undo::Paths(paths.clone(), fault),
+                self.trace_paths(kind_of(fault), kind_of(fault), &pairs, scheduler);
+                self.schedule_undo(
+                    FaultUndo::Paths(paths.clone(), fault),
                     lasts.unwrap_or(own),
-                    agenda,
+                    scheduler,
                 );
                 for (from, to) in pairs {
-                    self.spoil_path(from, to, fault, agenda);
+                    self.impair_path(from, to, fault, scheduler);
                 }
             }
             Action::Reset(ref paths) => {
                 let paths = self.state.plan.pairs(paths);
-                self.trace_paths(FaultKind::Reset, FaultKind::Reset, &paths, agenda);
+                self.trace_paths(FaultKind::Reset, FaultKind::Reset, &paths, scheduler);
                 for (from, to) in paths {
-                    self.state.net.reset_path(agenda, from, to);
+                    self.state.net.reset_path(scheduler, from, to);
                 }
             }
             // These faults hit a running process, and do not carry over to the next one.
             Action::Pause(id, _) | Action::Slow(id, ..)
-                if !self.node(id).has_process(agenda.now()) => {}
+                if !self.node(id).has_process(scheduler.now()) => {}
             Action::Pause(id, own) => {
-                self.trace_node(FaultKind::Pause, FaultKind::Pause, id, agenda);
-                let now = agenda.now();
+                self.trace_node(FaultKind::Pause, FaultKind::Pause, id, scheduler);
+                let now = scheduler.now();
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.stopped += 1;
                 node.interrupted |= node.alive && node.busy_until <= now;
-                let undo = Undo::Continue(id, node.process);
-                self.lasting(undo, lasts.unwrap_or(own), agenda);
+                let undo = FaultUndo::Continue(id, node.process);
+                self.schedule_undo(undo, lasts.unwrap_or(own), scheduler);
             }
             Action::Refuse(id, own) => {
-                self.trace_node(FaultKind::Refuse, FaultKind::Refuse, id, agenda);
+                self.trace_node(FaultKind::Refuse, FaultKind::Refuse, id, scheduler);
                 self.state.nodes[usize::from(id.0)].refusing += 1;
                 self.state.net.listen(HostId(u32::from(id.0)), false);
-                self.lasting(Undo::Listen(id), lasts.unwrap_or(own), agenda);
+                self.schedule_undo(FaultUndo::Listen(id), lasts.unwrap_or(own), scheduler);
             }
             Action::Slow(id, factor, own) => {
-                self.trace_node(FaultKind::Slow, FaultKind::Slow, id, agenda);
+                self.trace_node(FaultKind::Slow, FaultKind::Slow, id, scheduler);
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.slowed.push(factor);
-                let undo = Undo::UsualSpeed(id, node.process, factor);
-                self.lasting(undo, lasts.unwrap_or(own), agenda);
+                let undo = FaultUndo::RestoreSpeed(id, node.process, factor);
+                self.schedule_undo(undo, lasts.unwrap_or(own), scheduler);
             }
             Action::Crash(node, restart) => {
-                self.trace_node(FaultKind::Crash, FaultKind::Crash, node, agenda);
-                self.kill(node, agenda);
+                self.trace_node(FaultKind::Crash, FaultKind::Crash, node, scheduler);
+                self.kill(node, scheduler);
                 if let Some(after) = restart {
-                    self.start_later(node, lasts.unwrap_or(after), agenda);
+                    self.start_later(node, lasts.unwrap_or(after), scheduler);
                 }
             }
             Action::HostDown(id, own) => {
-                self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, agenda);
+                self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, scheduler);
                 self.state.nodes[usize::from(id.0)].down += 1;
                 for host in self.hosts_of(id) {
-                    self.state.net.set_host_up(agenda, host, false);
-                    self.state.net.abort_all(agenda, host, |_, _: Side| {});
+                    self.state.net.set_host_up(scheduler, host, false);
+                    self.state.net.abort_all(scheduler, host, |_, _: Side| {});
                 }
                 self.forget_process(id);
-                self.lasting(Undo::HostUp(id), lasts.unwrap_or(own), agenda);
+                self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), scheduler);
             }
-            Action::Restart(node) => self.restart(node, agenda),
-            Action::JumpClock(process, nanos) => self.jump_clock(process, nanos, agenda),
+            Action::Restart(node) => self.restart(node, scheduler),
+            Action::JumpClock(process, nanos) => self.jump_clock(process, nanos, scheduler),
         }
     }
 
     /// Starts a dead process, which accepts connections after its `boot` time.
-    pub(super) fn restart(&mut self, id: NodeId, agenda: &mut Pending) {
+    pub(super) fn restart(&mut self, id: NodeId, scheduler: &mut Scheduler) {
         let node = self.node(id);
-        if !node.has_process(agenda.now()) && node.down == 0 {
-            self.start_later(id, Duration::ZERO, agenda);
+        if !node.has_process(scheduler.now()) && node.down == 0 {
+            self.start_later(id, Duration::ZERO, scheduler);
         }
     }
 
@@ -257,91 +257,110 @@ impl Session<'_> {
         self.state.active.iter().any(|active| !active.over)
     }
 
-    fn spoil_path(&mut self, from: HostId, to: HostId, fault: PathFault, agenda: &mut Pending) {
+    fn impair_path(
+        &mut self,
+        from: HostId,
+        to: HostId,
+        fault: PathFault,
+        scheduler: &mut Scheduler,
+    ) {
         let net = &mut self.state.net;
         match fault {
             PathFault::Cut(only) => {
-                directions(only).for_each(|direction| net.cut(agenda, from, to, direction));
+                directions(only).for_each(|direction| net.cut(scheduler, from, to, direction));
             }
             PathFault::Clog(only) => {
                 directions(only).for_each(|direction| net.clog(from, to, direction));
             }
             PathFault::Spike(extra) => net.spike(from, to, extra),
-            PathFault::Loss(_) => self.worst_loss(from, to),
+            PathFault::Loss(_) => self.update_loss(from, to),
         }
     }
 
-    fn mend_path(&mut self, from: HostId, to: HostId, fault: PathFault, agenda: &mut Pending) {
+    fn restore_path(
+        &mut self,
+        from: HostId,
+        to: HostId,
+        fault: PathFault,
+        scheduler: &mut Scheduler,
+    ) {
         let net = &mut self.state.net;
         match fault {
             PathFault::Cut(only) => {
-                directions(only).for_each(|direction| net.uncut(agenda, from, to, direction));
+                directions(only).for_each(|direction| net.uncut(scheduler, from, to, direction));
             }
             PathFault::Clog(only) => {
-                directions(only).for_each(|direction| net.unclog(agenda, from, to, direction));
+                directions(only).for_each(|direction| net.unclog(scheduler, from, to, direction));
             }
             PathFault::Spike(extra) => net.unspike(from, to, extra),
-            PathFault::Loss(_) => self.worst_loss(from, to),
+            PathFault::Loss(_) => self.update_loss(from, to),
         }
     }
 
     /// Applies the highest loss rate among the active faults of a path.
-    fn worst_loss(&mut self, from: HostId, to: HostId) {
+    fn update_loss(&mut self, from: HostId, to: HostId) {
         let plan = &self.state.plan;
         let lasting = self.state.active.iter().filter(|active| !active.over);
         let odds = lasting.filter_map(|active| match &active.undo {
-            Undo::Paths(paths, PathFault::Loss(odds)) if plan.joins(paths, from, to) => Some(*odds),
-            Undo::Paths(..)
-            | Undo::Continue(..)
-            | Undo::UsualSpeed(..)
-            | Undo::HostUp(_)
-            | Undo::Listen(_)
-            | Undo::ContinueSentinel(..)
-            | Undo::SentinelsHostUp(_) => None,
+            FaultUndo::Paths(paths, PathFault::Loss(odds)) if plan.joins(paths, from, to) => {
+                Some(*odds)
+            }
+            FaultUndo::Paths(..)
+            | FaultUndo::Continue(..)
+            | FaultUndo::RestoreSpeed(..)
+            | FaultUndo::HostUp(_)
+            | FaultUndo::Listen(_)
+            | FaultUndo::ContinueSentinel(..)
+            | FaultUndo::SentinelHostUp(_) => None,
         });
         let worst = odds.max();
         self.state.net.add_loss(from, to, worst);
     }
 
-    pub(super) fn lasting(&mut self, undo: Undo, lasts: Duration, agenda: &mut Pending) {
+    pub(super) fn schedule_undo(
+        &mut self,
+        undo: FaultUndo,
+        lasts: Duration,
+        scheduler: &mut Scheduler,
+    ) {
         let index = self.state.active.len() as u16;
-        self.state.active.push(Active { undo, over: false });
-        agenda.schedule(agenda.now() + lasts, Event::FaultOver(index).into());
+        self.state.active.push(ActiveFault { undo, over: false });
+        scheduler.schedule(scheduler.now() + lasts, Event::FaultOver(index).into());
     }
 
     /// Kills a process. Its kernel survives and resets its connections.
-    fn kill(&mut self, id: NodeId, agenda: &mut Pending) {
+    fn kill(&mut self, id: NodeId, scheduler: &mut Scheduler) {
         for host in self.hosts_of(id) {
             self.state.net.listen(host, false);
-            self.state.net.abort_all(agenda, host, |_, _: Side| {});
+            self.state.net.abort_all(scheduler, host, |_, _: Side| {});
         }
         self.forget_process(id);
     }
 
     /// Handles a server's panic. The process is not restarted.
-    pub(super) fn panicked(&mut self, id: NodeId, agenda: &mut Pending) {
-        self.kill(id, agenda);
-        self.trace_node(FaultKind::Crash, FaultKind::Crash, id, agenda);
+    pub(super) fn panicked(&mut self, id: NodeId, scheduler: &mut Scheduler) {
+        self.kill(id, scheduler);
+        self.trace_node(FaultKind::Crash, FaultKind::Crash, id, scheduler);
     }
 
     /// Handles an orderly exit at the end of a turn. Sent data still arrives, followed by FINs. The
     /// process is not restarted.
-    pub(super) fn exits(&mut self, id: NodeId, at: Time, agenda: &mut Pending) {
+    pub(super) fn exits(&mut self, id: NodeId, at: Time, scheduler: &mut Scheduler) {
         let node = self.node(id);
         let accepted = std::mem::take(&mut node.slots).into_iter().flatten();
         let accepted = accepted.map(|conn| (conn, Side::Acceptor));
         let opened = std::mem::take(&mut node.links).into_iter();
         let opened = opened.map(|(_, conn)| (conn, Side::Initiator));
         for (conn, side) in accepted.chain(opened) {
-            self.state.net.close(agenda, at, conn, side);
+            self.state.net.close(scheduler, at, conn, side);
         }
         for peer in (0..self.state.nodes.len() as u16).map(NodeId) {
             for way in [Way::In, Way::Out] {
-                self.bus_closes(id, (peer, way), at, agenda);
+                self.bus_closes(id, (peer, way), at, scheduler);
             }
         }
-        self.kill(id, agenda);
-        self.trace_node(FaultKind::Crash, FaultKind::Shutdown, id, agenda);
+        self.kill(id, scheduler);
+        self.trace_node(FaultKind::Crash, FaultKind::Shutdown, id, scheduler);
     }
 
     fn forget_process(&mut self, id: NodeId) {
@@ -368,78 +387,80 @@ impl Session<'_> {
         node.handover = None;
     }
 
-    fn start_later(&mut self, id: NodeId, after: Duration, agenda: &mut Pending) {
+    fn start_later(&mut self, id: NodeId, after: Duration, scheduler: &mut Scheduler) {
         let node = self.node(id);
-        let begins = agenda.now() + after;
+        let begins = scheduler.now() + after;
         node.begun = node.begun.min(begins);
-        agenda.schedule(begins + node.config.boot, Event::Boot(id).into());
+        scheduler.schedule(begins + node.config.boot, Event::Boot(id).into());
     }
 
     /// Ends an active fault, unless healing has ended it already.
-    pub(super) fn end_fault(&mut self, index: u16, agenda: &mut Pending) {
+    pub(super) fn end_fault(&mut self, index: u16, scheduler: &mut Scheduler) {
         let active = &mut self.state.active[usize::from(index)];
         if std::mem::replace(&mut active.over, true) {
             return;
         }
         let undo = active.undo.clone();
         match undo {
-            Undo::Paths(paths, fault) => {
+            FaultUndo::Paths(paths, fault) => {
                 let pairs = self.state.plan.pairs(&paths);
                 for (from, to) in &pairs {
-                    self.mend_path(*from, *to, fault, agenda);
+                    self.restore_path(*from, *to, fault, scheduler);
                 }
-                self.trace_paths(FaultKind::Healed, kind_of(fault), &pairs, agenda);
+                self.trace_paths(FaultKind::Healed, kind_of(fault), &pairs, scheduler);
             }
-            Undo::Continue(id, process) => {
+            FaultUndo::Continue(id, process) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 if node.process == process {
                     node.stopped -= 1;
-                    self.trace_node(FaultKind::Healed, FaultKind::Pause, id, agenda);
+                    self.trace_node(FaultKind::Healed, FaultKind::Pause, id, scheduler);
                     if self.is_real() {
-                        self.real_input(Party::Node(id), real::Input::Continue, agenda);
+                        self.real_input(Party::Node(id), real::Input::Continue, scheduler);
                     } else {
-                        self.node_ready(id, agenda);
+                        self.node_ready(id, scheduler);
                     }
                 }
             }
-            Undo::Listen(id) => {
+            FaultUndo::Listen(id) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.refusing -= 1;
                 let listens = node.alive && node.refusing == 0;
                 self.state.net.listen(HostId(u32::from(id.0)), listens);
-                self.trace_node(FaultKind::Healed, FaultKind::Refuse, id, agenda);
+                self.trace_node(FaultKind::Healed, FaultKind::Refuse, id, scheduler);
             }
-            Undo::UsualSpeed(id, process, factor) => {
+            FaultUndo::RestoreSpeed(id, process, factor) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 if node.process == process {
                     if let Some(index) = node.slowed.iter().position(|each| *each == factor) {
                         node.slowed.swap_remove(index);
                     }
-                    self.trace_node(FaultKind::Healed, FaultKind::Slow, id, agenda);
+                    self.trace_node(FaultKind::Healed, FaultKind::Slow, id, scheduler);
                 }
             }
-            Undo::HostUp(id) => {
+            FaultUndo::HostUp(id) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.down -= 1;
                 if node.down == 0 {
-                    self.trace_node(FaultKind::HostUp, FaultKind::HostDown, id, agenda);
+                    self.trace_node(FaultKind::HostUp, FaultKind::HostDown, id, scheduler);
                     for host in self.hosts_of(id) {
                         self.state.net.listen(host, false);
-                        self.state.net.set_host_up(agenda, host, true);
+                        self.state.net.set_host_up(scheduler, host, true);
                     }
-                    self.start_later(id, Duration::ZERO, agenda);
+                    self.start_later(id, Duration::ZERO, scheduler);
                 }
             }
-            Undo::ContinueSentinel(id, process) => self.continue_sentinel(id, process, agenda),
-            Undo::SentinelsHostUp(id) => self.sentinels_host_up(id, agenda),
+            FaultUndo::ContinueSentinel(id, process) => {
+                self.continue_sentinel(id, process, scheduler)
+            }
+            FaultUndo::SentinelHostUp(id) => self.sentinel_host_up(id, scheduler),
         }
     }
 
     /// Ends all active faults and blocks new ones. A process that was killed without a restart
     /// stays dead.
-    pub(super) fn heal(&mut self, agenda: &mut Pending) {
+    pub(super) fn heal(&mut self, scheduler: &mut Scheduler) {
         for index in 0..self.state.active.len() as u16 {
-            self.end_fault(index, agenda);
+            self.end_fault(index, scheduler);
         }
         self.state.healed = true;
     }

@@ -1,16 +1,16 @@
 //! The memory estimate behind `budget.max_memory`.
 
-use super::State;
+use super::WorldState;
 use rebound_scenario::scenario::Plan;
 
-impl State {
+impl WorldState {
     /// Returns the bytes that this run uses. Capacity left by earlier runs does not count, so that
     /// the budget stops a seed at the same event in every runner.
     pub(super) fn memory(&self) -> u64 {
         let nodes = self.nodes.iter().map(|node| node.server.memory());
         let of_nodes: u64 = nodes.sum();
         self.plan.memory_at_start()
-            + Plan::memory_of_commands(self.recorder.tally.open_commands())
+            + Plan::memory_of_commands(self.recorder.counters.open_commands())
             + self.net.memory()
             + of_nodes
             + self.payloads.memory()

@@ -3,18 +3,19 @@
 //! Servers and clients are state machines that know neither the scheduler nor each other. This
 //! module hands them their inputs and carries out their effects.
 
-mod applications;
+mod blocking_pops;
 mod bus;
+mod client_metrics;
 mod clients;
+mod counters;
 mod dispatch;
 mod event;
+mod external_clients;
 mod faults;
-mod guests;
 mod memory;
 mod names;
 mod nodes;
 mod outages;
-mod pops;
 mod prefetch;
 mod real;
 mod recorder;
@@ -22,47 +23,48 @@ mod runner;
 mod sentinel;
 mod setup;
 mod steps;
-mod tally;
 mod timeline;
 mod warm_up;
 
-pub use faults::{DrawnFault, drawn_faults};
+#[doc(hidden)]
+pub use crate::compat::world::*;
+pub use faults::{RandomFault, random_faults};
 pub use runner::Runner;
 pub use setup::client_specs;
 
 use std::sync::Arc;
 
 use self::clients::ClientPort;
-use self::event::{Event, Packed};
-use self::faults::Active;
-use self::guests::GuestPort;
-use self::nodes::Node;
+use self::event::{Event, PackedEvent};
+use self::external_clients::ExternalClientPort;
+use self::faults::ActiveFault;
+use self::nodes::NodeProcess;
 use self::real::RealServers;
 use self::recorder::Recorder;
 use self::sentinel::SentinelPort;
-use self::timeline::Waiting;
-use crate::trace::{Event as TraceEvent, Listener, Sending};
+use self::timeline::PendingStep;
+use crate::trace::{ActiveSink, Event as TraceEvent, Sending};
 use rebound_client::{self as client, ClientId, ClientSpec};
 use rebound_engine::prefetch::Stage;
-use rebound_engine::{Agenda, Chooser, Phase, StreamId, Time};
+use rebound_engine::{Chooser, Phase, StreamId, Time};
 use rebound_net::{ConnId, HostId, NetEvent, Network, Side};
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{self as sentinel_model, Hellos, SentinelId};
 use rebound_server::valkey::{self, Behaviour, Message, NodeId, Payloads, WriteId};
 
 /// The scheduler of a run.
-pub(crate) type Pending = Agenda<Packed>;
+pub(crate) type Scheduler = rebound_engine::Scheduler<PackedEvent>;
 
 /// All state of a run except its scheduler. It is reset and reused for the next seed.
-pub(crate) struct State {
+pub(crate) struct WorldState {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
     net: Network<Message>,
     /// The number of hosts that accept connections. Client hosts are numbered after them.
     servers: u32,
-    nodes: Vec<Node>,
+    nodes: Vec<NodeProcess>,
     /// The targets of the scenario's DNS names.
-    names: Vec<names::Led>,
+    names: Vec<names::NameTargets>,
     /// Empty if the clients are external.
     clients: Vec<ClientPort>,
     specs: Vec<ClientSpec>,
@@ -72,12 +74,12 @@ pub(crate) struct State {
     leader: Option<SentinelId>,
     payloads: Payloads,
     next_write: WriteId,
-    waiting: Vec<Waiting>,
-    active: Vec<Active>,
+    waiting: Vec<PendingStep>,
+    active: Vec<ActiveFault>,
     /// The number of path changes by faults. It counts towards the event budget.
     paths_changed: u64,
     /// This seed's draws for each of the plan's random faults.
-    drawn: Vec<DrawnFault>,
+    drawn: Vec<RandomFault>,
     fault_streams: Vec<StreamId>,
     healed: bool,
     recorder: Recorder,
@@ -86,74 +88,80 @@ pub(crate) struct State {
     sentinel_effects: Vec<sentinel_model::Effect>,
     /// The slots for which the current client dialled an address that does not resolve.
     unresolved: Vec<client::ConnSlot>,
-    /// The processes that run in place of `Node::server` and the modelled Sentinels, if any.
+    /// The processes that run in place of `NodeProcess::server` and the modelled Sentinels, if any.
     real: Option<Box<RealServers>>,
 }
 
 /// A run in progress: the world's state, the trace sink and any external clients.
-pub(crate) struct Session<'a> {
-    state: &'a mut State,
-    sink: Listener<'a>,
-    guests: Option<GuestPort<'a>>,
+pub(crate) struct ActiveRun<'a> {
+    state: &'a mut WorldState,
+    sink: ActiveSink<'a>,
+    guests: Option<ExternalClientPort<'a>>,
 }
 
 /// [`ActiveRun::transmit`] with split borrows, for a message that is stored in the world's state.
 #[inline(always)]
 fn transmit(
     net: &mut Network<Message>,
-    sink: &mut Listener<'_>,
+    sink: &mut ActiveSink<'_>,
     at: Time,
     (conn, side): (ConnId, Side),
     message: &Message,
-    agenda: &mut Pending,
+    scheduler: &mut Scheduler,
 ) {
     if sink.wants_sendings() && net.can_send(conn, side) {
         let (from, to, _) = net.receiver(conn, side.other());
         sink.sent(&Sending {
-            at: at.max(agenda.now()),
+            at: at.max(scheduler.now()),
             conn,
             from,
             to,
             message: *message,
         });
     }
-    net.send(agenda, at, conn, side, message);
+    net.send(scheduler, at, conn, side, message);
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     /// Records a trace event.
     fn emit(&mut self, now: Time, event: &TraceEvent) {
-        self.state.recorder.note(&mut self.sink, now, event);
+        self.state.recorder.record(&mut self.sink, now, event);
     }
 
     /// Sends a message from one end of a connection, and reports it to a sink that wants sends.
     #[inline(never)]
-    fn transmit(&mut self, at: Time, end: (ConnId, Side), message: Message, agenda: &mut Pending) {
+    fn transmit(
+        &mut self,
+        at: Time,
+        end: (ConnId, Side),
+        message: Message,
+        scheduler: &mut Scheduler,
+    ) {
         let (net, sink) = (&mut self.state.net, &mut self.sink);
-        transmit(net, sink, at, end, &message, agenda);
+        transmit(net, sink, at, end, &message, scheduler);
     }
 
     #[inline(always)]
-    fn party(&self, host: HostId) -> Party {
-        self.state.party(host)
+    fn owner_of(&self, host: HostId) -> HostOwner {
+        self.state.owner_of(host)
     }
 }
 
-impl State {
+impl WorldState {
     /// Maps a host to its owner. Hosts are numbered as nodes, bus ports, Sentinels, then clients.
     #[inline(always)]
-    fn party(&self, host: HostId) -> Party {
+    fn owner_of(&self, host: HostId) -> HostOwner {
         let nodes = self.nodes.len() as u32;
         if host.0 < nodes {
-            return Party::Node(NodeId(host.0 as u16));
+            return HostOwner::Node(NodeId(host.0 as u16));
         }
         if let Some(client) = host.0.checked_sub(self.servers) {
-            return Party::Client(ClientId(client));
+            return HostOwner::Client(ClientId(client));
         }
         let sentinels = self.sentinels.len() as u32;
         match host.0.checked_sub(self.servers - sentinels) {
-            Some(sentinel) => Party::Sentinel(SentinelId(sentinel as u8)),
-            None => Party::Bus(NodeId((host.0 - nodes) as u16)),
+            Some(sentinel) => HostOwner::Sentinel(SentinelId(sentinel as u8)),
+            None => HostOwner::Bus(NodeId((host.0 - nodes) as u16)),
         }
     }
 }
@@ -161,7 +169,7 @@ impl State {
 /// The process behind a network host.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u64)] // A smaller one is packed into a register, only to be unpacked again.
-enum Party {
+enum HostOwner {
     Node(NodeId),
     /// A node's cluster bus port.
     Bus(NodeId),
@@ -169,42 +177,44 @@ enum Party {
     Sentinel(SentinelId),
 }
 
-impl rebound_engine::World for Session<'_> {
-    type Event = Packed;
+impl rebound_engine::World for ActiveRun<'_> {
+    type Event = PackedEvent;
 
     #[inline]
-    fn handle(&mut self, event: Packed, agenda: &mut Pending) {
+    fn handle(&mut self, event: PackedEvent, scheduler: &mut Scheduler) {
         match event.unpack() {
-            Event::Net(event) if self.is_real() => self.real_net_event(event, agenda),
+            Event::Net(event) if self.is_real() => self.real_net_event(event, scheduler),
             Event::Net(NetEvent::Arrives(conn, Side::Acceptor)) => {
-                self.arrives::<true>(conn, agenda)
+                self.arrives::<true>(conn, scheduler)
             }
             Event::Net(NetEvent::Arrives(conn, Side::Initiator)) => {
-                self.arrives::<false>(conn, agenda)
+                self.arrives::<false>(conn, scheduler)
             }
-            Event::Net(event) => self.net_event(event, agenda),
-            Event::NodeWake(node) => self.node_wake(node, agenda),
-            Event::ClientWake(client) => self.client_wake(client, agenda),
-            Event::ClientStart(client) => self.start_client(client, agenda),
-            Event::SentinelWake(sentinel, process) => self.sentinel_wake(sentinel, process, agenda),
+            Event::Net(event) => self.net_event(event, scheduler),
+            Event::NodeWake(node) => self.node_wake(node, scheduler),
+            Event::ClientWake(client) => self.client_wake(client, scheduler),
+            Event::ClientStart(client) => self.start_client(client, scheduler),
+            Event::SentinelWake(sentinel, process) => {
+                self.sentinel_wake(sentinel, process, scheduler)
+            }
             Event::SentinelReady(sentinel, process) => {
-                self.sentinel_ready(sentinel, process, agenda)
+                self.sentinel_ready(sentinel, process, scheduler)
             }
-            Event::SentinelBoot(sentinel) => self.restart_sentinel(sentinel, agenda),
-            Event::Timeline(item) => self.timeline_item(item, agenda),
-            Event::Fault(fault) => self.drawn_fault(fault, agenda),
-            Event::FaultOver(index) => self.end_fault(index, agenda),
-            Event::RealWake(host) => self.real_wake(host, agenda),
-            Event::Boot(node) => self.boot(node, true, agenda),
+            Event::SentinelBoot(sentinel) => self.restart_sentinel(sentinel, scheduler),
+            Event::Timeline(item) => self.timeline_item(item, scheduler),
+            Event::Fault(fault) => self.begin_random_fault(fault, scheduler),
+            Event::FaultOver(index) => self.end_fault(index, scheduler),
+            Event::RealWake(host) => self.real_wake(host, scheduler),
+            Event::Boot(node) => self.boot(node, true, scheduler),
         }
     }
 
-    fn enter(&mut self, phase: Phase, agenda: &mut Pending) {
+    fn enter(&mut self, phase: Phase, scheduler: &mut Scheduler) {
         match phase {
-            Phase::Healing => self.heal(agenda),
+            Phase::Healing => self.heal(scheduler),
             Phase::Draining => {
                 for client in 0..self.state.clients.len() as u32 {
-                    self.client_input(ClientId(client), client::Input::Drain, agenda);
+                    self.client_input(ClientId(client), client::Input::Drain, scheduler);
                 }
             }
         }
@@ -212,7 +222,7 @@ impl rebound_engine::World for Session<'_> {
 
     fn settled(&self) -> bool {
         match &self.guests {
-            None => self.state.recorder.tally.open_commands() == 0,
+            None => self.state.recorder.counters.open_commands() == 0,
             Some(port) => port.guests.are_gone(),
         }
     }
@@ -222,7 +232,7 @@ impl rebound_engine::World for Session<'_> {
     }
 
     #[inline(always)]
-    fn prefetch(&self, event: Packed, stage: Stage, chooser: &Chooser) {
+    fn prefetch(&self, event: PackedEvent, stage: Stage, chooser: &Chooser) {
         self.state.prefetch(event.unpack(), stage, chooser);
     }
 
@@ -235,8 +245,8 @@ impl rebound_engine::World for Session<'_> {
         (port.guests).next_step(now, until, self.state.net.listening())
     }
 
-    fn take_input(&mut self, agenda: &mut Pending) {
-        self.guests_turn(None, agenda);
+    fn take_input(&mut self, scheduler: &mut Scheduler) {
+        self.external_turn(None, scheduler);
     }
 
     fn backlog(&self) -> u64 {
@@ -250,7 +260,7 @@ impl rebound_engine::World for Session<'_> {
     }
 
     fn work(&self) -> u64 {
-        self.state.recorder.tally.commands.issued + self.state.paths_changed
+        self.state.recorder.counters.commands.issued + self.state.paths_changed
     }
 
     fn memory(&self) -> u64 {

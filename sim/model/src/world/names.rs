@@ -2,47 +2,47 @@
 //!
 //! Repointing a name affects only new connections.
 
-use super::{Pending, Session};
+use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_server::valkey::{Addr, NodeId, Note, ProcessEvent};
 
 /// The nodes to which a name resolves, in round-robin order.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Led {
+pub(super) struct NameTargets {
     to: Vec<NodeId>,
     /// The number of connections made through the name.
-    made: usize,
+    connections: usize,
 }
 
-impl Led {
-    pub(super) fn to(nodes: &[NodeId]) -> Led {
-        Led {
+impl NameTargets {
+    pub(super) fn to(nodes: &[NodeId]) -> NameTargets {
+        NameTargets {
             to: nodes.to_vec(),
-            made: 0,
+            connections: 0,
         }
     }
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     /// Resolves `address` for a new connection. Returns `None` if it belongs to no node and no
     /// name.
-    pub(super) fn reached_at(&mut self, address: Addr) -> Option<NodeId> {
+    pub(super) fn resolve_node(&mut self, address: Addr) -> Option<NodeId> {
         let node = self.state.plan.addresses.node(address);
         node.or_else(|| {
-            let led = &mut self.state.names[self.state.plan.led_at(address)?];
-            let node = led.to[led.made % led.to.len()];
-            led.made += 1;
+            let targets = &mut self.state.names[self.state.plan.led_at(address)?];
+            let node = targets.to[targets.connections % targets.to.len()];
+            targets.connections += 1;
             Some(node)
         })
     }
 
     /// Repoints the name at `index` to `nodes`.
-    pub(super) fn point(&mut self, place: usize, nodes: &[NodeId], agenda: &Pending) {
-        self.state.names[place] = Led::to(nodes);
-        let name = Addr((self.state.nodes.len() + place) as u16);
+    pub(super) fn point(&mut self, index: usize, nodes: &[NodeId], scheduler: &Scheduler) {
+        self.state.names[index] = NameTargets::to(nodes);
+        let name = Addr((self.state.nodes.len() + index) as u16);
         for node in nodes {
             let reached = Note::Process(ProcessEvent::ReachedBy { name });
-            self.emit(agenda.now(), &TraceEvent::Node(*node, reached));
+            self.emit(scheduler.now(), &TraceEvent::Node(*node, reached));
         }
     }
 }

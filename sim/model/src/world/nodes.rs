@@ -10,14 +10,14 @@
 //! All nodes therefore use `node_effects` as a stack: a turn appends its effects, applies only
 //! those, and truncates the vector to its previous length.
 
-use super::bus::{Bus, NodeChance};
-use super::guests::GuestPort;
+use super::bus::{BusLinks, NodeRandom};
+use super::external_clients::ExternalClientPort;
 use super::prefetch::EFFECTS_AHEAD;
-use super::{Event, Pending, Session, State, transmit};
+use super::{ActiveRun, Event, Scheduler, WorldState, transmit};
 use crate::real;
 use crate::trace::{Event as TraceEvent, FaultKind};
 use rebound_engine::{Duration, StreamId, Time};
-use rebound_net::{ConnId, ConnectFailure, HostId, Note as NetNote, Side};
+use rebound_net::{ConnId, ConnectFailure, HostId, Side, TcpEvent};
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::sentinel::Party;
 use rebound_server::valkey::{
@@ -26,7 +26,7 @@ use rebound_server::valkey::{
 };
 
 /// A simulated server, with the state of its process and its host.
-pub(super) struct Node {
+pub(super) struct NodeProcess {
     pub(super) server: Server,
     pub(super) behaviour: &'static Behaviour,
     pub(super) config: Config,
@@ -57,7 +57,7 @@ pub(super) struct Node {
     /// The outgoing connections: to its primary, and to the targets of slot migrations.
     pub(super) links: Vec<(LinkNo, ConnId)>,
     /// `None` for a standalone server.
-    pub(super) bus: Option<Bus>,
+    pub(super) bus: Option<BusLinks>,
     /// The random stream for the `run_id` of a standalone server.
     pub(super) run_ids: StreamId,
     /// The random stream for the cron phase at the start of the run.
@@ -70,7 +70,7 @@ pub(super) struct Node {
     pub(super) operator: Vec<CommandKind>,
 }
 
-impl Node {
+impl NodeProcess {
     /// Returns whether a process is running or booting.
     pub(super) fn has_process(&self, now: Time) -> bool {
         self.alive || self.begun <= now
@@ -128,7 +128,7 @@ impl Node {
     /// Prepares for a new run, which starts with this configuration and the replication ID of
     /// `root`.
     pub(super) fn reset(&mut self, given: &Config, root: NodeId) {
-        let Node {
+        let NodeProcess {
             server,
             behaviour: _,
             config,
@@ -176,30 +176,30 @@ impl Node {
 }
 
 /// Returns the tag of the operator's command at this index.
-fn operators_tag(order: usize) -> Tag {
+fn operator_tag(order: usize) -> Tag {
     Tag::own(order as u32)
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     #[inline]
-    pub(super) fn node(&mut self, node: NodeId) -> &mut Node {
+    pub(super) fn node(&mut self, node: NodeId) -> &mut NodeProcess {
         &mut self.state.nodes[usize::from(node.0)]
     }
 
     /// Starts a node's process.
-    pub(super) fn boot(&mut self, id: NodeId, restarted: bool, agenda: &mut Pending) {
+    pub(super) fn boot(&mut self, id: NodeId, restarted: bool, scheduler: &mut Scheduler) {
         if self.node(id).alive || self.node(id).down > 0 {
             return;
         }
         let start = if restarted || self.is_real() {
             Start::Now
         } else {
-            self.started_earlier(id, agenda)
+            self.random_start(id, scheduler)
         };
         let primary = self.state.plan.nodes[usize::from(id.0)]
             .replica_of
             .map(rebound_server::valkey::AddressBook::of);
-        let now = agenda.now();
+        let now = scheduler.now();
         let host = HostId(u32::from(id.0));
         if restarted {
             self.emit(
@@ -214,7 +214,7 @@ impl Session<'_> {
         }
         if self.is_real() {
             self.node(id).alive = true;
-            return self.start_real(Party::Node(id), agenda);
+            return self.start_real(Party::Node(id), scheduler);
         }
         let listens = self.node(id).refusing == 0;
         self.state.net.listen(host, listens);
@@ -227,17 +227,19 @@ impl Session<'_> {
         node.slots.clear();
         node.slots.push(None);
         let before = self.state.node_effects.len();
-        self.with_turn(id, agenda, |server, turn| server.boot(primary, start, turn));
-        self.apply_effects(id, before, now, agenda);
-        self.arm(id, agenda);
+        self.with_turn(id, scheduler, |server, turn| {
+            server.boot(primary, start, turn)
+        });
+        self.apply_effects(id, before, now, scheduler);
+        self.arm(id, scheduler);
     }
 
     /// Randomizes a process that is already running at time zero: its cron phase, its clock offset
     /// and its cron drift. On idle machines, ten cron ticks were measured to take 1.004 to 1.006 s.
-    fn started_earlier(&mut self, id: NodeId, agenda: &mut Pending) -> Start {
-        let Node { phase, clock, .. } = *self.node(id);
+    fn random_start(&mut self, id: NodeId, scheduler: &mut Scheduler) -> Start {
+        let NodeProcess { phase, clock, .. } = *self.node(id);
         let mut below = |stream, topic, bound: Duration| {
-            (agenda.chooser).between(stream, topic, Duration::ZERO, bound - Duration(1))
+            (scheduler.chooser).between(stream, topic, Duration::ZERO, bound - Duration(1))
         };
         Start::Earlier {
             phase: below(phase, "cron", Duration::secs(1)),
@@ -251,23 +253,23 @@ impl Session<'_> {
 
     /// Runs a turn for newly queued input, or schedules one if the server is busy.
     #[inline(always)]
-    pub(super) fn node_ready(&mut self, id: NodeId, agenda: &mut Pending) {
-        let now = agenda.now();
+    pub(super) fn node_ready(&mut self, id: NodeId, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         let node = self.node(id);
         if !node.alive || node.stopped > 0 {
             return;
         }
         if now < node.busy_until {
             let until = node.busy_until;
-            self.arm_at(id, until, agenda);
+            self.arm_at(id, until, scheduler);
         } else {
-            self.run_turn(id, agenda);
+            self.run_turn(id, scheduler);
         }
     }
 
     /// Handles a scheduled wake-up.
-    pub(super) fn node_wake(&mut self, id: NodeId, agenda: &mut Pending) {
-        let now = agenda.now();
+    pub(super) fn node_wake(&mut self, id: NodeId, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         let node = self.node(id);
         // Wake-ups cannot be cancelled, so a superseded one is ignored when it fires.
         if now < node.armed {
@@ -279,27 +281,27 @@ impl Session<'_> {
         }
         if now < node.busy_until {
             let until = node.busy_until;
-            self.arm_at(id, until, agenda);
+            self.arm_at(id, until, scheduler);
         } else if node.server.has_input() || node.server.next_wake() <= now {
-            self.run_turn(id, agenda);
+            self.run_turn(id, scheduler);
         } else {
-            self.arm(id, agenda);
+            self.arm(id, scheduler);
         }
     }
 
     #[inline(always)]
-    fn arm(&mut self, id: NodeId, agenda: &mut Pending) {
+    fn arm(&mut self, id: NodeId, scheduler: &mut Scheduler) {
         let node = self.node(id);
         let at = node.server.next_wake().max(node.busy_until);
-        self.arm_at(id, at, agenda);
+        self.arm_at(id, at, scheduler);
     }
 
     #[inline(always)]
-    fn arm_at(&mut self, id: NodeId, at: Time, agenda: &mut Pending) {
+    fn arm_at(&mut self, id: NodeId, at: Time, scheduler: &mut Scheduler) {
         let node = self.node(id);
         if at < node.armed {
             node.armed = at;
-            agenda.schedule(at, Event::NodeWake(id).into());
+            scheduler.schedule(at, Event::NodeWake(id).into());
         }
     }
 
@@ -308,13 +310,13 @@ impl Session<'_> {
     fn with_turn<R>(
         &mut self,
         id: NodeId,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
         act: impl FnOnce(&mut Server, &mut Turn<'_>) -> R,
     ) -> R {
-        let now = agenda.now();
+        let now = scheduler.now();
         let state = &mut *self.state;
         let node = &mut state.nodes[usize::from(id.0)];
-        let mut chance = NodeChance::of(node, &mut agenda.chooser);
+        let mut chance = NodeRandom::of(node, &mut scheduler.chooser);
         let mut turn = state.payloads.turn(
             now,
             &mut node.config,
@@ -324,15 +326,15 @@ impl Session<'_> {
             &mut state.node_effects,
         );
         turn.pops_until = state.plan.limits.load_until;
-        turn.module = self.guests.as_mut().map(GuestPort::module);
+        turn.module = self.guests.as_mut().map(ExternalClientPort::module);
         act(&mut node.server, &mut turn)
     }
 
     /// Runs one iteration of a server's event loop. Its output leaves at the end, as in
     /// `beforeSleep`.
     #[inline(never)]
-    fn run_turn(&mut self, id: NodeId, agenda: &mut Pending) {
-        let now = agenda.now();
+    fn run_turn(&mut self, id: NodeId, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         let node = self.node(id);
         assert!(
             node.alive && node.stopped == 0 && node.busy_until <= now,
@@ -340,7 +342,7 @@ impl Session<'_> {
         );
         let interrupted = std::mem::take(&mut node.interrupted);
         let before = self.state.node_effects.len();
-        let mut takes = self.with_turn(id, agenda, |server, turn| {
+        let mut takes = self.with_turn(id, scheduler, |server, turn| {
             if interrupted {
                 server.turn_without_input(turn)
             } else {
@@ -352,22 +354,26 @@ impl Session<'_> {
             takes = takes.times(u64::from(*factor));
         }
         let end = now + takes;
+        // Set before the effects are applied, so that a trigger cannot start a nested turn of this
+        // node while the present one lasts.
         node.busy_until = end;
-        self.apply_effects(id, before, end, agenda);
+        self.apply_effects(id, before, end, scheduler);
         if interrupted {
-            self.arm_at(id, end, agenda);
+            self.arm_at(id, end, scheduler);
         }
-        self.arm(id, agenda);
+        self.arm(id, scheduler);
     }
 
     /// Applies the effects from index `before` on, and pops them. Messages leave at `at`.
     ///
     /// The effects below `before` belong to the enclosing turn whose trigger led to this one.
     #[inline(always)]
-    fn apply_effects(&mut self, id: NodeId, before: usize, at: Time, agenda: &mut Pending) {
+    fn apply_effects(&mut self, id: NodeId, before: usize, at: Time, scheduler: &mut Scheduler) {
+        // Iterate by index: `apply_effect` may re-enter `run_turn`, which pushes onto the same
+        // vector and can reallocate it. The nested turn pops its effects before it returns.
         let mut next = before;
-        while let Some(other) = self.apply_plain_effects(id, next, at, agenda) {
-            self.apply_effect(id, other, at, agenda);
+        while let Some(other) = self.apply_fast_effects(id, next, at, scheduler) {
+            self.apply_effect(id, other, at, scheduler);
             next = other + 1;
         }
         self.state.node_effects.truncate(before);
@@ -377,14 +383,14 @@ impl Session<'_> {
     ///
     /// Applies such effects from `first` on, and returns the index of the first other effect.
     #[inline(always)]
-    fn apply_plain_effects(
+    fn apply_fast_effects(
         &mut self,
         id: NodeId,
         first: usize,
         at: Time,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) -> Option<usize> {
-        let State {
+        let WorldState {
             nodes,
             node_effects,
             net,
@@ -409,13 +415,13 @@ impl Session<'_> {
                     at,
                     (conn, Side::Acceptor),
                     message,
-                    agenda,
+                    scheduler,
                 );
                 if left.len() > 3 * EFFECTS_AHEAD {
-                    node.prefetch_replies(left, net, &agenda.chooser);
+                    node.prefetch_replies(left, net, &scheduler.chooser);
                 }
             } else if let Effect::Note(note @ NodeNote::Gate { .. }) = effect {
-                recorder.note_of_node(&mut self.sink, agenda.now(), id, note);
+                recorder.record_node(&mut self.sink, scheduler.now(), id, note);
             } else {
                 return Some(node_effects.len() - left.len());
             }
@@ -425,38 +431,40 @@ impl Session<'_> {
     }
 
     #[inline(never)]
-    fn apply_effect(&mut self, id: NodeId, index: usize, at: Time, agenda: &mut Pending) {
+    fn apply_effect(&mut self, id: NodeId, index: usize, at: Time, scheduler: &mut Scheduler) {
         match self.state.node_effects[index] {
-            Effect::Send(ConnSlot::OPERATOR, message) => self.operator_reply(id, message, agenda),
-            Effect::Send(slot, message) => self.node_sends(id, slot, message, at, agenda),
+            Effect::Send(ConnSlot::OPERATOR, message) => {
+                self.operator_reply(id, message, scheduler)
+            }
+            Effect::Send(slot, message) => self.node_sends(id, slot, message, at, scheduler),
             Effect::Close(slot) => {
                 let slots = &mut self.node(id).slots;
                 if let Some(conn) = slots.get_mut(slot.0 as usize).and_then(Option::take) {
-                    self.state.net.close(agenda, at, conn, Side::Acceptor);
+                    self.state.net.close(scheduler, at, conn, Side::Acceptor);
                 }
             }
-            Effect::Dial(link, address) => self.node_dials(id, link, address, at, agenda),
+            Effect::Dial(link, address) => self.node_dials(id, link, address, at, scheduler),
             Effect::LinkSend(link, message) => {
-                self.hand_over_sends(id, message, agenda);
+                self.hand_over_sends(id, message, scheduler);
                 if let Some(conn) = self.node(id).link(link) {
-                    self.transmit(at, (conn, Side::Initiator), message, agenda);
+                    self.transmit(at, (conn, Side::Initiator), message, scheduler);
                 }
             }
             Effect::LinkClose(link) => {
                 if let Some(conn) = self.node(id).forget_link(link) {
-                    self.state.net.close(agenda, at, conn, Side::Initiator);
+                    self.state.net.close(scheduler, at, conn, Side::Initiator);
                 }
             }
-            Effect::BusDial(peer) => self.bus_dials(id, peer, at, agenda),
+            Effect::BusDial(peer) => self.bus_dials(id, peer, at, scheduler),
             Effect::BusSend(peer, way, message) => {
-                self.bus_sends(id, (peer, way), message, at, agenda);
+                self.bus_sends(id, (peer, way), message, at, scheduler);
             }
-            Effect::BusClose(peer, way) => self.bus_closes(id, (peer, way), at, agenda),
-            Effect::Panic => self.panicked(id, agenda),
-            Effect::Exit => self.exits(id, at, agenda),
+            Effect::BusClose(peer, way) => self.bus_closes(id, (peer, way), at, scheduler),
+            Effect::Panic => self.panicked(id, scheduler),
+            Effect::Exit => self.exits(id, at, scheduler),
             Effect::Note(note) => {
-                self.emit(agenda.now(), &TraceEvent::Node(id, note));
-                self.state_triggers(id, note, agenda);
+                self.emit(scheduler.now(), &TraceEvent::Node(id, note));
+                self.state_triggers(id, note, scheduler);
             }
         }
     }
@@ -468,25 +476,25 @@ impl Session<'_> {
         slot: ConnSlot,
         message: Message,
         at: Time,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
         let node = self.node(id);
         if node.handover == Some(slot) {
             node.handover = None;
             self.trigger(
                 Trigger::Sends(id, TriggerMessage::PsyncFailoverReply),
-                agenda,
+                scheduler,
             );
         }
         // The trigger may have killed the process, so the connection is looked up only now.
         let conn = self.node(id).slots.get(slot.0 as usize);
         if let Some(conn) = conn.copied().flatten() {
-            self.transmit(at, (conn, Side::Acceptor), message, agenda);
+            self.transmit(at, (conn, Side::Acceptor), message, scheduler);
         }
     }
 
     /// Fires the triggers that wait for a message of the hand-over to be sent.
-    fn hand_over_sends(&mut self, id: NodeId, message: Message, agenda: &mut Pending) {
+    fn hand_over_sends(&mut self, id: NodeId, message: Message, scheduler: &mut Scheduler) {
         if self.state.waiting.is_empty() {
             return;
         }
@@ -500,9 +508,9 @@ impl Session<'_> {
             FailoverState::WaitForSync | FailoverState::InProgress => true,
         };
         if let Command::Psync { failover: true, .. } = command {
-            self.trigger(Trigger::Sends(id, TriggerMessage::PsyncFailover), agenda);
+            self.trigger(Trigger::Sends(id, TriggerMessage::PsyncFailover), scheduler);
         } else if command == Command::Ping && handing_over {
-            self.trigger(Trigger::Sends(id, TriggerMessage::HandshakePing), agenda);
+            self.trigger(Trigger::Sends(id, TriggerMessage::HandshakePing), scheduler);
         }
     }
 
@@ -512,33 +520,33 @@ impl Session<'_> {
         link: LinkNo,
         address: rebound_server::valkey::Addr,
         at: Time,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
         let from = HostId(u32::from(id.0));
-        let Some(target) = self.reached_at(address) else {
+        let Some(target) = self.resolve_node(address) else {
             // Nobody listens there. The attempt fails in the server's next turn.
             self.node(id)
                 .server
                 .deliver(Input::LinkFailed(link, ConnectFailure::Refused));
-            self.arm_at(id, at, agenda);
+            self.arm_at(id, at, scheduler);
             return;
         };
         let to = HostId(u32::from(target.0));
-        let conn = self.state.net.connect(agenda, at, from, to, link.0);
+        let conn = self.state.net.connect(scheduler, at, from, to, link.0);
         self.node(id).links.push((link, conn));
-        let now = agenda.now();
-        self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
+        let now = scheduler.now();
+        self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
     }
 
-    fn operator_reply(&mut self, id: NodeId, message: Message, agenda: &mut Pending) {
+    fn operator_reply(&mut self, id: NodeId, message: Message, scheduler: &mut Scheduler) {
         let Message::Reply { tag, reply } = message else {
             return;
         };
         let orders = self.node(id).operator.iter().enumerate();
-        let command = orders.rev().find(|(order, _)| operators_tag(*order) == tag);
+        let command = orders.rev().find(|(order, _)| operator_tag(*order) == tag);
         let command = command.map(|(_, command)| *command);
         let Some(command) = command else { return };
-        let now = agenda.now();
+        let now = scheduler.now();
         let note = NodeNote::Operator {
             command,
             reply,
@@ -548,28 +556,33 @@ impl Session<'_> {
     }
 
     /// Runs an operator command on the node's own host, so no network fault affects it.
-    pub(super) fn operator(&mut self, id: NodeId, command: Command, agenda: &mut Pending) {
+    pub(super) fn operator(&mut self, id: NodeId, command: Command, scheduler: &mut Scheduler) {
         let node = self.node(id);
         if !node.alive {
             return;
         }
         if self.is_real() {
-            return self.real_input(Party::Node(id), real::Input::Command(command), agenda);
+            return self.real_input(Party::Node(id), real::Input::Command(command), scheduler);
         }
         let node = self.node(id);
         node.operator.push(command.kind());
-        let tag = operators_tag(node.operator.len() - 1);
+        let tag = operator_tag(node.operator.len() - 1);
         node.server.operator(tag, command);
-        self.node_ready(id, agenda);
+        self.node_ready(id, scheduler);
     }
 
     /// Fires the triggers that wait for a role or failover state.
     ///
     /// A replica also reports its role whenever its link changes, which fires nothing.
     #[inline]
-    pub(super) fn state_triggers(&mut self, node: NodeId, note: NodeNote, agenda: &mut Pending) {
+    pub(super) fn state_triggers(
+        &mut self,
+        node: NodeId,
+        note: NodeNote,
+        scheduler: &mut Scheduler,
+    ) {
         if let NodeNote::Failover { state, .. } = note {
-            self.trigger(Trigger::FailoverState(node, state), agenda);
+            self.trigger(Trigger::FailoverState(node, state), scheduler);
         } else if let NodeNote::Role { role, .. } = note
             && self.node(node).role.replace(role) != Some(role)
         {
@@ -577,7 +590,7 @@ impl Session<'_> {
                 Role::Primary => Trigger::Promoted(node),
                 Role::Replica => Trigger::Demoted(node),
             };
-            self.trigger(trigger, agenda);
+            self.trigger(trigger, scheduler);
         }
     }
 }

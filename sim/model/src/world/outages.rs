@@ -7,7 +7,7 @@ use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
 
 /// The part of the data that a command needs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Target {
+pub(super) enum OutageScope {
     /// The command has no key.
     Keyless,
     /// The shard that this node owned at the start of the run. Standalone servers are one shard.
@@ -16,16 +16,16 @@ pub(super) enum Target {
     Uncovered,
 }
 
-impl Target {
-    pub(super) fn of(plan: &Plan, kind: CommandKind, key: u32) -> Target {
+impl OutageScope {
+    pub(super) fn of(plan: &Plan, kind: CommandKind, key: u32) -> OutageScope {
         if matches!(
             kind,
             CommandKind::Ping | CommandKind::Publish | CommandKind::Subscribe
         ) {
-            return Target::Keyless;
+            return OutageScope::Keyless;
         }
         let Some(cluster) = &plan.cluster else {
-            return Target::Shard(NodeId(0));
+            return OutageScope::Shard(NodeId(0));
         };
         let slot = HashSlot::of_key(key, cluster.keys_per_tag).0;
         let owns = |ranges: &Vec<(HashSlot, HashSlot)>| {
@@ -33,8 +33,8 @@ impl Target {
             ranges.any(|(first, last)| (first.0..=last.0).contains(&slot))
         };
         let owner = cluster.slots.iter().position(owns);
-        owner.map_or(Target::Uncovered, |owner| {
-            Target::Shard(NodeId(owner as u16))
+        owner.map_or(OutageScope::Uncovered, |owner| {
+            OutageScope::Shard(NodeId(owner as u16))
         })
     }
 }
@@ -43,7 +43,7 @@ impl Target {
 #[derive(Debug, Default)]
 pub(super) struct Outages {
     /// For each target that is failing, the issue time of its first failed command.
-    ongoing: Vec<(Target, Time)>,
+    ongoing: Vec<(OutageScope, Time)>,
     longest: Duration,
 }
 
@@ -63,10 +63,10 @@ impl Outages {
 
     /// Records a served command. It ends the outage of its own target. It also ends that of keyless
     /// commands, which any node can serve.
-    pub(super) fn served(&mut self, target: Target, issued: Time, now: Time, at_once: bool) {
-        let mut since = (!at_once).then_some(issued);
+    pub(super) fn served(&mut self, target: OutageScope, issued: Time, now: Time, prompt: bool) {
+        let mut since = (!prompt).then_some(issued);
         self.ongoing.retain(|&(failing, start)| {
-            let ends = failing == target || failing == Target::Keyless;
+            let ends = failing == target || failing == OutageScope::Keyless;
             if ends {
                 since = Some(start.min(since.unwrap_or(issued)));
             }
@@ -77,7 +77,7 @@ impl Outages {
         }
     }
 
-    pub(super) fn failed(&mut self, target: Target, issued: Time) {
+    pub(super) fn failed(&mut self, target: OutageScope, issued: Time) {
         match self.ongoing.iter_mut().find(|(its, _)| *its == target) {
             Some((_, since)) => *since = issued.min(*since),
             None => self.ongoing.push((target, issued)),
@@ -96,15 +96,15 @@ impl Outages {
 mod tests {
     use super::*;
 
-    const A: Target = Target::Shard(NodeId(0));
-    const B: Target = Target::Shard(NodeId(1));
+    const A: OutageScope = OutageScope::Shard(NodeId(0));
+    const B: OutageScope = OutageScope::Shard(NodeId(1));
 
     #[test]
     fn only_a_command_for_the_failing_shard_ends_its_outage() {
         let mut outages = Outages::default();
         outages.failed(A, Time(10));
         outages.served(B, Time(20), Time(21), true);
-        outages.served(Target::Keyless, Time(30), Time(31), true);
+        outages.served(OutageScope::Keyless, Time(30), Time(31), true);
         assert!(outages.is_ongoing());
         outages.served(A, Time(100), Time(101), true);
         assert!(!outages.is_ongoing());
@@ -114,7 +114,7 @@ mod tests {
     #[test]
     fn any_served_command_ends_an_outage_of_keyless_commands() {
         let mut outages = Outages::default();
-        outages.failed(Target::Keyless, Time(10));
+        outages.failed(OutageScope::Keyless, Time(10));
         outages.served(B, Time(20), Time(21), true);
         outages.end(Time(500));
         assert_eq!(outages.longest(), Duration(11));

@@ -2,10 +2,10 @@
 
 use std::mem::offset_of;
 
-use super::State;
+use super::WorldState;
 use super::clients::ClientPort;
 use super::event::Event;
-use super::nodes::Node;
+use super::nodes::NodeProcess;
 use rebound_client::{Client, ClientId, Depth};
 use rebound_engine::Chooser;
 use rebound_engine::prefetch::{self, Stage};
@@ -18,7 +18,7 @@ pub(super) const MANY_CLIENTS: usize = 1_000;
 /// The distance, in a server's effects, between two prefetch stages.
 pub(super) const EFFECTS_AHEAD: usize = 8;
 
-impl State {
+impl WorldState {
     #[inline(always)]
     pub(super) fn prefetch(&self, event: Event, stage: Stage, chooser: &Chooser) {
         if let Event::ClientWake(client) = event {
@@ -69,7 +69,7 @@ impl State {
                 self.net.prefetch_arrival(conn, side);
                 if let Some((id, port)) = receiver() {
                     port.prefetch();
-                    self.recorder.applications.prefetch(id);
+                    prefetch::element(&self.recorder.metrics.clients, id.0 as usize);
                 }
             }
             Stage::Third => self.prefetch_redirect(receiver(), Depth::Own, chooser),
@@ -91,13 +91,28 @@ impl State {
             return;
         };
         port.client.prefetch(depth);
-        self.recorder.checks.prefetch(id, depth);
+        self.prefetch_chain(id, depth);
         let connections = port.slots.iter().take(2).flatten();
         match depth {
             Depth::Own => prefetch::first(&port.slots, 2),
             Depth::Tables => connections.for_each(|conn| self.net.prefetch(*conn)),
             Depth::Members => connections
                 .for_each(|conn| self.net.prefetch_sending(*conn, Side::Initiator, chooser)),
+        }
+    }
+
+    /// Prefetches the redirect chain to which a client's next hop is appended.
+    #[inline(always)]
+    fn prefetch_chain(&self, client: ClientId, depth: Depth) {
+        let chains = self.recorder.checks.chains_of(client);
+        match depth {
+            Depth::Own => prefetch::whole(chains),
+            Depth::Tables => prefetch::first(chains.as_slices().0, 1),
+            Depth::Members => {
+                if let Some(last) = chains.front().and_then(|chain| chain.hops.last()) {
+                    prefetch::beginning(last, 2 * size_of_val(last));
+                }
+            }
         }
     }
 
@@ -123,7 +138,7 @@ impl ClientPort {
     }
 }
 
-impl Node {
+impl NodeProcess {
     /// Prefetches the connections of the replies among the remaining `effects` of a long turn.
     #[inline(never)]
     pub(super) fn prefetch_replies(

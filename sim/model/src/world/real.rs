@@ -4,12 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rebound_engine::{Chooser, Duration, Time};
-use rebound_net::{
-    Arrival, ConnId, ConnectFailure, HostId, More, NetEvent, Note as NetNote, Notice, Side,
-};
+use rebound_net::{ConnId, ConnectFailure, HostId, More, NetEvent, Notice, Side, TcpEvent};
 
-use super::{Event, Party as Endpoint, Pending, Session};
-use crate::check::Found;
+use super::{ActiveRun, Event, HostOwner, Scheduler};
+use crate::check::RawFinding;
 use crate::real::{
     Context, Destination, Effect, FinalState, Input, Launcher, ServerError, Servers, SocketId,
 };
@@ -21,7 +19,7 @@ use rebound_server::sentinel::{Note as SentinelNote, Party};
 
 /// The scheduling state of a real process.
 #[derive(Copy, Clone)]
-struct Timers {
+struct ProcessTimers {
     /// The end of its current turn.
     busy_until: Time,
     /// The earliest pending wake-up.
@@ -30,8 +28,8 @@ struct Timers {
     generation: u32,
 }
 
-impl Timers {
-    const IDLE: Timers = Timers {
+impl ProcessTimers {
+    const IDLE: ProcessTimers = ProcessTimers {
         busy_until: Time::ZERO,
         armed: Time::NEVER,
         generation: 0,
@@ -43,7 +41,7 @@ pub(super) struct RealServers {
     /// Never locked. The mutex only keeps `Runner` `Sync`.
     servers: Mutex<Box<dyn Servers>>,
     /// By the host of the process.
-    timers: Vec<Timers>,
+    timers: Vec<ProcessTimers>,
     /// The open connections, by socket.
     ends: BTreeMap<SocketId, (Party, ConnId, Side)>,
     /// The nodes after the last run.
@@ -54,7 +52,7 @@ impl RealServers {
     pub(super) fn new(launcher: &dyn Launcher, plan: &Arc<Plan>, chooser: &mut Chooser) -> Self {
         RealServers {
             servers: Mutex::new(launcher.prepare(plan, chooser)),
-            timers: vec![Timers::IDLE; plan.servers() as usize],
+            timers: vec![ProcessTimers::IDLE; plan.servers() as usize],
             ends: BTreeMap::new(),
             finals: Vec::new(),
         }
@@ -62,7 +60,7 @@ impl RealServers {
 
     /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
-        self.timers.fill(Timers::IDLE);
+        self.timers.fill(ProcessTimers::IDLE);
         self.ends.clear();
         self.finals.clear();
     }
@@ -73,7 +71,7 @@ impl RealServers {
     }
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     /// Returns whether the nodes and Sentinels are real processes.
     #[inline(always)]
     pub(super) fn is_real(&self) -> bool {
@@ -88,32 +86,32 @@ impl Session<'_> {
         self.state.plan.names().party_host(process)
     }
 
-    fn timers(&mut self, process: Party) -> &mut Timers {
+    fn timers(&mut self, process: Party) -> &mut ProcessTimers {
         let host = self.host_of(process);
         &mut self.real().timers[host.0 as usize]
     }
 
     /// Returns the process at a host, unless a client is there.
     fn process_at(&self, host: HostId) -> Option<Party> {
-        match self.party(host) {
-            Endpoint::Node(node) | Endpoint::Bus(node) => Some(Party::Node(node)),
-            Endpoint::Sentinel(sentinel) => Some(Party::Sentinel(sentinel)),
-            Endpoint::Client(_) => None,
+        match self.owner_of(host) {
+            HostOwner::Node(node) | HostOwner::Bus(node) => Some(Party::Node(node)),
+            HostOwner::Sentinel(sentinel) => Some(Party::Sentinel(sentinel)),
+            HostOwner::Client(_) => None,
         }
     }
 
     /// Calls the servers. Returns the result and the effects, or unwinds with the error.
     fn with_servers<T>(
         &mut self,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
         call: impl FnOnce(&mut dyn Servers, &mut Context<'_>) -> Result<T, ServerError>,
     ) -> (T, Vec<Effect>) {
         let state = &mut *self.state;
         let real = state.real.as_mut().expect("the servers are real");
         let mut effects = Vec::new();
         let mut context = Context {
-            now: agenda.now(),
-            chooser: &mut agenda.chooser,
+            now: scheduler.now(),
+            chooser: &mut scheduler.chooser,
             elements: &mut state.payloads.elements,
             topologies: &mut state.payloads.topologies,
             guests: self
@@ -130,32 +128,32 @@ impl Session<'_> {
     }
 
     /// Brings the servers into the scenario's initial state.
-    pub(super) fn begin_real(&mut self, seed: u64, agenda: &mut Pending) {
-        self.with_servers(agenda, |servers, context| servers.begin(seed, context));
+    pub(super) fn begin_real(&mut self, seed: u64, scheduler: &mut Scheduler) {
+        self.with_servers(scheduler, |servers, context| servers.begin(seed, context));
     }
 
     /// Inspects the nodes and stops all processes.
-    pub(super) fn finish_real(&mut self, agenda: &mut Pending) {
-        let (finals, _) = self.with_servers(agenda, |servers, context| servers.finish(context));
+    pub(super) fn finish_real(&mut self, scheduler: &mut Scheduler) {
+        let (finals, _) = self.with_servers(scheduler, |servers, context| servers.finish(context));
         self.real().finals = finals;
     }
 
     /// Starts a process. Its hosts refuse connections until it listens.
-    pub(super) fn start_real(&mut self, process: Party, agenda: &mut Pending) {
+    pub(super) fn start_real(&mut self, process: Party, scheduler: &mut Scheduler) {
         let host = self.host_of(process);
         self.state.net.listen(host, false);
         if let Party::Node(node) = process {
             self.listen_on_bus(node, false);
         }
-        self.real_input(process, Input::Start, agenda);
+        self.real_input(process, Input::Start, scheduler);
     }
 
     /// Kills a process. The caller resets its connections.
     pub(super) fn kill_real(&mut self, process: Party) {
         let timers = self.timers(process);
-        *timers = Timers {
+        *timers = ProcessTimers {
             generation: timers.generation + 1,
-            ..Timers::IDLE
+            ..ProcessTimers::IDLE
         };
         let real = self.real();
         real.ends.retain(|_, (owner, ..)| *owner != process);
@@ -165,16 +163,16 @@ impl Session<'_> {
     /// Hands a process an input and schedules its turn.
     ///
     /// The turn never runs inside this call, so a trigger cannot start one turn within another.
-    pub(super) fn real_input(&mut self, process: Party, input: Input, agenda: &mut Pending) {
-        self.queue_input(process, input, agenda);
-        self.arm_real(process, agenda);
+    pub(super) fn real_input(&mut self, process: Party, input: Input, scheduler: &mut Scheduler) {
+        self.queue_input(process, input, scheduler);
+        self.arm_real(process, scheduler);
     }
 
-    fn queue_input(&mut self, process: Party, input: Input, agenda: &mut Pending) {
-        let ((), effects) = self.with_servers(agenda, |servers, context| {
+    fn queue_input(&mut self, process: Party, input: Input, scheduler: &mut Scheduler) {
+        let ((), effects) = self.with_servers(scheduler, |servers, context| {
             servers.handle(process, input, context)
         });
-        self.apply_real(process, effects, agenda.now(), agenda);
+        self.apply_real(process, effects, scheduler.now(), scheduler);
     }
 
     fn is_stopped(&self, process: Party) -> bool {
@@ -193,48 +191,48 @@ impl Session<'_> {
         next.max(self.timers(process).busy_until)
     }
 
-    fn arm_real(&mut self, process: Party, agenda: &mut Pending) {
-        let at = self.due(process).max(agenda.now());
+    fn arm_real(&mut self, process: Party, scheduler: &mut Scheduler) {
+        let at = self.due(process).max(scheduler.now());
         let host = self.host_of(process);
         let timers = self.timers(process);
         if at < timers.armed {
             timers.armed = at;
-            agenda.schedule(at, Event::RealWake(host).into());
+            scheduler.schedule(at, Event::RealWake(host).into());
         }
     }
 
     /// Handles a wake-up that was armed.
     #[cold]
-    pub(super) fn real_wake(&mut self, host: HostId, agenda: &mut Pending) {
+    pub(super) fn real_wake(&mut self, host: HostId, scheduler: &mut Scheduler) {
         if let Some(process) = self.process_at(host)
-            && self.timers(process).armed <= agenda.now()
+            && self.timers(process).armed <= scheduler.now()
         {
             self.timers(process).armed = Time::NEVER;
-            self.run_real(process, agenda);
+            self.run_real(process, scheduler);
         }
     }
 
     /// Runs a turn if one is due. Its output leaves at its end, as with the model's servers.
-    fn run_real(&mut self, process: Party, agenda: &mut Pending) {
-        let now = agenda.now();
+    fn run_real(&mut self, process: Party, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         if self.due(process) <= now {
             let (mut takes, effects) =
-                self.with_servers(agenda, |servers, context| servers.turn(process, context));
+                self.with_servers(scheduler, |servers, context| servers.turn(process, context));
             if let Party::Node(node) = process {
                 for factor in &self.node(node).slowed {
                     takes = takes.times(u64::from(*factor));
                 }
             }
             self.timers(process).busy_until = now + takes;
-            self.apply_real(process, effects, now + takes, agenda);
+            self.apply_real(process, effects, now + takes, scheduler);
         }
-        self.arm_real(process, agenda);
+        self.arm_real(process, scheduler);
     }
 
     /// Handles an event of the network.
     #[cold]
-    pub(super) fn real_net_event(&mut self, event: NetEvent, agenda: &mut Pending) {
-        let Some(notice) = self.state.net.handle(agenda, event) else {
+    pub(super) fn real_net_event(&mut self, event: NetEvent, scheduler: &mut Scheduler) {
+        let Some(notice) = self.state.net.handle(scheduler, event) else {
             return;
         };
         let (conn, side) = match notice {
@@ -244,46 +242,51 @@ impl Session<'_> {
         };
         let (peer, host, cookie) = self.state.net.receiver(conn, side);
         let Some(process) = self.process_at(host) else {
-            return self.notice(notice, agenda);
+            return self.notice(notice, scheduler);
         };
         let (from, to, socket) = (host, peer, SocketId(cookie));
         match notice {
-            Notice::Arrivals(..) => self.real_arrivals(process, conn, side, agenda),
-            Notice::Accepted(_) => self.real_accept(process, conn, agenda),
+            Notice::Arrivals(..) => self.real_arrivals(process, conn, side, scheduler),
+            Notice::Accepted(_) => self.real_accept(process, conn, scheduler),
             Notice::Connected(_) => {
-                let note = NetNote::Connected { conn, from, to };
-                self.emit(agenda.now(), &TraceEvent::Net(note));
-                self.queue_input(process, Input::Connected(socket), agenda);
+                let note = TcpEvent::Connected { conn, from, to };
+                self.emit(scheduler.now(), &TraceEvent::Net(note));
+                self.queue_input(process, Input::Connected(socket), scheduler);
             }
             Notice::ConnectFailed(_, why) => {
-                let note = NetNote::ConnectFailed { from, to, why };
-                self.emit(agenda.now(), &TraceEvent::Net(note));
+                let note = TcpEvent::ConnectFailed { from, to, why };
+                self.emit(scheduler.now(), &TraceEvent::Net(note));
                 self.real().ends.remove(&socket);
-                self.queue_input(process, Input::ConnectFailed(socket, why), agenda);
+                self.queue_input(process, Input::ConnectFailed(socket, why), scheduler);
             }
         }
-        self.run_real(process, agenda);
+        self.run_real(process, scheduler);
     }
 
-    fn real_accept(&mut self, process: Party, conn: ConnId, agenda: &mut Pending) {
+    fn real_accept(&mut self, process: Party, conn: ConnId, scheduler: &mut Scheduler) {
         let (host, peer, cookie) = self.state.net.receiver(conn, Side::Initiator);
         let Some(socket) = self.real().servers().accept(host, peer, cookie) else {
-            return (self.state.net).abort(agenda, agenda.now(), conn, Side::Acceptor);
+            return (self.state.net).abort(scheduler, scheduler.now(), conn, Side::Acceptor);
         };
         self.state.net.set_cookie(conn, Side::Acceptor, socket.0);
         let end = (process, conn, Side::Acceptor);
         self.real().ends.insert(socket, end);
-        self.queue_input(process, Input::Connected(socket), agenda);
+        self.queue_input(process, Input::Connected(socket), scheduler);
     }
 
-    fn real_arrivals(&mut self, process: Party, conn: ConnId, side: Side, agenda: &mut Pending) {
+    fn real_arrivals(
+        &mut self,
+        process: Party,
+        conn: ConnId,
+        side: Side,
+        scheduler: &mut Scheduler,
+    ) {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         let socket = SocketId(cookie);
-        while let Some((arrival, more)) = self.state.net.take(agenda, conn, side) {
+        while let Some((arrival, more)) = self.state.net.receive(scheduler, conn, side) {
             let (note, input) = match arrival {
-                Arrival::Message(parcel) => {
-                    let (sent_at, &message) = self.state.net.read(parcel);
-                    let note = NetNote::Delivered {
+                Ok((sent_at, message)) => {
+                    let note = TcpEvent::Delivered {
                         conn,
                         from,
                         to,
@@ -292,9 +295,9 @@ impl Session<'_> {
                     };
                     (note, Input::Received(socket, message))
                 }
-                Arrival::Closed(how) => {
+                Err(how) => {
                     self.real().ends.remove(&socket);
-                    let note = NetNote::Closed {
+                    let note = TcpEvent::Closed {
                         conn,
                         from,
                         to,
@@ -303,8 +306,8 @@ impl Session<'_> {
                     (note, Input::Closed(socket, how))
                 }
             };
-            self.emit(agenda.now(), &TraceEvent::Net(note));
-            self.queue_input(process, input, agenda);
+            self.emit(scheduler.now(), &TraceEvent::Net(note));
+            self.queue_input(process, input, scheduler);
             if more == More::No {
                 break;
             }
@@ -312,14 +315,20 @@ impl Session<'_> {
     }
 
     /// Carries out a process's effects. Whatever they send leaves at `at`.
-    fn apply_real(&mut self, process: Party, effects: Vec<Effect>, at: Time, agenda: &mut Pending) {
+    fn apply_real(
+        &mut self,
+        process: Party,
+        effects: Vec<Effect>,
+        at: Time,
+        scheduler: &mut Scheduler,
+    ) {
         let generation = self.timers(process).generation;
         for effect in effects {
             // A step that waited for an earlier effect may have killed the process.
             if self.timers(process).generation != generation {
                 return;
             }
-            self.apply_real_effect(process, effect, at, agenda);
+            self.apply_real_effect(process, effect, at, scheduler);
         }
     }
 
@@ -328,12 +337,12 @@ impl Session<'_> {
         process: Party,
         effect: Effect,
         at: Time,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
-        let now = agenda.now();
+        let now = scheduler.now();
         match effect {
             Effect::Listen(host, up) => {
-                let refusing = matches!(self.party(host), Endpoint::Node(node) if self.node(node).refusing > 0);
+                let refusing = matches!(self.owner_of(host), HostOwner::Node(node) if self.node(node).refusing > 0);
                 self.state.net.listen(host, up && !refusing);
             }
             Effect::Dial {
@@ -344,32 +353,32 @@ impl Session<'_> {
             } => {
                 let to = match to {
                     Destination::Host(host) => Some(host),
-                    Destination::Name(name) => self.host_at(name),
+                    Destination::Name(name) => self.resolve_host(name),
                 };
                 let Some(to) = to else {
                     let refused = Input::ConnectFailed(socket, ConnectFailure::Refused);
-                    return self.queue_input(process, refused, agenda);
+                    return self.queue_input(process, refused, scheduler);
                 };
-                let conn = self.state.net.connect(agenda, at, from, to, socket.0);
+                let conn = self.state.net.connect(scheduler, at, from, to, socket.0);
                 if nagle {
                     self.state.net.clear_nodelay(conn);
                 }
                 let end = (process, conn, Side::Initiator);
                 self.real().ends.insert(socket, end);
-                self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
+                self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
             }
             Effect::Send(socket, message, after) => {
                 if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
-                    self.transmit(at + after, (conn, side), message, agenda);
+                    self.transmit(at + after, (conn, side), message, scheduler);
                 }
             }
             Effect::Close(socket) => {
                 if let Some((_, conn, side)) = self.real().ends.remove(&socket) {
-                    self.state.net.close(agenda, at, conn, side);
+                    self.state.net.close(scheduler, at, conn, side);
                 }
             }
-            Effect::Wake(other) => self.arm_real(other, agenda),
-            Effect::Record(event) => self.record_real(&event, agenda),
+            Effect::Wake(other) => self.arm_real(other, scheduler),
+            Effect::Record(event) => self.record_real(&event, scheduler),
             Effect::Log { text, hashed } => {
                 let host = self.host_of(process);
                 if hashed {
@@ -377,42 +386,42 @@ impl Session<'_> {
                 }
                 self.sink.log(now, host, &text);
             }
-            Effect::Trigger(trigger) => self.trigger(trigger, agenda),
+            Effect::Trigger(trigger) => self.trigger(trigger, scheduler),
             Effect::Crashed(why) => {
-                let found = || Found::of_nodes(Cause::ServerCrashed, now, why);
+                let found = || RawFinding::of_nodes(Cause::ServerCrashed, now, why);
                 (self.state.recorder.checks.findings).add(Cause::ServerCrashed, found);
             }
             Effect::Exited(orderly) => match process {
-                Party::Node(node) if orderly => self.exits(node, at, agenda),
-                Party::Node(node) => self.panicked(node, agenda),
-                Party::Sentinel(sentinel) => self.kill_sentinel(sentinel, agenda),
+                Party::Node(node) if orderly => self.exits(node, at, scheduler),
+                Party::Node(node) => self.panicked(node, scheduler),
+                Party::Sentinel(sentinel) => self.kill_sentinel(sentinel, scheduler),
             },
         }
     }
 
     /// Traces an event of a process and runs the steps that wait for it.
-    fn record_real(&mut self, event: &TraceEvent, agenda: &mut Pending) {
-        self.emit(agenda.now(), event);
+    fn record_real(&mut self, event: &TraceEvent, scheduler: &mut Scheduler) {
+        self.emit(scheduler.now(), event);
         if let TraceEvent::Node(node, note) = *event {
-            self.state_triggers(node, note, agenda);
+            self.state_triggers(node, note, scheduler);
         } else if let TraceEvent::Sentinel { by, what, .. } = *event {
             if what == SentinelNote::ElectedLeader {
                 self.state.leader = Some(by);
             }
-            self.trigger(Trigger::Says(Some(by), what), agenda);
-            self.trigger(Trigger::Says(None, what), agenda);
+            self.trigger(Trigger::Says(Some(by), what), scheduler);
+            self.trigger(Trigger::Says(None, what), scheduler);
         }
     }
 
     /// Makes a machine's wall clock jump. The model's servers have no wall clock to change.
-    pub(super) fn jump_clock(&mut self, process: Party, nanos: i64, agenda: &mut Pending) {
+    pub(super) fn jump_clock(&mut self, process: Party, nanos: i64, scheduler: &mut Scheduler) {
         if self.is_real() {
             let direction = if nanos < 0 { "back" } else { "forward" };
             let by = Duration(nanos.unsigned_abs());
             let text = format!("(the machine's clock jumps {direction} by {by})");
             let note = Effect::Log { text, hashed: true };
-            self.apply_real_effect(process, note, agenda.now(), agenda);
-            self.real_input(process, Input::JumpClock(nanos), agenda);
+            self.apply_real_effect(process, note, scheduler.now(), scheduler);
+            self.real_input(process, Input::JumpClock(nanos), scheduler);
         }
     }
 }

@@ -5,23 +5,23 @@
 
 use std::sync::Arc;
 
-use super::applications::Applications;
+use super::client_metrics::ClientMetrics;
+use super::counters::RunCounters;
 use super::steps::StepTracker;
-use super::tally::Tally;
 use super::warm_up::WarmUp;
-use crate::check::{Checks, Topic};
-use crate::trace::{Event, Listener, TraceHash};
+use crate::check::{Checks, EventKind};
+use crate::trace::{ActiveSink, Event, TraceHash};
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw};
 use rebound_engine::Time;
-use rebound_net::{ConnId, HostId, Note as NetNote};
+use rebound_net::TcpEvent;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ElementLog, Message, NodeId, Note as NodeNote};
 
 /// The consumers of a run's trace.
 pub(super) struct Recorder {
     pub(super) hash: TraceHash,
-    pub(super) tally: Tally,
-    pub(super) applications: Applications,
+    pub(super) counters: RunCounters,
+    pub(super) metrics: ClientMetrics,
     pub(super) checks: Checks,
     pub(super) steps: StepTracker,
     pub(super) warm_up: WarmUp,
@@ -31,8 +31,8 @@ impl Recorder {
     pub(super) fn new(plan: &Arc<Plan>, checks: Checks) -> Recorder {
         Recorder {
             hash: TraceHash::default(),
-            tally: Tally::default(),
-            applications: Applications::new(plan),
+            counters: RunCounters::default(),
+            metrics: ClientMetrics::new(plan),
             checks,
             steps: StepTracker::new(plan),
             warm_up: WarmUp::new(plan),
@@ -42,8 +42,8 @@ impl Recorder {
     /// Prepares for a new run.
     pub(super) fn reset(&mut self) {
         self.hash.reset();
-        self.tally = Tally::default();
-        self.applications.reset();
+        self.counters = RunCounters::default();
+        self.metrics.reset();
         self.checks.reset();
         self.steps.reset();
         self.warm_up.reset();
@@ -53,9 +53,9 @@ impl Recorder {
     ///
     /// These events are not hashed, because the hash already covers the reply.
     #[inline(always)]
-    pub(super) fn note_elements(
+    pub(super) fn record_elements(
         &mut self,
-        sink: &mut Listener<'_>,
+        sink: &mut ActiveSink<'_>,
         now: Time,
         (client, note): (ClientId, &ClientNote),
         log: &ElementLog,
@@ -78,107 +78,88 @@ impl Recorder {
                     value: *value,
                     took,
                 };
-                self.tell(sink, now, &Event::Client(client, element));
+                self.publish(sink, now, &Event::Client(client, element));
             }
         }
     }
 
     /// Records any event.
     #[inline(never)]
-    pub(super) fn note(&mut self, sink: &mut Listener<'_>, now: Time, event: &Event) {
+    pub(super) fn record(&mut self, sink: &mut ActiveSink<'_>, now: Time, event: &Event) {
         if !matches!(event, Event::Net(_) | Event::Client(..)) {
             self.steps.observe(event);
             self.warm_up.observe(event);
         }
         match event {
-            Event::Net(note) => self.note_of_net(sink, now, note),
-            Event::Node(id, note) => self.note_of_node(sink, now, *id, note),
-            Event::Client(id, note) => self.note_of_client(sink, now, *id, note),
+            Event::Net(note) => self.record_net(sink, now, note),
+            Event::Node(id, note) => self.record_node(sink, now, *id, note),
+            Event::Client(id, note) => self.record_client(sink, now, *id, note),
             Event::Sentinel { .. } | Event::Fault { .. } => {
                 self.hash.absorb(now, event);
                 if let Event::Fault { kind, from, .. } = *event {
-                    self.applications.observe_fault(now, kind, from);
+                    self.metrics.observe_fault(now, kind, from);
                 }
-                self.tell(sink, now, event);
+                self.publish(sink, now, event);
             }
         }
     }
 
     /// Records a network event.
     #[inline(always)]
-    fn note_of_net(&mut self, sink: &mut Listener<'_>, now: Time, note: &NetNote<Message>) {
-        self.hash.absorb_net(now, note);
-        self.tally.observe_net(note);
-        self.applications.observe_net(now, note);
-        if sink.wants_records() || self.checks.wants(Topic::of_net(note)) {
-            self.tell(sink, now, &Event::Net(*note));
-        }
-    }
-
-    /// The same as of a [`NetNote::Delivered`], which is put together only if somebody wants it. Neither
-    /// the tally nor the applications do.
-    #[inline(always)]
-    pub(super) fn note_delivery(
+    pub(super) fn record_net(
         &mut self,
-        sink: &mut Listener<'_>,
+        sink: &mut ActiveSink<'_>,
         now: Time,
-        way @ (conn, from, to): (ConnId, HostId, HostId),
-        sent_at: Time,
-        message: &Message,
+        note: &TcpEvent<Message>,
     ) {
-        self.hash.absorb_delivery(now, way, sent_at, message);
-        if sink.wants_records() || self.checks.wants(Topic::Delivered) {
-            let delivered = NetNote::Delivered {
-                conn,
-                from,
-                to,
-                sent_at,
-                message: *message,
-            };
-            self.tell(sink, now, &Event::Net(delivered));
+        self.hash.absorb_net(now, note);
+        self.counters.observe_net(note);
+        self.metrics.observe_net(now, note);
+        if sink.wants_records() || self.checks.wants(EventKind::of_net(note)) {
+            self.publish(sink, now, &Event::Net(*note));
         }
     }
 
     /// Records an event of a node.
     #[inline(always)]
-    pub(super) fn note_of_node(
+    pub(super) fn record_node(
         &mut self,
-        sink: &mut Listener<'_>,
+        sink: &mut ActiveSink<'_>,
         now: Time,
         id: NodeId,
         note: &NodeNote,
     ) {
         self.hash.absorb_node(now, id, note);
-        self.tally.observe_node(note);
-        self.applications.observe_node(now, id, note);
-        if sink.wants_records() || self.checks.wants(Topic::of_node(note)) {
-            self.tell(sink, now, &Event::Node(id, *note));
+        self.counters.observe_node(note);
+        self.metrics.observe_node(now, id, note);
+        if sink.wants_records() || self.checks.wants(EventKind::of_node(note)) {
+            self.publish(sink, now, &Event::Node(id, *note));
         }
     }
 
     /// Records an event of a client.
     #[inline(always)]
-    pub(super) fn note_of_client(
+    pub(super) fn record_client(
         &mut self,
-        sink: &mut Listener<'_>,
+        sink: &mut ActiveSink<'_>,
         now: Time,
         id: ClientId,
         note: &ClientNote,
     ) {
-        let topic = Topic::of_client(note);
+        let kind = EventKind::of_client(note);
         self.hash.absorb_client(now, id, note);
-        self.tally.observe_client(note);
-        self.applications.observe_client(now, id, note);
-        if sink.wants_records() || self.checks.wants(topic) {
+        self.counters.observe_client(note);
+        self.metrics.observe_client(now, id, note);
+        if sink.wants_records() || self.checks.wants(kind) {
             let event = Event::Client(id, *note);
             sink.record(now, &event);
-            self.checks.observe_about(topic, now, &event);
+            self.checks.observe_kind(kind, now, &event);
         }
     }
 
     /// Passes an event to the sink and the checks.
     #[inline(never)]
-    fn tell(&mut self, sink: &mut Listener<'_>, now: Time, event: &Event) {
+    fn publish(&mut self, sink: &mut ActiveSink<'_>, now: Time, event: &Event) {
         sink.record(now, event);
         self.checks.observe(now, event);
     }

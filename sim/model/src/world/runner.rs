@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::guests::GuestPort;
-use super::{Pending, Session, State};
-use crate::check::{Ending, Found, NodeAtEnd, Unfinished};
+use super::external_clients::ExternalClientPort;
+use super::{ActiveRun, Scheduler, WorldState};
+use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
 use crate::real::RealServersReport;
-use crate::trace::{Listener, Sink};
+use crate::trace::{ActiveSink, Sink};
 use rebound_client::ClientId;
-use rebound_engine::{Agenda, Decided, Schedule, Stop, StreamValues, Time, Unnamed};
+use rebound_engine::{Fallback, RecordedChoice, Schedule, StopReason, StreamValues, Time};
 use rebound_net::{HostId, Side};
 use rebound_scenario::guests::{Guests, Visit};
 use rebound_scenario::results::{
@@ -22,8 +22,8 @@ use rebound_server::valkey::Behaviour;
 /// Runs one scenario under one behaviour, seed after seed.
 pub struct Runner {
     plan: Arc<Plan>,
-    agenda: Pending,
-    state: State,
+    scheduler: Scheduler,
+    state: WorldState,
 }
 
 impl Runner {
@@ -33,11 +33,11 @@ impl Runner {
     /// If the behaviour stands for [real servers](crate::real), all nodes are real, and a run that
     /// cannot continue unwinds with a [`ServerError`](crate::real::ServerError).
     pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour) -> Runner {
-        let mut agenda = Agenda::new(plan.tie_break);
-        let state = State::new(plan.clone(), behaviour, &mut agenda.chooser);
+        let mut scheduler = Scheduler::new(plan.tie_break);
+        let state = WorldState::new(plan.clone(), behaviour, &mut scheduler.chooser);
         Runner {
             plan,
-            agenda,
+            scheduler,
             state,
         }
     }
@@ -48,8 +48,8 @@ impl Runner {
     pub fn run(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
         match self.plan.choices.clone() {
             None => {
-                self.agenda.reset(seed);
-                self.go(seed, sink)
+                self.scheduler.reset(seed);
+                self.run_and_report(seed, sink)
             }
             Some(choices) => self.follow_or(seed, &choices, self.plan.unnamed, sink),
         }
@@ -57,11 +57,11 @@ impl Runner {
 
     /// Runs `seed`, and also returns its non-default random choices in the order in which they were
     /// made.
-    pub fn record(&mut self, seed: u64, sink: &mut dyn Sink) -> (RunReport, Vec<Decided>) {
-        self.agenda.reset(seed);
-        self.agenda.chooser.record();
-        let report = self.go(seed, sink);
-        (report, self.agenda.chooser.take_recording())
+    pub fn record(&mut self, seed: u64, sink: &mut dyn Sink) -> (RunReport, Vec<RecordedChoice>) {
+        self.scheduler.reset(seed);
+        self.scheduler.chooser.record();
+        let report = self.run_and_report(seed, sink);
+        (report, self.scheduler.chooser.take_recording())
     }
 
     /// Converts a positional schedule to named choices by running it. Also returns the number of
@@ -72,19 +72,19 @@ impl Runner {
         streams: BTreeMap<String, StreamValues>,
     ) -> (Schedule, BTreeMap<String, usize>) {
         let imported: Vec<String> = streams.keys().cloned().collect();
-        self.agenda.reset(seed);
-        self.agenda.chooser.import(streams);
-        self.go(seed, &mut crate::trace::NoTrace);
-        let mut used = self.agenda.chooser.draws_by_stream();
+        self.scheduler.reset(seed);
+        self.scheduler.chooser.import(streams);
+        self.run_and_report(seed, &mut crate::trace::NoTrace);
+        let mut used = self.scheduler.chooser.draws_by_stream();
         used.retain(|stream, _| imported.binary_search(stream).is_ok());
-        let choices = self.agenda.chooser.take_recording();
+        let choices = self.scheduler.chooser.take_recording();
         (choices.into_iter().collect(), used)
     }
 
     /// Replays `schedule`, with the default for every choice that it omits. `seed` only labels the
     /// run.
     pub fn follow(&mut self, seed: u64, schedule: &Schedule, sink: &mut dyn Sink) -> RunReport {
-        self.follow_or(seed, schedule, Unnamed::Calm, sink)
+        self.follow_or(seed, schedule, Fallback::Calm, sink)
     }
 
     /// Replays `schedule`, with `fallback` for every choice that it omits.
@@ -92,27 +92,27 @@ impl Runner {
         &mut self,
         seed: u64,
         schedule: &Schedule,
-        unnamed: Unnamed,
+        fallback: Fallback,
         sink: &mut dyn Sink,
     ) -> RunReport {
-        self.agenda.reset(seed);
-        self.agenda.chooser.follow(schedule, unnamed);
-        let mut report = self.go(seed, sink);
-        let unmet = self.agenda.chooser.unmet();
+        self.scheduler.reset(seed);
+        self.scheduler.chooser.follow(schedule, fallback);
+        let mut report = self.run_and_report(seed, sink);
+        let unmet = self.scheduler.chooser.unmet();
         report.unmet_choices = unmet.iter().map(ToString::to_string).collect();
         report
     }
 
     /// Runs `seed` up to `at`, and continues with fresh random choices that `future` selects.
-    pub fn with_future(
+    pub fn run_reseeded(
         &mut self,
         seed: u64,
         (at, future): (Time, u64),
         sink: &mut dyn Sink,
     ) -> RunReport {
-        self.agenda.reset(seed);
-        self.agenda.redraw_at(at, future);
-        self.go(seed, sink)
+        self.scheduler.reset(seed);
+        self.scheduler.reseed_at(at, future);
+        self.run_and_report(seed, sink)
     }
 
     /// Returns the indices of the timeline steps whose trigger never fired in the last run.
@@ -123,73 +123,73 @@ impl Runner {
 
     /// Returns the metrics of each client group in the last run.
     pub fn groups(&self) -> &[GroupTally] {
-        self.state.recorder.applications.groups()
+        self.state.recorder.metrics.groups()
     }
 
     /// Returns each client's longest outage of `kind` in the last run, in nanoseconds.
     pub fn outages(&self, kind: ServiceKind) -> impl Iterator<Item = u64> {
-        self.state.recorder.applications.outages(kind)
+        self.state.recorder.metrics.outages(kind)
     }
 
     /// Runs `seed` with live external clients instead of those that the plan has recorded.
     ///
     /// It produces no report, because the outcomes of their commands are known only afterwards.
-    pub fn host(&mut self, seed: u64, guests: &mut dyn Guests, sink: &mut dyn Sink) {
-        self.agenda.reset(seed);
+    pub fn run_with_external(&mut self, seed: u64, guests: &mut dyn Guests, sink: &mut dyn Sink) {
+        self.scheduler.reset(seed);
         if let Some(choices) = &self.plan.choices {
-            self.agenda.chooser.follow(choices, self.plan.unnamed);
+            self.scheduler.chooser.follow(choices, self.plan.unnamed);
         }
-        self.play(seed, Some(GuestPort::new(guests)), sink);
+        self.simulate(seed, Some(ExternalClientPort::new(guests)), sink);
     }
 
-    fn go(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
+    fn run_and_report(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
         let plan = Arc::clone(&self.plan);
         let mut guests = plan.visit.as_ref().map(|visit| visit.guests());
         let port = guests
             .as_mut()
-            .map(|guests| GuestPort::new(guests.as_mut()));
-        let stop = self.play(seed, port, sink);
+            .map(|guests| ExternalClientPort::new(guests.as_mut()));
+        let stop = self.simulate(seed, port, sink);
         self.end(stop);
         self.report(seed, stop)
     }
 
-    fn play<'a>(
+    fn simulate<'a>(
         &'a mut self,
         seed: u64,
-        guests: Option<GuestPort<'a>>,
+        guests: Option<ExternalClientPort<'a>>,
         sink: &'a mut dyn Sink,
-    ) -> Stop {
+    ) -> StopReason {
         self.state.reset();
         self.state.recorder.checks.keep(sink.findings());
         let limits = self.plan.limits;
-        let mut session = Session {
+        let mut run = ActiveRun {
             state: &mut self.state,
-            sink: Listener::new(sink),
+            sink: ActiveSink::new(sink),
             guests,
         };
-        if session.is_real() {
-            session.begin_real(seed, &mut self.agenda);
+        if run.is_real() {
+            run.begin_real(seed, &mut self.scheduler);
         }
-        session.begin(&mut self.agenda);
-        let stop = self.agenda.run(&mut session, &limits);
-        if session.is_real() {
-            session.finish_real(&mut self.agenda);
+        run.begin(&mut self.scheduler);
+        let stop = self.scheduler.run(&mut run, &limits);
+        if run.is_real() {
+            run.finish_real(&mut self.scheduler);
         }
         stop
     }
 
     /// Closes the metrics of external clients. A real program may exit at any time, so this returns
     /// only the commands that had waited too long by then.
-    fn see_off(&mut self, visit: &dyn Visit) -> Vec<Unfinished> {
+    fn finish_external(&mut self, visit: &dyn Visit) -> Vec<UnfinishedCommand> {
         let (plan, mut stuck) = (&self.plan, Vec::new());
         for (id, left) in (0..).map(ClientId).zip(visit.departures()) {
-            let applications = &mut self.state.recorder.applications;
-            applications.end_client(id, left.at, left.unfinished.iter().copied());
+            let metrics = &mut self.state.recorder.metrics;
+            metrics.end_client(id, left.at, left.unfinished.iter().copied());
             let oldest = left.unfinished.iter().find(|pending| {
                 let waited = left.at.since(pending.issued_at.max(plan.limits.heal_at));
                 waited > plan.checks.stuck_client.within && !pending.kind.is_blocking_pop()
             });
-            stuck.extend(oldest.map(|pending| Unfinished {
+            stuck.extend(oldest.map(|pending| UnfinishedCommand {
                 command: (id, pending.command, pending.kind),
                 issued_at: pending.issued_at,
                 waits: Some(pending.waits),
@@ -200,16 +200,16 @@ impl Runner {
     }
 
     /// Returns the oldest open command of each client that has one.
-    fn unfinished(&self) -> Vec<Unfinished> {
+    fn unfinished(&self) -> Vec<UnfinishedCommand> {
         let mut unfinished = Vec::new();
         for (id, port) in self.state.clients.iter().enumerate() {
             if let Some(pending) = port.client.oldest_open() {
-                let mut reason = pending.reason(self.agenda.now(), &self.plan.addresses);
+                let mut reason = pending.reason(self.scheduler.now(), &self.plan.addresses);
                 let conn = pending.over.and_then(|slot| port.slots[slot as usize]);
                 if conn.is_some_and(|conn| !self.state.net.can_send(conn, Side::Acceptor)) {
                     reason.push_str(", which does not know the connection any more");
                 }
-                unfinished.push(Unfinished {
+                unfinished.push(UnfinishedCommand {
                     command: (ClientId(id as u32), pending.command, pending.kind),
                     issued_at: pending.issued_at,
                     waits: Some(pending.waits),
@@ -229,7 +229,7 @@ impl Runner {
         let open: u64 = open
             .map(|port| u64::from(port.client.open_commands()))
             .sum();
-        let counted = self.state.recorder.tally.open_commands();
+        let counted = self.state.recorder.counters.open_commands();
         let guests = self.plan.visit.iter().flat_map(|visit| visit.departures());
         let open = open + guests.map(|left| left.unfinished.len() as u64).sum::<u64>();
         assert_eq!(open, counted, "commands are issued once and end once");
@@ -237,47 +237,49 @@ impl Runner {
     }
 
     /// Finishes the metrics and the checks of a run that has stopped.
-    fn end(&mut self, stop: Stop) {
+    fn end(&mut self, stop: StopReason) {
         self.assert_invariants();
         let clients = (0..).map(ClientId).zip(&self.state.clients);
         for (id, port) in clients {
-            let (now, unfinished) = (self.agenda.now(), port.client.unfinished());
-            let applications = &mut self.state.recorder.applications;
-            applications.end_client(id, now, unfinished);
+            let (now, unfinished) = (self.scheduler.now(), port.client.unfinished());
+            let metrics = &mut self.state.recorder.metrics;
+            metrics.end_client(id, now, unfinished);
         }
         let mut unfinished = match stop {
-            Stop::Settled => Vec::new(),
-            Stop::Deadline
-            | Stop::EventBudget
-            | Stop::WorkBudget
-            | Stop::BacklogBudget
-            | Stop::MemoryBudget => self.unfinished(),
+            StopReason::Settled => Vec::new(),
+            StopReason::Deadline
+            | StopReason::EventBudget
+            | StopReason::WorkBudget
+            | StopReason::BacklogBudget
+            | StopReason::MemoryBudget => self.unfinished(),
         };
         let visit = self.plan.visit.clone();
         if let Some(visit) = &visit {
-            unfinished = self.see_off(visit.as_ref());
+            unfinished = self.finish_external(visit.as_ref());
         }
         let state = &mut self.state;
         let budget = match stop {
-            Stop::Settled | Stop::Deadline => {
+            StopReason::Settled | StopReason::Deadline => {
                 visit.and_then(|visit| visit.cut_short().map(str::to_owned))
             }
-            Stop::EventBudget => Some(format!("more than {} events", self.plan.limits.max_events)),
-            Stop::WorkBudget => Some(format!(
+            StopReason::EventBudget => {
+                Some(format!("more than {} events", self.plan.limits.max_events))
+            }
+            StopReason::WorkBudget => Some(format!(
                 "more than {} commands and changes of paths by faults",
                 self.plan.limits.max_events
             )),
-            Stop::BacklogBudget => Some(format!(
+            StopReason::BacklogBudget => Some(format!(
                 "more than {} events, messages, connections and waiting commands piled up",
                 self.plan.limits.max_backlog
             )),
-            Stop::MemoryBudget => Some(format!(
+            StopReason::MemoryBudget => Some(format!(
                 "more than {} bytes of memory",
                 self.plan.limits.max_memory
             )),
         };
-        let mut ending = Ending {
-            at: self.agenda.now(),
+        let mut ending = RunEnd {
+            at: self.scheduler.now(),
             healed_at: self.plan.limits.heal_at,
             nodes: state
                 .nodes
@@ -303,41 +305,43 @@ impl Runner {
         if budget.is_some() {
             // The run was cut short, so a command is stuck only if it has already waited too long.
             let within = self.plan.checks.stuck_client.within;
-            let Ending { at, healed_at, .. } = ending;
-            let waited = |one: &Unfinished| at.since(one.issued_at.max(healed_at));
+            let RunEnd { at, healed_at, .. } = ending;
+            let waited = |one: &UnfinishedCommand| at.since(one.issued_at.max(healed_at));
             ending.unfinished.retain(|one| waited(one) > within);
         }
         for (hops, bounces) in state.recorder.checks.open_chains() {
-            state.recorder.tally.count_chain(hops, bounces);
+            state.recorder.counters.count_chain(hops, bounces);
         }
         state.recorder.checks.end(&ending);
         let untriggered = state.waiting.iter().map(|step| usize::from(step.item));
         state.recorder.steps.end(untriggered);
         if let Some(budget) = &budget {
             let why = format!("The run was stopped: {budget}.");
-            let found = Found::of_nodes(Cause::Stopped, self.agenda.now(), why);
+            let found = RawFinding::of_nodes(Cause::Stopped, self.scheduler.now(), why);
             state.recorder.checks.findings.add(found.cause, || found);
         }
     }
 
     /// Returns where a budget stopped the run, if one did.
-    fn budget_stop(&self, stop: Stop) -> Option<BudgetStop> {
+    fn budget_stop(&self, stop: StopReason) -> Option<BudgetStop> {
         let limits = &self.plan.limits;
         let (setting, limit) = match stop {
-            Stop::Settled | Stop::Deadline => return None,
-            Stop::EventBudget | Stop::WorkBudget => ("budget.max_events", limits.max_events),
-            Stop::BacklogBudget => ("budget.max_backlog", limits.max_backlog),
-            Stop::MemoryBudget => ("budget.max_memory", limits.max_memory),
+            StopReason::Settled | StopReason::Deadline => return None,
+            StopReason::EventBudget | StopReason::WorkBudget => {
+                ("budget.max_events", limits.max_events)
+            }
+            StopReason::BacklogBudget => ("budget.max_backlog", limits.max_backlog),
+            StopReason::MemoryBudget => ("budget.max_memory", limits.max_memory),
         };
         Some(BudgetStop::new(
-            self.agenda.now(),
+            self.scheduler.now(),
             limits.load_until,
             setting,
             limit,
         ))
     }
 
-    fn report(&mut self, seed: u64, stop: Stop) -> RunReport {
+    fn report(&mut self, seed: u64, stop: StopReason) -> RunReport {
         let stopped = self.budget_stop(stop);
         let state = &mut self.state;
         let by_check = |count: &dyn Fn(CheckId) -> u64| -> BTreeMap<String, u64> {
@@ -360,10 +364,10 @@ impl Runner {
             (false, false) => Verdict::Clean,
         };
         let causes = state.recorder.checks.causes();
-        let found = state.recorder.checks.take_found();
-        let mut commands = state.recorder.tally.commands.clone();
-        commands.unfinished = state.recorder.tally.open_commands();
-        let groups = state.recorder.applications.groups();
+        let found = state.recorder.checks.take_findings();
+        let mut commands = state.recorder.counters.commands.clone();
+        commands.unfinished = state.recorder.counters.open_commands();
+        let groups = state.recorder.metrics.groups();
         RunReport {
             schema: RunReport::SCHEMA.to_owned(),
             scenario: self.plan.name.clone(),
@@ -379,26 +383,26 @@ impl Runner {
             stopped,
             checks_off: self.plan.checks.turned_off(),
             trace_hash: format!("{:032x}", state.recorder.hash.finish()),
-            events: self.agenda.events(),
-            virtual_ns: self.agenda.now().nanos(),
+            events: self.scheduler.events(),
+            virtual_ns: self.scheduler.now().nanos(),
             clients: Clients {
                 total: self.plan.clients().into(),
                 flagged: state.recorder.checks.flagged_clients(),
             },
             writes: Writes {
                 lost: state.recorder.checks.total(CheckId::LostWrite),
-                duplicated: state.recorder.tally.repeated,
+                duplicated: state.recorder.counters.repeated,
             },
-            hops: state.recorder.tally.hops.clone(),
-            bounces: state.recorder.tally.bounces.clone(),
+            hops: state.recorder.counters.hops.clone(),
+            bounces: state.recorder.counters.bounces.clone(),
             errors: GroupTally::errors_of(groups),
             groups: groups.iter().map(GroupTally::report).collect(),
-            resyncs: resyncs(&self.plan, &state.recorder.tally.resyncs),
-            connections_opened: state.recorder.tally.connections,
+            resyncs: resyncs(&self.plan, &state.recorder.counters.resyncs),
+            connections_opened: state.recorder.counters.connections,
             commands,
             findings: found
                 .into_iter()
-                .map(|found| in_words(&self.plan, state.behaviour, seed, found))
+                .map(|found| format_finding(&self.plan, state.behaviour, seed, found))
                 .collect(),
             findings_total,
             findings_clients,
@@ -417,7 +421,7 @@ fn resyncs(plan: &Plan, by_host: &BTreeMap<HostId, Resyncs>) -> BTreeMap<String,
 }
 
 /// Formats a finding for the report.
-fn in_words(plan: &Plan, behaviour: &Behaviour, seed: u64, found: Found) -> Finding {
+fn format_finding(plan: &Plan, behaviour: &Behaviour, seed: u64, found: RawFinding) -> Finding {
     let mut data = FindingData::new(found.cause);
     data.node = found.node;
     data.client = found.command.map(|(client, _, _)| client).or(found.client);

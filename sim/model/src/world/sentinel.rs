@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
-use super::faults::Undo;
-use super::{Event, Pending, Session};
+use super::faults::FaultUndo;
+use super::{ActiveRun, Event, Scheduler};
 
 use crate::real;
 use crate::trace::Event as TraceEvent;
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
-use rebound_net::{ConnId, Note as NetNote, Side};
+use rebound_net::{ConnId, Side, TcpEvent};
 use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, Trigger, WhichSentinel};
 use rebound_server::sentinel::{
     ConnSlot, Context, Effect, Input, Note, Party, PeerSlot, Sentinel, SentinelId,
@@ -116,13 +116,13 @@ impl SentinelPort {
     }
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     fn port(&mut self, id: SentinelId) -> &mut SentinelPort {
         &mut self.state.sentinels[usize::from(id.0)]
     }
 
     /// Starts a Sentinel's process.
-    pub(super) fn start_sentinel(&mut self, id: SentinelId, agenda: &mut Pending) {
+    pub(super) fn start_sentinel(&mut self, id: SentinelId, scheduler: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
         let port = self.port(id);
         if port.alive || port.down > 0 {
@@ -130,62 +130,77 @@ impl Session<'_> {
         }
         port.alive = true;
         if self.is_real() {
-            return self.start_real(Party::Sentinel(id), agenda);
+            return self.start_real(Party::Sentinel(id), scheduler);
         }
         self.state.net.listen(host, true);
-        self.sentinel_input(id, Input::Start, agenda);
+        self.sentinel_input(id, Input::Start, scheduler);
     }
 
     /// Handles a Sentinel's timer.
-    pub(super) fn sentinel_wake(&mut self, id: SentinelId, process: u16, agenda: &mut Pending) {
+    pub(super) fn sentinel_wake(
+        &mut self,
+        id: SentinelId,
+        process: u16,
+        scheduler: &mut Scheduler,
+    ) {
         let port = self.port(id);
         if port.process != process {
             return;
         }
-        if port.stopped > 0 || agenda.now() < port.busy_until {
+        if port.stopped > 0 || scheduler.now() < port.busy_until {
             port.is_late = true;
         } else {
-            self.sentinel_turn(id, Input::Wake, agenda);
+            self.sentinel_turn(id, Input::Wake, scheduler);
         }
     }
 
     /// Hands a Sentinel an input, or queues it while the process is stopped or writing to disk.
-    pub(super) fn sentinel_input(&mut self, id: SentinelId, input: Input, agenda: &mut Pending) {
+    pub(super) fn sentinel_input(
+        &mut self,
+        id: SentinelId,
+        input: Input,
+        scheduler: &mut Scheduler,
+    ) {
         let port = self.port(id);
         if !port.alive {
             return;
         }
-        if port.stopped > 0 || agenda.now() < port.busy_until || !port.inbox.is_empty() {
+        if port.stopped > 0 || scheduler.now() < port.busy_until || !port.inbox.is_empty() {
             port.inbox.push_back(input);
         } else {
-            self.sentinel_turn(id, input, agenda);
+            self.sentinel_turn(id, input, scheduler);
         }
     }
 
     /// Resumes a Sentinel after a disk write. A due timer runs before the queued inputs, since the
     /// event loop checks timers before it polls again (`aeProcessEvents`).
-    pub(super) fn sentinel_ready(&mut self, id: SentinelId, process: u16, agenda: &mut Pending) {
+    pub(super) fn sentinel_ready(
+        &mut self,
+        id: SentinelId,
+        process: u16,
+        scheduler: &mut Scheduler,
+    ) {
         loop {
             let port = self.port(id);
-            if port.process != process || port.stopped > 0 || agenda.now() < port.busy_until {
+            if port.process != process || port.stopped > 0 || scheduler.now() < port.busy_until {
                 return;
             }
             let timer = std::mem::take(&mut port.is_late).then_some(Input::Wake);
             let Some(input) = timer.or_else(|| port.inbox.pop_front()) else {
                 return;
             };
-            self.sentinel_turn(id, input, agenda);
+            self.sentinel_turn(id, input, scheduler);
         }
     }
 
     /// Runs a Sentinel on one input and applies its effects. Messages leave after its disk writes.
-    fn sentinel_turn(&mut self, id: SentinelId, input: Input, agenda: &mut Pending) {
-        let now = agenda.now();
+    fn sentinel_turn(&mut self, id: SentinelId, input: Input, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         let state = &mut *self.state;
         let port = &mut state.sentinels[usize::from(id.0)];
         let mut context = Context {
             now,
-            chooser: &mut agenda.chooser,
+            chooser: &mut scheduler.chooser,
             tick_stream: port.tick,
             desync_stream: port.desync,
             disk_stream: port.disk,
@@ -212,7 +227,7 @@ impl Session<'_> {
         }
         port.busy_until = end;
         if end > now {
-            agenda.schedule(end, Event::SentinelReady(id, process).into());
+            scheduler.schedule(end, Event::SentinelReady(id, process).into());
         }
         // An event can fire a trigger that runs another Sentinel or kills this one. Take the vector
         // so that a nested turn starts with an empty one.
@@ -222,24 +237,26 @@ impl Session<'_> {
                 break;
             }
             match effect {
-                Effect::Dial(slot) => self.sentinel_dials(id, slot, end, agenda),
-                Effect::Send(slot, request) => self.sentinel_asks(id, slot, request, end, agenda),
+                Effect::Dial(slot) => self.sentinel_dials(id, slot, end, scheduler),
+                Effect::Send(slot, request) => {
+                    self.sentinel_sends(id, slot, request, end, scheduler)
+                }
                 Effect::Close(slot) => {
                     let conn = self.port(id).slots.get_mut(slot.0 as usize);
                     if let Some(conn) = conn.and_then(Option::take) {
-                        self.state.net.close(agenda, end, conn, Side::Initiator);
+                        self.state.net.close(scheduler, end, conn, Side::Initiator);
                     }
                 }
                 Effect::Answer(peer, tag, reply) => {
                     let conn = self.port(id).accepted.get(peer.0 as usize).copied();
                     if let Some(conn) = conn.flatten() {
                         let message = Message::Reply { tag, reply };
-                        self.transmit(end, (conn, Side::Acceptor), message, agenda);
+                        self.transmit(end, (conn, Side::Acceptor), message, scheduler);
                     }
                 }
                 Effect::WakeAt(at) => {
                     let at = at + end.since(now);
-                    agenda.schedule(at, Event::SentinelWake(id, process).into());
+                    scheduler.schedule(at, Event::SentinelWake(id, process).into());
                 }
                 Effect::Write(_) => {}
                 Effect::Note { what, about, epoch } => {
@@ -254,57 +271,68 @@ impl Session<'_> {
                     if what == Note::ElectedLeader {
                         self.state.leader = Some(id);
                     }
-                    self.trigger(Trigger::Says(Some(id), what), agenda);
-                    self.trigger(Trigger::Says(None, what), agenda);
+                    self.trigger(Trigger::Says(Some(id), what), scheduler);
+                    self.trigger(Trigger::Says(None, what), scheduler);
                 }
-                Effect::Die => self.kill_sentinel(id, agenda),
+                Effect::Die => self.kill_sentinel(id, scheduler),
             }
         }
         effects.clear();
         self.state.sentinel_effects = effects;
     }
 
-    fn sentinel_asks(
+    fn sentinel_sends(
         &mut self,
         id: SentinelId,
         slot: ConnSlot,
         request: Request,
         at: Time,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
         let conn = self.port(id).slots.get(slot.0 as usize).copied();
         if let Some(conn) = conn.flatten() {
             let message = Message::Request(request);
-            self.transmit(at, (conn, Side::Initiator), message, agenda);
+            self.transmit(at, (conn, Side::Initiator), message, scheduler);
         }
     }
 
-    fn sentinel_dials(&mut self, id: SentinelId, slot: ConnSlot, at: Time, agenda: &mut Pending) {
+    fn sentinel_dials(
+        &mut self,
+        id: SentinelId,
+        slot: ConnSlot,
+        at: Time,
+        scheduler: &mut Scheduler,
+    ) {
         let plan = &self.state.plan;
         let from = plan.sentinel_host(id);
         let to = match slot.who() {
             Party::Node(node) => plan.node_host(node),
             Party::Sentinel(sentinel) => plan.sentinel_host(sentinel),
         };
-        let conn = self.state.net.connect(agenda, at, from, to, slot.0);
+        let conn = self.state.net.connect(scheduler, at, from, to, slot.0);
         let slots = &mut self.port(id).slots;
-        let place = slot.0 as usize;
-        if place >= slots.len() {
-            slots.resize(place + 1, None);
+        let index = slot.0 as usize;
+        if index >= slots.len() {
+            slots.resize(index + 1, None);
         }
-        slots[place] = Some(conn);
+        slots[index] = Some(conn);
         self.emit(
-            agenda.now(),
-            &TraceEvent::Net(NetNote::Dialled { conn, from, to }),
+            scheduler.now(),
+            &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }),
         );
     }
 
     /// Handles the failure or the end of an outgoing connection.
-    pub(super) fn sentinel_loses(&mut self, id: SentinelId, slot: ConnSlot, agenda: &mut Pending) {
+    pub(super) fn sentinel_disconnected(
+        &mut self,
+        id: SentinelId,
+        slot: ConnSlot,
+        scheduler: &mut Scheduler,
+    ) {
         if let Some(conn) = self.port(id).slots.get_mut(slot.0 as usize) {
             *conn = None;
         }
-        self.sentinel_input(id, Input::Disconnected(slot), agenda);
+        self.sentinel_input(id, Input::Disconnected(slot), scheduler);
     }
 
     /// Assigns a slot to an accepted connection.
@@ -312,26 +340,31 @@ impl Session<'_> {
         let SentinelPort {
             accepted, vacant, ..
         } = self.port(id);
-        let free = vacant.pop().map(|Reverse(place)| place);
-        let place = free.unwrap_or_else(|| {
+        let free = vacant.pop().map(|Reverse(index)| index);
+        let index = free.unwrap_or_else(|| {
             accepted.push(None);
             accepted.len() - 1
         });
-        accepted[place] = Some(conn);
+        accepted[index] = Some(conn);
         self.state
             .net
-            .set_cookie(conn, Side::Acceptor, place as u32);
+            .set_cookie(conn, Side::Acceptor, index as u32);
     }
 
     /// Handles the end of an accepted connection.
-    pub(super) fn sentinel_left(&mut self, id: SentinelId, peer: PeerSlot, agenda: &mut Pending) {
-        let (port, place) = (self.port(id), peer.0 as usize);
-        if let Some(conn) = port.accepted.get_mut(place)
+    pub(super) fn sentinel_left(
+        &mut self,
+        id: SentinelId,
+        peer: PeerSlot,
+        scheduler: &mut Scheduler,
+    ) {
+        let (port, index) = (self.port(id), peer.0 as usize);
+        if let Some(conn) = port.accepted.get_mut(index)
             && conn.take().is_some()
         {
-            port.vacant.push(Reverse(place));
+            port.vacant.push(Reverse(index));
         }
-        self.sentinel_input(id, Input::Left(peer), agenda);
+        self.sentinel_input(id, Input::Left(peer), scheduler);
     }
 
     /// Applies a timeline step or a fault to a Sentinel.
@@ -340,7 +373,7 @@ impl Session<'_> {
         which: WhichSentinel,
         action: &SentinelAction,
         lasts: Option<Duration>,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) {
         let id = match which {
             WhichSentinel::This(id) => id,
@@ -354,91 +387,96 @@ impl Session<'_> {
                 for command in commands {
                     if self.is_real() {
                         let input = real::Input::SentinelCommand(*command);
-                        self.real_input(Party::Sentinel(id), input, agenda);
+                        self.real_input(Party::Sentinel(id), input, scheduler);
                     } else {
-                        self.sentinel_input(id, Input::Command(*command), agenda);
+                        self.sentinel_input(id, Input::Command(*command), scheduler);
                     }
                 }
             }
             SentinelAction::Pause(own) => {
                 if self.port(id).alive {
-                    self.trace_sentinel(id, Note::Stopped, agenda.now());
+                    self.trace_sentinel(id, Note::Stopped, scheduler.now());
                     let port = self.port(id);
                     port.stopped += 1;
-                    let undo = Undo::ContinueSentinel(id, port.process);
-                    self.lasting(undo, lasts.unwrap_or(own), agenda);
+                    let undo = FaultUndo::ContinueSentinel(id, port.process);
+                    self.schedule_undo(undo, lasts.unwrap_or(own), scheduler);
                 }
             }
             SentinelAction::Crash(restart) => {
-                self.kill_sentinel(id, agenda);
+                self.kill_sentinel(id, scheduler);
                 if let Some(after) = restart {
-                    let at = agenda.now() + lasts.unwrap_or(after);
-                    agenda.schedule(at, Event::SentinelBoot(id).into());
+                    let at = scheduler.now() + lasts.unwrap_or(after);
+                    scheduler.schedule(at, Event::SentinelBoot(id).into());
                 }
             }
             SentinelAction::HostDown(own) => {
                 let host = self.state.plan.sentinel_host(id);
-                self.trace_sentinel(id, Note::HostDown, agenda.now());
+                self.trace_sentinel(id, Note::HostDown, scheduler.now());
                 self.port(id).down += 1;
-                self.state.net.set_host_up(agenda, host, false);
-                self.state.net.abort_all(agenda, host, |_, _: Side| {});
+                self.state.net.set_host_up(scheduler, host, false);
+                self.state.net.abort_all(scheduler, host, |_, _: Side| {});
                 self.end_process(id);
-                let undo = Undo::SentinelsHostUp(id);
-                self.lasting(undo, lasts.unwrap_or(own), agenda);
+                let undo = FaultUndo::SentinelHostUp(id);
+                self.schedule_undo(undo, lasts.unwrap_or(own), scheduler);
             }
-            SentinelAction::Restart => self.restart_sentinel(id, agenda),
+            SentinelAction::Restart => self.restart_sentinel(id, scheduler),
         }
     }
 
     /// Continues a stopped process. `epoll_wait` returns `EINTR`, so its timer runs first.
-    pub(super) fn continue_sentinel(&mut self, id: SentinelId, process: u16, agenda: &mut Pending) {
+    pub(super) fn continue_sentinel(
+        &mut self,
+        id: SentinelId,
+        process: u16,
+        scheduler: &mut Scheduler,
+    ) {
         let port = self.port(id);
         if port.process != process {
             return;
         }
         port.stopped -= 1;
         let stopped = port.stopped > 0;
-        self.trace_sentinel(id, Note::GoesOn, agenda.now());
+        self.trace_sentinel(id, Note::GoesOn, scheduler.now());
         if stopped {
             return;
         }
         if self.is_real() {
-            return self.real_input(Party::Sentinel(id), real::Input::Continue, agenda);
+            return self.real_input(Party::Sentinel(id), real::Input::Continue, scheduler);
         }
         if std::mem::take(&mut self.port(id).is_late) {
-            self.sentinel_turn(id, Input::Wake, agenda);
+            self.sentinel_turn(id, Input::Wake, scheduler);
         }
-        self.sentinel_ready(id, process, agenda);
+        self.sentinel_ready(id, process, scheduler);
     }
 
     /// Brings a Sentinel's host back up and restarts its process.
-    pub(super) fn sentinels_host_up(&mut self, id: SentinelId, agenda: &mut Pending) {
+    pub(super) fn sentinel_host_up(&mut self, id: SentinelId, scheduler: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
         let port = self.port(id);
         port.down -= 1;
         let down = port.down > 0;
         if !down {
-            self.trace_sentinel(id, Note::HostUp, agenda.now());
-            self.state.net.set_host_up(agenda, host, true);
-            self.restart_sentinel(id, agenda);
+            self.trace_sentinel(id, Note::HostUp, scheduler.now());
+            self.state.net.set_host_up(scheduler, host, true);
+            self.restart_sentinel(id, scheduler);
         }
     }
 
     /// Restarts a Sentinel, unless it is running or its host is down.
-    pub(super) fn restart_sentinel(&mut self, id: SentinelId, agenda: &mut Pending) {
+    pub(super) fn restart_sentinel(&mut self, id: SentinelId, scheduler: &mut Scheduler) {
         let port = self.port(id);
         if !port.alive && port.down == 0 {
-            self.trace_sentinel(id, Note::StartsAgain, agenda.now());
-            self.start_sentinel(id, agenda);
+            self.trace_sentinel(id, Note::StartsAgain, scheduler.now());
+            self.start_sentinel(id, scheduler);
         }
     }
 
     /// Kills a Sentinel. Its kernel survives and resets its connections.
-    pub(super) fn kill_sentinel(&mut self, id: SentinelId, agenda: &mut Pending) {
+    pub(super) fn kill_sentinel(&mut self, id: SentinelId, scheduler: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
-        self.trace_sentinel(id, Note::Dies, agenda.now());
+        self.trace_sentinel(id, Note::Dies, scheduler.now());
         self.state.net.listen(host, false);
-        self.state.net.abort_all(agenda, host, |_, _: Side| {});
+        self.state.net.abort_all(scheduler, host, |_, _: Side| {});
         self.end_process(id);
     }
 

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use super::bus::Bus;
+use super::bus::BusLinks;
 use super::clients::ClientPort;
 use super::faults::fault_streams;
-use super::names::Led;
-use super::nodes::Node;
+use super::names::NameTargets;
+use super::nodes::NodeProcess;
 use super::real::RealServers;
 use super::sentinel::SentinelPort;
-use super::{Event, Pending, Recorder, Session, State};
+use super::{ActiveRun, Event, Recorder, Scheduler, WorldState};
 use crate::check::Checks;
 use rebound_client::{Backoff, Client, ClientId, ClientSpec, ClientStreams, Input};
 use rebound_engine::{Chooser, StreamName, Time};
@@ -116,9 +116,9 @@ fn host_names(plan: &Plan) -> Vec<String> {
 /// Assigns the plan's latency and loss profiles to paths. A later entry overrides an earlier one.
 fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
     let paths = &plan.network.paths;
-    for (place, path) in paths.iter().enumerate() {
+    for (index, path) in paths.iter().enumerate() {
         let same = |later: &PathPlan| (later.from, later.to) == (path.from, path.to);
-        if paths[place + 1..].iter().any(same) {
+        if paths[index + 1..].iter().any(same) {
             continue;
         }
         let servers = (0..plan.servers()).map(HostId);
@@ -132,13 +132,13 @@ fn assign_paths(net: &mut Network<Message>, plan: &Plan, hosts: u32) {
     }
 }
 
-impl State {
+impl WorldState {
     /// Builds the world of a plan. Nodes follow `behaviour` unless the plan binds them to another.
     pub(super) fn new(
         plan: Arc<Plan>,
         behaviour: &'static Behaviour,
         chooser: &mut Chooser,
-    ) -> State {
+    ) -> WorldState {
         let names = host_names(&plan);
         let servers = plan.servers();
         let mut net = Network::new(
@@ -154,7 +154,7 @@ impl State {
             .nodes
             .iter()
             .enumerate()
-            .map(|(index, node)| Node {
+            .map(|(index, node)| NodeProcess {
                 server: match &spec {
                     Some(spec) => Server::in_cluster(NodeId(index as u16), spec.clone()),
                     None => Server::new(NodeId(index as u16)),
@@ -176,7 +176,7 @@ impl State {
                 links: Vec::new(),
                 bus: plan.cluster.as_ref().map(|_| {
                     let stream = chooser.stream(StreamName::new("node", &node.name, "cluster"));
-                    Bus::new(plan.nodes.len(), stream)
+                    BusLinks::new(plan.nodes.len(), stream)
                 }),
                 run_ids: chooser.stream(StreamName::new("node", &node.name, "run-id")),
                 phase: chooser.stream(StreamName::new("node", &node.name, "phase")),
@@ -196,12 +196,12 @@ impl State {
         let launcher = crate::real::launcher(behaviour);
         let real = launcher.map(|launcher| Box::new(RealServers::new(launcher, &plan, chooser)));
         let judged = |check| launcher.is_none() || can_judge(&plan, check);
-        State {
+        WorldState {
             behaviour,
             net,
             servers,
             nodes,
-            names: plan.names.iter().map(|to| Led::to(to)).collect(),
+            names: plan.names.iter().map(|to| NameTargets::to(to)).collect(),
             clients,
             specs,
             sentinels: sentinels(&plan, chooser),
@@ -230,7 +230,7 @@ impl State {
     /// No state may leak into the next run. The exhaustive pattern makes a new field a compile
     /// error until it is handled here.
     pub(super) fn reset(&mut self) {
-        let State {
+        let WorldState {
             plan,
             behaviour: _,
             net,
@@ -265,7 +265,7 @@ impl State {
             );
         }
         names.clear();
-        names.extend(plan.names.iter().map(|to| Led::to(to)));
+        names.extend(plan.names.iter().map(|to| NameTargets::to(to)));
         clients.iter_mut().for_each(ClientPort::reset);
         sentinels.iter_mut().for_each(SentinelPort::reset);
         hellos.clear();
@@ -288,31 +288,31 @@ impl State {
     }
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     /// Starts the servers and Sentinels, and schedules the clients, the timeline and the faults.
-    pub(super) fn begin(&mut self, agenda: &mut Pending) {
+    pub(super) fn begin(&mut self, scheduler: &mut Scheduler) {
         for node in 0..self.state.nodes.len() as u16 {
-            self.boot(NodeId(node), false, agenda);
+            self.boot(NodeId(node), false, scheduler);
         }
         for client in 0..self.state.clients.len() as u32 {
             let port = &self.state.clients[client as usize];
             let between = self.state.plan.groups[port.group].arrive;
-            let at = port.streams.arrival(between, &mut agenda.chooser);
-            agenda.schedule(at, Event::ClientStart(ClientId(client)).into());
+            let at = port.streams.arrival(between, &mut scheduler.chooser);
+            scheduler.schedule(at, Event::ClientStart(ClientId(client)).into());
         }
         for sentinel in self.state.plan.sentinels() {
-            self.start_sentinel(sentinel, agenda);
+            self.start_sentinel(sentinel, scheduler);
         }
-        self.plan_timeline(agenda);
-        self.plan_faults(agenda);
+        self.plan_timeline(scheduler);
+        self.plan_faults(scheduler);
     }
 
     /// Starts a client, unless it has to wait for the replicas to connect.
     #[inline(never)]
-    pub(super) fn start_client(&mut self, client: ClientId, agenda: &mut Pending) {
-        match self.state.recorder.warm_up.postpone(agenda.now()) {
-            Some(later) => agenda.schedule(later, Event::ClientStart(client).into()),
-            None => self.client_input(client, Input::Start, agenda),
+    pub(super) fn start_client(&mut self, client: ClientId, scheduler: &mut Scheduler) {
+        match self.state.recorder.warm_up.postpone(scheduler.now()) {
+            Some(later) => scheduler.schedule(later, Event::ClientStart(client).into()),
+            None => self.client_input(client, Input::Start, scheduler),
         }
     }
 }

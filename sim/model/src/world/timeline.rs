@@ -1,33 +1,35 @@
 //! The scenario's timeline: steps that run at a fixed time or on a trigger.
 
-use super::steps::{Problem, Process};
-use super::{Event, Pending, Session};
+use super::steps::StepProblem;
+use super::{ActiveRun, Event, Scheduler};
 use rebound_engine::Time;
 use rebound_scenario::scenario::{Action, Occasion, SentinelAction, Trigger, WhichSentinel};
-use rebound_server::sentinel::SentinelId;
+use rebound_server::sentinel::{Party, SentinelId};
 use rebound_server::valkey::NodeId;
 
 /// A step that waits for its trigger.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Waiting {
+pub(super) struct PendingStep {
     pub(super) item: u16,
     pub(super) trigger: Trigger,
     pub(super) not_before: Time,
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     /// Schedules the timeline. Call this after the nodes have started, so that their initial roles
     /// fire no trigger.
-    pub(super) fn plan_timeline(&mut self, agenda: &mut Pending) {
+    pub(super) fn plan_timeline(&mut self, scheduler: &mut Scheduler) {
         for (index, item) in self.state.plan.timeline.iter().enumerate() {
             let index = index as u16;
             match item.occasion {
-                Occasion::At(at) => agenda.schedule(at + item.after, Event::Timeline(index).into()),
+                Occasion::At(at) => {
+                    scheduler.schedule(at + item.after, Event::Timeline(index).into())
+                }
                 Occasion::When {
                     trigger,
                     not_before,
                 } => {
-                    self.state.waiting.push(Waiting {
+                    self.state.waiting.push(PendingStep {
                         item: index,
                         trigger,
                         not_before,
@@ -39,8 +41,8 @@ impl Session<'_> {
 
     /// Fires a trigger. A step without a delay runs inside this call, so the caller must expect any
     /// process to have taken a turn or died by the time it returns.
-    pub(super) fn trigger(&mut self, trigger: Trigger, agenda: &mut Pending) {
-        let now = agenda.now();
+    pub(super) fn trigger(&mut self, trigger: Trigger, scheduler: &mut Scheduler) {
+        let now = scheduler.now();
         while let Some(index) = self
             .state
             .waiting
@@ -50,33 +52,33 @@ impl Session<'_> {
             let item = self.state.waiting.remove(index).item;
             let after = self.state.plan.timeline[usize::from(item)].after;
             if after.0 == 0 {
-                self.timeline_item(item, agenda);
+                self.timeline_item(item, scheduler);
             } else {
-                agenda.schedule(now + after, Event::Timeline(item).into());
+                scheduler.schedule(now + after, Event::Timeline(item).into());
             }
         }
     }
 
     /// Runs the step at this index.
-    pub(super) fn timeline_item(&mut self, item: u16, agenda: &mut Pending) {
+    pub(super) fn timeline_item(&mut self, item: u16, scheduler: &mut Scheduler) {
         let plan = self.state.plan.clone();
         let action = &plan.timeline[usize::from(item)].action;
-        self.track_step(usize::from(item), action, agenda.now());
+        self.track_step(usize::from(item), action, scheduler.now());
         // Operator actions, unlike faults, still run after the faults have healed.
         if let Action::Operator(node, commands) = action {
             for command in commands {
-                self.operator(*node, *command, agenda);
+                self.operator(*node, *command, scheduler);
             }
         } else if let Action::Point(name, nodes) = action {
-            self.point(*name, nodes, agenda);
+            self.point(*name, nodes, scheduler);
         } else if let Action::Restart(node) = action {
-            self.restart(*node, agenda);
+            self.restart(*node, scheduler);
         } else if let Action::Sentinel(id, done) = action
             && let SentinelAction::Commands(_) | SentinelAction::Restart = done
         {
-            self.on_sentinel(*id, done, None, agenda);
+            self.on_sentinel(*id, done, None, scheduler);
         } else {
-            self.begin_fault(action, None, agenda);
+            self.begin_fault(action, None, scheduler);
         }
     }
 
@@ -107,25 +109,25 @@ impl Session<'_> {
         action: &Action,
         sentinel: Option<SentinelId>,
         now: Time,
-    ) -> Option<Problem> {
+    ) -> Option<StepProblem> {
         let state = &*self.state;
         let node = |id: NodeId| &state.nodes[usize::from(id.0)];
         let not_serving = |id| {
             if node(id).alive {
                 None
             } else if node(id).has_process(now) {
-                Some(Problem::StillBooting(id))
+                Some(StepProblem::StillBooting(id))
             } else {
-                Some(Problem::NotRunning(Process::Node(id)))
+                Some(StepProblem::NotRunning(Party::Node(id)))
             }
         };
-        let too_late = state.healed.then_some(Problem::AfterHealing);
+        let too_late = state.healed.then_some(StepProblem::AfterHealing);
         match *action {
             Action::Point(..) | Action::JumpClock(..) => None,
             Action::Operator(id, _) => not_serving(id),
-            Action::Restart(id) if node(id).down > 0 => Some(Problem::HostIsDown(id)),
+            Action::Restart(id) if node(id).down > 0 => Some(StepProblem::HostIsDown(id)),
             Action::Restart(id) => {
-                (node(id).has_process(now)).then_some(Problem::AlreadyRunning(Process::Node(id)))
+                (node(id).has_process(now)).then_some(StepProblem::AlreadyRunning(Party::Node(id)))
             }
             Action::Crash(id, _) => too_late.or_else(|| not_serving(id)),
             Action::Pause(id, _) | Action::Slow(id, ..) => {
@@ -136,15 +138,15 @@ impl Session<'_> {
             }
             Action::Sentinel(_, ref action) => {
                 let Some(sentinel) = sentinel else {
-                    return Some(Problem::NoLeader);
+                    return Some(StepProblem::NoLeader);
                 };
-                let process = Process::Sentinel(sentinel);
+                let process = Party::Sentinel(sentinel);
                 let is_running = state.recorder.steps.is_running(sentinel);
-                let dead = (!is_running).then_some(Problem::NotRunning(process));
+                let dead = (!is_running).then_some(StepProblem::NotRunning(process));
                 match action {
                     SentinelAction::Commands(_) => dead,
                     SentinelAction::Restart => {
-                        is_running.then_some(Problem::AlreadyRunning(process))
+                        is_running.then_some(StepProblem::AlreadyRunning(process))
                     }
                     SentinelAction::Pause(_) | SentinelAction::Crash(_) => too_late.or(dead),
                     SentinelAction::HostDown(_) => too_late,

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use rebound_engine::Time;
-use rebound_net::{HostId, Note as NetNote};
+use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
 use rebound_sim::scenario::{Names, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
@@ -24,10 +24,10 @@ impl Sink for Seen {
     fn record(&mut self, record: &Record) {
         self.end = record.at;
         let tells = match record.event {
-            Event::Net(NetNote::Delivered { message, .. }) => {
+            Event::Net(TcpEvent::Delivered { message, .. }) => {
                 matches!(message, Message::Snapshot(_))
             }
-            Event::Net(NetNote::Dialled { .. }) => true,
+            Event::Net(TcpEvent::Dialled { .. }) => true,
             Event::Net(_) => false,
             Event::Node(_, NodeNote::Gate { .. } | NodeNote::Released { .. }) => false,
             Event::Node(..) | Event::Client(..) | Event::Fault { .. } | Event::Sentinel { .. } => {
@@ -224,7 +224,7 @@ impl Seen {
         };
         let before = self.records.iter().take_while(|(at, _)| at <= until);
         let to_it = before.filter_map(|(_, event)| match event {
-            Event::Net(NetNote::Delivered { from, to, .. }) if *to == hosts.1 => Some(*from),
+            Event::Net(TcpEvent::Delivered { from, to, .. }) if *to == hosts.1 => Some(*from),
             Event::Net(_)
             | Event::Node(..)
             | Event::Client(..)

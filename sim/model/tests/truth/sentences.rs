@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use rebound_engine::Time;
-use rebound_net::{HostId, Note as NetNote};
+use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{CommandOutcome, Note as ClientNote};
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::trace::Event;
@@ -469,7 +469,7 @@ const SENTENCES: &[Sentence] = &[
             let until = Time(c.finding.at_ns);
             let dialled = c.seen.events().filter(|(at, event)| {
                 *at <= until
-                    && matches!(event, Event::Net(NetNote::Dialled { from, .. }) if *from == host)
+                    && matches!(event, Event::Net(TcpEvent::Dialled { from, .. }) if *from == host)
             });
             let times: Vec<Time> = dialled.map(|(at, _)| *at).collect();
             let first = times

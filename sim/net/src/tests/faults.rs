@@ -53,7 +53,7 @@ fn retries_run_out_when_a_cut_lasts() {
         let (mut bench, conn) = Bench::connected();
         bench.cut_at(1_000, direction);
         bench.send_at(1_000, conn, Initiator, 1);
-        let end = (925_600, Closed(Initiator, Closing::TimedOut));
+        let end = (925_600, Closed(Initiator, CloseReason::TimedOut));
         match direction {
             Direction::Forward => assert_eq!(bench.run(), [end]),
             Direction::Backward => assert_eq!(bench.run(), [(1_005, Got(Acceptor, 1)), end]),
@@ -63,7 +63,10 @@ fn retries_run_out_when_a_cut_lasts() {
         bench.uncut_at(2_000_000, direction);
         bench.send_at(2_000_001, conn, Acceptor, 2);
         bench.run_to(2_100_000);
-        assert_eq!(bench.log(), [(2_000_011, Closed(Acceptor, Closing::Reset))]);
+        assert_eq!(
+            bench.log(),
+            [(2_000_011, Closed(Acceptor, CloseReason::Reset))]
+        );
         assert_eq!(bench.wire.network.open_connections(), 0);
     }
 }
@@ -85,12 +88,12 @@ fn retries_do_not_run_out_when_the_cut_ends_in_time() {
 fn a_reset_in_the_middle_is_told_to_both_and_loses_what_is_under_way() {
     let (mut bench, conn) = Bench::connected();
     bench.send_at(200, conn, Initiator, 1);
-    bench.at(202, |wire, agenda| {
-        wire.network.reset_path(agenda, CLIENT, SERVER)
+    bench.at(202, |wire, scheduler| {
+        wire.network.reset_path(scheduler, CLIENT, SERVER)
     });
     let expected = [
-        (207, Closed(Acceptor, Closing::Reset)),
-        (207, Closed(Initiator, Closing::Reset)),
+        (207, Closed(Acceptor, CloseReason::Reset)),
+        (207, Closed(Initiator, CloseReason::Reset)),
     ];
     assert_eq!(bench.run(), expected);
     assert_eq!(bench.wire.network.open_connections(), 0);
@@ -100,19 +103,19 @@ fn a_reset_in_the_middle_is_told_to_both_and_loses_what_is_under_way() {
 fn a_dying_process_resets_its_connections_and_its_unsent_words_are_lost() {
     let (mut bench, conn) = Bench::connected();
     bench.send_at(198, conn, Acceptor, 1);
-    bench.at(200, move |wire, agenda| {
+    bench.at(200, move |wire, scheduler| {
         // The end of a turn that the process does not live to see.
-        let later = agenda.now() + Duration::millis(1);
-        wire.network.send(agenda, later, conn, Acceptor, &2);
+        let later = scheduler.now() + Duration::millis(1);
+        wire.network.send(scheduler, later, conn, Acceptor, &2);
         let mut gone = Vec::new();
         wire.network.listen(SERVER, false);
         wire.network
-            .abort_all(agenda, SERVER, |conn, side| gone.push((conn, side)));
+            .abort_all(scheduler, SERVER, |conn, side| gone.push((conn, side)));
         assert_eq!(gone, [(conn, Acceptor)]);
     });
     let expected = [
         (203, Got(Initiator, 1)),
-        (205, Closed(Initiator, Closing::Reset)),
+        (205, Closed(Initiator, CloseReason::Reset)),
     ];
     assert_eq!(bench.run(), expected);
     assert_eq!(bench.wire.network.open_connections(), 0);
@@ -123,25 +126,25 @@ fn a_machine_that_comes_back_answers_old_connections_by_a_reset() {
     let (mut bench, conn) = Bench::connected();
     bench.send_at(198, conn, Acceptor, 1); // Under way: arrives.
     bench.send_at(198, conn, Initiator, 2); // Under way: meets a dead machine.
-    bench.at(200, move |wire, agenda| {
-        wire.network.set_host_up(agenda, SERVER, false);
+    bench.at(200, move |wire, scheduler| {
+        wire.network.set_host_up(scheduler, SERVER, false);
         let mut gone = 0;
-        wire.network.abort_all(agenda, SERVER, |_, _| gone += 1);
+        wire.network.abort_all(scheduler, SERVER, |_, _| gone += 1);
         assert_eq!(gone, 1);
     });
-    bench.at(1_000, |wire, agenda| {
+    bench.at(1_000, |wire, scheduler| {
         wire.network
-            .connect(agenda, agenda.now(), CLIENT, SERVER, 0);
+            .connect(scheduler, scheduler.now(), CLIENT, SERVER, 0);
     });
-    bench.at(5_001, |wire, agenda| {
-        wire.network.set_host_up(agenda, SERVER, true)
+    bench.at(5_001, |wire, scheduler| {
+        wire.network.set_host_up(scheduler, SERVER, true)
     });
     let expected = [
         (203, Got(Initiator, 1)),
         (6_005, Accepted),
         (6_010, Connected),
         // Sent at 198, again at 32 R, and answered.
-        (198 + 6_720 + 10, Closed(Initiator, Closing::Reset)),
+        (198 + 6_720 + 10, Closed(Initiator, CloseReason::Reset)),
     ];
     assert_eq!(bench.run(), expected);
     assert_eq!(bench.wire.network.open_connections(), 1);
@@ -150,16 +153,17 @@ fn a_machine_that_comes_back_answers_old_connections_by_a_reset() {
 #[test]
 fn a_peer_that_sends_nothing_stays_half_open() {
     let (mut bench, conn) = Bench::connected();
-    bench.at(200, |wire, agenda| {
-        wire.network.set_host_up(agenda, CLIENT, false)
+    bench.at(200, |wire, scheduler| {
+        wire.network.set_host_up(scheduler, CLIENT, false)
     });
-    bench.at(300, |wire, agenda| {
-        wire.network.set_host_up(agenda, CLIENT, true)
+    bench.at(300, |wire, scheduler| {
+        wire.network.set_host_up(scheduler, CLIENT, true)
     });
     assert_eq!(bench.run(), []);
     assert!(bench.wire.network.is_open(conn));
-    bench.at(2_000_000, move |wire, agenda| {
-        wire.network.close(agenda, agenda.now(), conn, Acceptor);
+    bench.at(2_000_000, move |wire, scheduler| {
+        wire.network
+            .close(scheduler, scheduler.now(), conn, Acceptor);
     });
     bench.run_to(2_100_000);
     assert!(!bench.wire.network.is_open(conn));
@@ -175,13 +179,13 @@ fn a_clog_holds_everything_and_releases_it_in_order() {
     for i in 2..10 {
         bench.send_at(200 + u64::from(i), conn, Initiator, i);
     }
-    bench.at(250, |wire, agenda| {
+    bench.at(250, |wire, scheduler| {
         wire.network
-            .connect(agenda, agenda.now(), CLIENT, SERVER, 0);
+            .connect(scheduler, scheduler.now(), CLIENT, SERVER, 0);
     });
-    bench.at(300, |wire, agenda| {
+    bench.at(300, |wire, scheduler| {
         wire.network
-            .unclog(agenda, CLIENT, SERVER, Direction::Forward);
+            .unclog(scheduler, CLIENT, SERVER, Direction::Forward);
     });
     let mut log = bench.run();
     assert_eq!(log.pop(), Some((305, Connected)));

@@ -8,7 +8,7 @@ use crate::connection::Content;
 /// What was seen when these messages (gap before each in microseconds) were sent over a path
 /// with these odds of loss. Odd seeds have a sender that waits for acknowledgements.
 fn seen_under(seed: u64, gaps: &[u64], loss: u32, bench: &mut Bench) -> Vec<(Time, Seen)> {
-    bench.agenda.reset(seed);
+    bench.scheduler.reset(seed);
     bench.wire.network.reset();
     bench.wire.log.clear();
     bench.wire.script.clear();
@@ -20,17 +20,25 @@ fn seen_under(seed: u64, gaps: &[u64], loss: u32, bench: &mut Bench) -> Vec<(Tim
     bench.run_to(1_000);
     assert!(matches!(bench.wire.log.last(), Some((_, _, Connected))));
     bench.wire.log.clear();
-    let odds = Some(Odds::per_million(loss));
-    bench.wire.network.add_loss(CLIENT, SERVER, odds);
-    let mut at = bench.agenda.now();
+    let probability = Some(Probability::per_million(loss));
+    bench.wire.network.add_loss(CLIENT, SERVER, probability);
+    let mut at = bench.scheduler.now();
     for (number, gap) in gaps.iter().enumerate() {
         at += Duration::micros(*gap);
         let index = bench.wire.script.len();
-        bench.wire.script.push(Some(Box::new(move |wire, agenda| {
-            wire.network
-                .send(agenda, agenda.now(), conn, Initiator, &(number as u32));
-        })));
-        bench.agenda.schedule(at, Event::Script(index));
+        bench
+            .wire
+            .script
+            .push(Some(Box::new(move |wire, scheduler| {
+                wire.network.send(
+                    scheduler,
+                    scheduler.now(),
+                    conn,
+                    Initiator,
+                    &(number as u32),
+                );
+            })));
+        bench.scheduler.schedule(at, Event::Script(index));
     }
     bench.run_to(3_000_000);
     let entries = bench.wire.log.iter();
@@ -42,7 +50,7 @@ fn jittery() -> Bench {
         low: Duration::micros(100),
         high: Duration::millis(20),
     };
-    Bench::with(latency, Odds::NEVER)
+    Bench::with(latency, Probability::NEVER)
 }
 
 proptest! {
@@ -62,7 +70,7 @@ proptest! {
         let order: Vec<Seen> = seen.iter().map(|(_, seen)| *seen).collect();
         let sent: Vec<Seen> = (0..gaps.len() as u32).map(|i| Got(Acceptor, i)).collect();
         match order.split_last() {
-            Some((Closed(Initiator, Closing::TimedOut), arrived)) => {
+            Some((Closed(Initiator, CloseReason::TimedOut), arrived)) => {
                 // Sixteen losses in a row; below these odds no seed of a lifetime has them.
                 prop_assert!(loss > 100_000);
                 prop_assert!(arrived.len() < sent.len());
@@ -124,7 +132,7 @@ fn acts() -> impl Strategy<Value = Act> {
         1 => (from.clone(), to.clone(), side, lasts.clone())
             .prop_map(|(from, to, way, lasts)| Act::Clog(from, to, way, lasts)),
         1 => (from.clone(), to.clone(), 0u32..1_000_000)
-            .prop_map(|(from, to, odds)| Act::Loss(from, to, odds)),
+            .prop_map(|(from, to, probability)| Act::Loss(from, to, probability)),
         1 => (from, side, lasts.clone()).prop_map(|(host, crash, lasts)| Act::HostDown(host, crash, lasts)),
         1 => (to, lasts).prop_map(|(host, lasts)| Act::Crash(host, lasts)),
     ]
@@ -147,9 +155,15 @@ fn has(wire: &Wire, conn: ConnId, side: Side) -> bool {
     has
 }
 
-fn perform(act: Act, number: u32, opened: &[ConnId], wire: &mut Wire, agenda: &mut Agenda<Event>) {
+fn perform(
+    act: Act,
+    number: u32,
+    opened: &[ConnId],
+    wire: &mut Wire,
+    scheduler: &mut Scheduler<Event>,
+) {
     let pick = |conn: usize| opened.get(conn % opened.len().max(1)).copied();
-    let now = agenda.now();
+    let now = scheduler.now();
     let network = &mut wire.network;
     match act {
         Act::Connect(..) | Act::Cut(..) | Act::Clog(..) | Act::HostDown(..) | Act::Crash(..) => {
@@ -159,12 +173,12 @@ fn perform(act: Act, number: u32, opened: &[ConnId], wire: &mut Wire, agenda: &m
             let side = side_of(side);
             if let Some(conn) = pick(conn).filter(|conn| has(wire, *conn, side)) {
                 let at = now + Duration::micros(u64::from(number % 3));
-                let message = agenda.events() as u32;
-                if wire.short_paths {
-                    wire.network.send(agenda, at, conn, side, &message);
+                let message = scheduler.events() as u32;
+                if wire.fast_paths {
+                    wire.network.send(scheduler, at, conn, side, &message);
                 } else if wire.network.can_send(conn, side) {
                     let (index, content) = (conn.index as usize, Content::Message(message));
-                    wire.network.transmit(agenda, at, index, side, content);
+                    wire.network.transmit(scheduler, at, index, side, content);
                 }
             }
         }
@@ -175,20 +189,20 @@ fn perform(act: Act, number: u32, opened: &[ConnId], wire: &mut Wire, agenda: &m
                 return;
             };
             if matches!(act, Act::Close(..)) {
-                wire.network.close(agenda, now, conn, side);
+                wire.network.close(scheduler, now, conn, side);
             } else {
-                wire.network.abort(agenda, now, conn, side);
+                wire.network.abort(scheduler, now, conn, side);
             }
         }
         Act::CutConnection(conn) => {
             if let Some(conn) = pick(conn) {
-                network.cut_connection(agenda, now, conn);
+                network.cut_connection(scheduler, now, conn);
             }
         }
-        Act::ResetPath(from, to) => network.reset_path(agenda, HostId(from), HostId(to)),
-        Act::Loss(from, to, odds) => {
-            let odds = Some(Odds::per_million(odds));
-            network.add_loss(HostId(from), HostId(to), odds);
+        Act::ResetPath(from, to) => network.reset_path(scheduler, HostId(from), HostId(to)),
+        Act::Loss(from, to, probability) => {
+            let probability = Some(Probability::per_million(probability));
+            network.add_loss(HostId(from), HostId(to), probability);
         }
     }
 }
@@ -197,10 +211,10 @@ fn perform(act: Act, number: u32, opened: &[ConnId], wire: &mut Wire, agenda: &m
 fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) {
     let opened = opened.clone();
     match act {
-        Act::Connect(from, to) => bench.at(ms, move |wire, agenda| {
-            let now = agenda.now();
+        Act::Connect(from, to) => bench.at(ms, move |wire, scheduler| {
+            let now = scheduler.now();
             let (from, to) = (HostId(from), HostId(to));
-            let conn = wire.network.connect(agenda, now, from, to, 0);
+            let conn = wire.network.connect(scheduler, now, from, to, 0);
             if number % 2 == 1 {
                 wire.network.timers.delayed_ack = TcpTimers::DELAYED_ACK;
                 wire.network.clear_nodelay(conn);
@@ -210,38 +224,38 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
         Act::Cut(from, to, forward, lasts) => {
             let direction = Direction::BOTH[usize::from(forward)];
             let (from, to) = (HostId(from), HostId(to));
-            bench.at(ms, move |wire, agenda| {
-                wire.network.cut(agenda, from, to, direction)
+            bench.at(ms, move |wire, scheduler| {
+                wire.network.cut(scheduler, from, to, direction)
             });
-            bench.at(ms + lasts, move |wire, agenda| {
-                wire.network.uncut(agenda, from, to, direction);
+            bench.at(ms + lasts, move |wire, scheduler| {
+                wire.network.uncut(scheduler, from, to, direction);
             });
         }
         Act::Clog(from, to, forward, lasts) => {
             let direction = Direction::BOTH[usize::from(forward)];
             let (from, to) = (HostId(from), HostId(to));
             bench.at(ms, move |wire, _| wire.network.clog(from, to, direction));
-            bench.at(ms + lasts, move |wire, agenda| {
-                wire.network.unclog(agenda, from, to, direction);
+            bench.at(ms + lasts, move |wire, scheduler| {
+                wire.network.unclog(scheduler, from, to, direction);
             });
         }
         Act::HostDown(host, crash, lasts) => {
             let host = HostId(host);
-            bench.at(ms, move |wire, agenda| {
-                wire.network.set_host_up(agenda, host, false);
+            bench.at(ms, move |wire, scheduler| {
+                wire.network.set_host_up(scheduler, host, false);
                 if crash {
-                    wire.network.abort_all(agenda, host, |_, _| {});
+                    wire.network.abort_all(scheduler, host, |_, _| {});
                 }
             });
-            bench.at(ms + lasts, move |wire, agenda| {
-                wire.network.set_host_up(agenda, host, true);
+            bench.at(ms + lasts, move |wire, scheduler| {
+                wire.network.set_host_up(scheduler, host, true);
             });
         }
         Act::Crash(host, lasts) => {
             let host = HostId(host);
-            bench.at(ms, move |wire, agenda| {
+            bench.at(ms, move |wire, scheduler| {
                 wire.network.listen(host, false);
-                wire.network.abort_all(agenda, host, |_, _| {});
+                wire.network.abort_all(scheduler, host, |_, _| {});
             });
             bench.at(ms + lasts, move |wire, _| wire.network.listen(host, true));
         }
@@ -250,8 +264,8 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
         | Act::Abort(..)
         | Act::CutConnection(_)
         | Act::ResetPath(..)
-        | Act::Loss(..) => bench.at(ms, move |wire, agenda| {
-            perform(act, number, &opened.borrow(), wire, agenda);
+        | Act::Loss(..) => bench.at(ms, move |wire, scheduler| {
+            perform(act, number, &opened.borrow(), wire, scheduler);
         }),
     }
 }
@@ -259,10 +273,10 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
 type Opened = std::rc::Rc<std::cell::RefCell<Vec<ConnId>>>;
 
 /// A network long after these acts, each with its delay in milliseconds.
-fn performed(seed: u64, acts: &[(u64, Act)], short_paths: bool) -> (Bench, Opened) {
+fn performed(seed: u64, acts: &[(u64, Act)], fast_paths: bool) -> (Bench, Opened) {
     let mut bench = jittery();
-    bench.agenda.reset(seed);
-    bench.wire.short_paths = short_paths;
+    bench.scheduler.reset(seed);
+    bench.wire.fast_paths = fast_paths;
     let opened = Opened::default();
     let mut ms = 0;
     for (number, (gap, act)) in acts.iter().cloned().enumerate() {
@@ -284,7 +298,7 @@ proptest! {
         let [with, without] = [true, false].map(|short| performed(seed, &acts, short).0);
         with.wire.network.assert_invariants();
         prop_assert_eq!(with.wire.log, without.wire.log);
-        prop_assert_eq!(with.agenda.events(), without.agenda.events());
+        prop_assert_eq!(with.scheduler.events(), without.scheduler.events());
     }
 
     /// Whatever happens: what an end gets is in order and once, it is told of the end at most
@@ -328,7 +342,7 @@ proptest! {
             }
         }
         for host in 0..4 {
-            bench.wire.network.abort_all(&mut bench.agenda, HostId(host), |_, _| {});
+            bench.wire.network.abort_all(&mut bench.scheduler, HostId(host), |_, _| {});
         }
         prop_assert_eq!(bench.wire.network.open_connections(), 0);
         prop_assert_eq!(bench.wire.network.in_flight(), 0);

@@ -12,9 +12,9 @@ pub(super) enum Contradiction {
 }
 
 /// Returns the counter value that an operation got back, and whether the operation incremented it.
-fn told(operation: &Operation) -> Option<(u32, bool)> {
+fn returned_count(operation: &Operation) -> Option<(u32, bool)> {
     match operation.action {
-        Action::Increment(told) => Some((told?, true)),
+        Action::Increment(returned_count) => Some((returned_count?, true)),
         Action::Read(Value::Number(number)) => Some((number, false)),
         Action::Read(Value::Absent) => Some((0, false)),
         Action::Read(Value::Text(_) | Value::Foreign) | Action::Write(_) | Action::Remove => None,
@@ -25,15 +25,15 @@ fn told(operation: &Operation) -> Option<(u32, bool)> {
 /// counter.
 pub(super) fn contradiction(history: &[Operation], last: usize) -> Option<Contradiction> {
     let counts = |operation: &Operation| {
-        matches!(operation.action, Action::Increment(None)) || told(operation).is_some()
+        matches!(operation.action, Action::Increment(None)) || returned_count(operation).is_some()
     };
     if !history.iter().all(counts) {
         return None;
     }
-    let (own, own_adds) = told(&history[last])?;
+    let (own, own_adds) = returned_count(&history[last])?;
     let other = (0..history.len()).find(|index| {
         let other = &history[*index];
-        let Some((number, adds)) = told(other) else {
+        let Some((number, adds)) = returned_count(other) else {
             return false;
         };
         if *index == last {
@@ -70,8 +70,8 @@ mod tests {
         }
     }
 
-    fn incr(told: u32, from: u64, until: u64) -> Operation {
-        one(Action::Increment(Some(told)), from, until)
+    fn incr(returned_count: u32, from: u64, until: u64) -> Operation {
+        one(Action::Increment(Some(returned_count)), from, until)
     }
 
     #[test]

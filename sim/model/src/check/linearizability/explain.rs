@@ -4,42 +4,42 @@ use std::collections::BTreeMap;
 
 use super::counters::{Contradiction, contradiction};
 use super::operation::{Action, Operation};
-use super::operations::{Whose, answered_by};
+use super::operations::{OperationOrigin, answered_by};
 use rebound_history::single::{self, judge};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Value, WriteId};
 
 /// The most operations that a finding lists.
-const MOST_TOLD: usize = 8;
+const MAX_OPERATIONS_SHOWN: usize = 8;
 
 /// Explains why the operations on a key are not linearizable. Also returns the index of the first
 /// operation whose reply makes them so.
-pub(super) fn in_words<'a>(
+pub(super) fn describe<'a>(
     plan: &Plan,
     all: &[Operation],
-    whose: impl Fn(usize) -> &'a Whose,
+    origin: impl Fn(usize) -> &'a OperationOrigin,
 ) -> (usize, String) {
-    let plain: Vec<single::Operation> = all.iter().map(Operation::plain).collect();
+    let plain: Vec<single::Operation> = all.iter().map(Operation::to_history).collect();
     let last = single::shortest(&plain);
-    let known = single::until(&plain, all[last].returned);
-    let before = known.len() - 1;
-    let (indices, history): (Vec<usize>, Vec<single::Operation>) = known.into_iter().unzip();
-    let place = indices.iter().position(|index| *index == last);
-    let counted = place.and_then(|place| contradiction(&history, place));
+    let shared = single::until(&plain, all[last].returned);
+    let before = shared.len() - 1;
+    let (indices, history): (Vec<usize>, Vec<single::Operation>) = shared.into_iter().unzip();
+    let position = indices.iter().position(|index| *index == last);
+    let counted = position.and_then(|position| contradiction(&history, position));
     let (few, remark) = match counted {
         Some(Contradiction::Between(one, other)) => (vec![one, other], String::new()),
         Some(Contradiction::TooMany(one, issued)) => {
             let remark = format!(", though only {issued} increments had been issued by then");
             (vec![one], remark)
         }
-        None => (fewest(&history), String::new()),
+        None => (minimize(&history), String::new()),
     };
     let mut few: Vec<usize> = few.into_iter().map(|index| indices[index]).collect();
     few.sort_by_key(|index| (all[*index].invoked, *index));
     // The offending operation must survive the truncation of the list.
-    if let Some(place) = few.iter().position(|index| *index == last) {
-        few.remove(place);
-        few.insert(few.len().min(MOST_TOLD - 1), last);
+    if let Some(position) = few.iter().position(|index| *index == last) {
+        few.remove(position);
+        few.insert(few.len().min(MAX_OPERATIONS_SHOWN - 1), last);
     }
     let history = all;
     let writers: BTreeMap<WriteId, usize> = (0..history.len())
@@ -49,15 +49,15 @@ pub(super) fn in_words<'a>(
         })
         .collect();
     let name = |index: usize| {
-        let (client, number, kind) = whose(index).command;
+        let (client, number, kind) = origin(index).command;
         format!("{} #{number} of {}", kind.name(), plan.client_name(client))
     };
     let told: Vec<String> = few
         .iter()
-        .take(MOST_TOLD)
+        .take(MAX_OPERATIONS_SHOWN)
         .map(|index| {
             let operation = &history[*index];
-            let by = whose(*index).from.map(|from| answered_by(plan, from));
+            let by = origin(*index).from.map(|from| answered_by(plan, from));
             let from = operation.invoked;
             let when = match &by {
                 Some(node) => format!("{from} to {}, at {node}", operation.returned),
@@ -79,7 +79,7 @@ pub(super) fn in_words<'a>(
             format!("{} ({when}){what}", name(*index))
         })
         .collect();
-    let more = match few.len().saturating_sub(MOST_TOLD) {
+    let more = match few.len().saturating_sub(MAX_OPERATIONS_SHOWN) {
         0 => String::new(),
         more => format!("; and {more} more"),
     };
@@ -101,7 +101,7 @@ pub(super) fn in_words<'a>(
 /// It drops only groups whose absence cannot make the rest fail: a read, a write with all reads of
 /// its value, all deletions with all reads of no value, or a deletion that no such read can have
 /// seen.
-fn fewest(history: &[single::Operation]) -> Vec<usize> {
+fn minimize(history: &[single::Operation]) -> Vec<usize> {
     let mut kept: Vec<usize> = (0..history.len()).collect();
     let fails = |indices: &[usize]| {
         let some: Vec<single::Operation> = indices.iter().map(|index| history[*index]).collect();

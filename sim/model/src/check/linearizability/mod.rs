@@ -16,8 +16,8 @@ use std::sync::Arc;
 use self::operation::Operation;
 use self::operations::Operations;
 pub use self::operations::RunHistory;
-use super::topic::{Topic, Topics};
-use super::{Cause, Check, Ending, Findings, Found, Known};
+use super::event_kind::{EventKind, EventKinds};
+use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_history::single::{MOST_STEPS, judge, prepare};
@@ -30,7 +30,8 @@ pub(super) struct Linearizability {
 }
 
 impl Check for Linearizability {
-    const LISTENS: Topics = Topics::of(&[Topic::Issued, Topic::Element, Topic::Ended]);
+    const SUBSCRIPTIONS: EventKinds =
+        EventKinds::of(&[EventKind::Issued, EventKind::Element, EventKind::Ended]);
 
     fn new(plan: &Arc<Plan>) -> Linearizability {
         Linearizability {
@@ -48,36 +49,43 @@ impl Check for Linearizability {
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, _known: &Known, _findings: &mut Findings) {
+    fn observe(
+        &mut self,
+        now: Time,
+        event: &Event,
+        _known: &SharedCheckState,
+        _findings: &mut Findings,
+    ) {
         self.operations.observe(now, event);
     }
 
-    fn end(&mut self, ending: &Ending<'_>, _known: &Known, findings: &mut Findings) {
-        let key = |place: &u32| self.operations.all[*place as usize].key;
-        let mut places: Vec<u32> = (0..self.operations.all.len() as u32).collect();
-        places.sort_by_key(key);
-        for places in places.chunk_by(|one, other| key(one) == key(other)) {
-            self.judge_key(places, ending.at, findings);
+    fn end(&mut self, ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
+        let key = |position: &u32| self.operations.all[*position as usize].key;
+        let mut positions: Vec<u32> = (0..self.operations.all.len() as u32).collect();
+        positions.sort_by_key(key);
+        for positions in positions.chunk_by(|one, other| key(one) == key(other)) {
+            self.judge_key(positions, ending.at, findings);
         }
     }
 }
 
 impl Linearizability {
-    fn judge_key(&self, places: &[u32], end: Time, findings: &mut Findings) {
-        let all: Vec<Operation> = places
+    fn judge_key(&self, positions: &[u32], end: Time, findings: &mut Findings) {
+        let all: Vec<Operation> = positions
             .iter()
-            .map(|place| self.operations.all[*place as usize])
+            .map(|position| self.operations.all[*position as usize])
             .collect();
-        let plain: Vec<_> = all.iter().map(Operation::plain).collect();
+        let plain: Vec<_> = all.iter().map(Operation::to_history).collect();
         let history: Vec<_> = prepare(&plain).into_iter().map(|(_, one)| one).collect();
         let key = &self.plan.names().key(all[0].key);
         match judge(&history) {
             Ok(true) => {}
             Ok(false) => findings.add(Cause::NoOrder, || {
-                let whose = |place: usize| &self.operations.whose[places[place] as usize];
-                let (last, why) = explain::in_words(&self.plan, &all, whose);
-                let (at, command) = (all[last].returned, whose(last).command);
-                Found::of_command(Cause::NoOrder, at, command, why)
+                let origin =
+                    |position: usize| &self.operations.origin[positions[position] as usize];
+                let (last, why) = explain::describe(&self.plan, &all, origin);
+                let (at, command) = (all[last].returned, origin(last).command);
+                RawFinding::of_command(Cause::NoOrder, at, command, why)
             }),
             Err(Undecided::TooManyOpen(open)) => undecided(key, end, findings, || {
                 format!("{open} operations on it were open at once, and the limit is {MOST_OPEN}")
@@ -96,6 +104,6 @@ impl Linearizability {
 fn undecided(key: &str, at: Time, findings: &mut Findings, why: impl Fn() -> String) {
     findings.add(Cause::Undecided, || {
         let why = format!("linearizability is not decided for key {key}: {}.", why());
-        Found::of_nodes(Cause::Undecided, at, why)
+        RawFinding::of_nodes(Cause::Undecided, at, why)
     });
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::operation::{Action, Operation};
-use crate::check::history::{CommandRef, Scope, Step};
+use crate::check::history::{CommandRef, HistoryEvent, HistoryScope};
 use crate::trace::{Event, Record, Sink};
 use rebound_client::{Saw, WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
@@ -13,7 +13,7 @@ use rebound_server::valkey::{Addr, Value, WriteId};
 
 /// The command behind an operation, and the node that replied.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Whose {
+pub(super) struct OperationOrigin {
     pub(super) command: CommandRef,
     /// The node that acknowledged it or returned the value.
     pub(super) from: Option<Addr>,
@@ -21,10 +21,10 @@ pub(super) struct Whose {
 
 /// The operations that the check covers. Writes are appended when issued, reads when they return.
 pub(super) struct Operations {
-    scope: Scope,
+    scope: HistoryScope,
     pub(super) all: Vec<Operation>,
     /// Parallel to `all`.
-    pub(super) whose: Vec<Whose>,
+    pub(super) origin: Vec<OperationOrigin>,
     /// Indexed by [`WriteId`]: the index in `all`, if the write is covered.
     writes: Vec<Option<u32>>,
 }
@@ -32,49 +32,51 @@ pub(super) struct Operations {
 impl Operations {
     pub(super) fn new(plan: &Plan) -> Operations {
         Operations {
-            scope: Scope::new(plan, plan.checks.linearizability.readonly_clients),
+            scope: HistoryScope::new(plan, plan.checks.linearizability.readonly_clients),
             all: Vec::new(),
-            whose: Vec::new(),
+            origin: Vec::new(),
             writes: Vec::new(),
         }
     }
 
     pub(super) fn memory(&self) -> u64 {
         memory::of_list::<Operation>(self.all.len())
-            + memory::of_list::<Whose>(self.whose.len())
+            + memory::of_list::<OperationOrigin>(self.origin.len())
             + memory::of_list::<Option<u32>>(self.writes.len())
     }
 
     pub(super) fn reset(&mut self) {
         self.all.clear();
-        self.whose.clear();
+        self.origin.clear();
         self.writes.clear();
     }
 
     #[inline]
     pub(super) fn observe(&mut self, now: Time, event: &Event) {
-        match Step::of(now, event) {
-            Some(Step::Issued {
+        match HistoryEvent::of(now, event) {
+            Some(HistoryEvent::Issued {
                 command,
                 writes,
                 keys,
             }) => self.issued(now, command, writes, keys),
-            Some(Step::Read {
+            Some(HistoryEvent::Read {
                 command,
                 from,
                 key,
                 value,
                 issued,
             }) => self.read(issued, now, command, from, key, value),
-            Some(Step::Served { writes, from, saw }) => self.acknowledged(now, writes, from, saw),
+            Some(HistoryEvent::Served { writes, from, saw }) => {
+                self.acknowledged(now, writes, from, saw)
+            }
             None => {}
         }
     }
 
     fn issued(&mut self, now: Time, command: CommandRef, writes: WriteRange, keys: WrittenKeys) {
-        for place in 0..writes.count {
-            let write = WriteId(writes.first.0 + u32::from(place));
-            let key = keys.key(place);
+        for position in 0..writes.count {
+            let write = WriteId(writes.first.0 + u32::from(position));
+            let key = keys.key(position);
             let action = Action::of_write(command.2, write).filter(|_| self.scope.key(key));
             self.writes.push(action.map(|_| self.all.len() as u32));
             if let Some(action) = action {
@@ -84,7 +86,7 @@ impl Operations {
                     returned: Time::NEVER,
                     action,
                 });
-                self.whose.push(Whose {
+                self.origin.push(OperationOrigin {
                     command,
                     from: None,
                 });
@@ -94,18 +96,18 @@ impl Operations {
 
     fn acknowledged(&mut self, now: Time, writes: WriteRange, from: Addr, saw: Saw) {
         for write in writes.first.0..writes.first.0.saturating_add(u32::from(writes.count)) {
-            let Some(Some(place)) = self.writes.get(write as usize) else {
+            let Some(Some(position)) = self.writes.get(write as usize) else {
                 continue;
             };
-            let place = *place as usize;
-            let operation = &mut self.all[place];
+            let position = *position as usize;
+            let operation = &mut self.all[position];
             operation.returned = now;
             if let (Action::Increment(told), Saw::Value(Value::Number(number))) =
                 (&mut operation.action, saw)
             {
                 *told = Some(number);
             }
-            self.whose[place].from = Some(from);
+            self.origin[position].from = Some(from);
         }
     }
 
@@ -127,7 +129,7 @@ impl Operations {
             returned,
             action: Action::Read(value),
         });
-        self.whose.push(Whose {
+        self.origin.push(OperationOrigin {
             command,
             from: Some(from),
         });
@@ -161,15 +163,15 @@ impl RunHistory {
 
     /// Formats the history as EDN, for `check-history` and third-party checkers.
     pub fn edn(&self) -> String {
-        let all = self.operations.all.iter().zip(&self.operations.whose);
-        let recorded = all.map(|(operation, whose)| {
-            let (client, number, kind) = whose.command;
+        let all = self.operations.all.iter().zip(&self.operations.origin);
+        let recorded = all.map(|(operation, origin)| {
+            let (client, number, kind) = origin.command;
             Recorded {
                 key: operation.key,
-                operation: operation.plain(),
+                operation: operation.to_history(),
                 client: self.plan.client_name(client),
                 command: format!("{} #{number}", kind.name()),
-                node: whose.from.map(|from| answered_by(&self.plan, from)),
+                node: origin.from.map(|from| answered_by(&self.plan, from)),
             }
         });
         rebound_history::edn(&recorded.collect::<Vec<_>>())

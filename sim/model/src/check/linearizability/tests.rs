@@ -1,7 +1,7 @@
 //! What the check says of histories with and without an order.
 
 use super::operation::Action;
-use super::operations::Whose;
+use super::operations::OperationOrigin;
 use super::*;
 use crate::check::testing::{plan, read, write};
 use crate::check::{CheckId, Checks};
@@ -25,7 +25,7 @@ fn operation(from: u64, until: u64, action: Action) -> Operation {
 }
 
 /// What the check finds of SETs of key 5 and of GETs, which are told what a SET wrote.
-fn found(checks: &str, sets: &[(u64, u64)], gets: &[(u32, u64, u64)]) -> Vec<Found> {
+fn found(checks: &str, sets: &[(u64, u64)], gets: &[(u32, u64, u64)]) -> Vec<RawFinding> {
     let mut checks = Checks::new(&plan(checks), |check| check == CheckId::Linearizability);
     let mut events = Vec::new();
     for (number, (from, until)) in sets.iter().enumerate() {
@@ -40,14 +40,14 @@ fn found(checks: &str, sets: &[(u64, u64)], gets: &[(u32, u64, u64)]) -> Vec<Fou
     for (at, event) in events {
         checks.observe(at, &event);
     }
-    let ending = Ending {
+    let ending = RunEnd {
         at: at(1_000),
         healed_at: at(0),
         nodes: Vec::new(),
         unfinished: Vec::new(),
     };
     checks.end(&ending);
-    checks.take_found()
+    checks.take_findings()
 }
 
 #[test]
@@ -74,11 +74,11 @@ fn removals_long_written_over_are_not_told() {
         .collect();
     all.push(operation(200, 210, Action::Write(WriteId(0))));
     all.push(operation(220, 230, Action::Read(Value::Absent)));
-    let whose = Whose {
+    let origin = OperationOrigin {
         command: (ClientId(0), 0, CommandKind::Get),
         from: None,
     };
-    let (last, why) = explain::in_words(&plan(ON), &all, |_| &whose);
+    let (last, why) = explain::describe(&plan(ON), &all, |_| &origin);
     assert_eq!(last, 11);
     assert!(
         why.contains("the 11 before this one have an order"),

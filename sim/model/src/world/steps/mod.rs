@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::trace::{Event, FaultKind};
 use rebound_scenario::results::{StepOutcome, StepReport};
 use rebound_scenario::scenario::{Action, Plan, SentinelAction};
-use rebound_server::sentinel::{Note as SentinelNote, SentinelCommand, SentinelId};
+use rebound_server::sentinel::{Note as SentinelNote, Party, SentinelCommand, SentinelId};
 use rebound_server::valkey::{
     Addr, ClusterEvent, Command, CommandKind, FailoverEnd, Flags, ManualEnd, MigrationFailure,
     MigrationStep, NodeId, Note, Reply, Role,
@@ -17,13 +17,13 @@ use rebound_server::valkey::{
 
 /// The reason why a step did not take effect.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum Problem {
+pub(super) enum StepProblem {
     NeverTriggered,
     NotReached,
     /// A fault was triggered after `phases.faults_until`.
     AfterHealing,
-    NotRunning(Process),
-    AlreadyRunning(Process),
+    NotRunning(Party),
+    AlreadyRunning(Party),
     StillBooting(NodeId),
     HostIsDown(NodeId),
     NoLeader,
@@ -32,7 +32,7 @@ pub(super) enum Problem {
     Rejected(NodeId, Command, Reply),
     Refused(SentinelId, SentinelNote),
     Unanswered(NodeId, Command),
-    Died(Process),
+    Died(Party),
     FailoverEnded(FailoverEnd),
     SentinelAborted(SentinelId, SentinelNote),
     MigrationFailed(MigrationFailure),
@@ -40,25 +40,18 @@ pub(super) enum Problem {
     InProgress,
 }
 
-/// A server or a Sentinel.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Process {
-    Node(NodeId),
-    Sentinel(SentinelId),
-}
-
 /// An operator command that has no reply yet.
-struct Request {
+struct OperatorRequest {
     step: usize,
     node: NodeId,
     command: Command,
 }
 
 /// A failover or slot migration that has been requested and has not completed.
-struct Operation {
+struct PendingOperation {
     step: usize,
     kind: OperationKind,
-    process: Process,
+    process: Party,
     /// `true` if a fault or another command may have kept it from completing.
     disturbed: bool,
 }
@@ -72,9 +65,9 @@ enum OperationKind {
 }
 
 /// The outcome of a step so far.
-type Status = (StepOutcome, Option<Problem>);
+type Status = (StepOutcome, Option<StepProblem>);
 
-const NOT_REACHED: Status = (StepOutcome::NotReached, Some(Problem::NotReached));
+const NOT_REACHED: Status = (StepOutcome::NotReached, Some(StepProblem::NotReached));
 const APPLIED: Status = (StepOutcome::Applied, None);
 
 /// The steps of one run.
@@ -83,8 +76,8 @@ pub(super) struct StepTracker {
     /// By step. Reports share these strings.
     actions: Vec<Arc<str>>,
     statuses: Vec<Status>,
-    requests: Vec<Request>,
-    operations: Vec<Operation>,
+    requests: Vec<OperatorRequest>,
+    operations: Vec<PendingOperation>,
     /// By node. A dead node has no role.
     roles: Vec<Option<Role>>,
     dead_sentinels: Vec<SentinelId>,
@@ -119,7 +112,7 @@ impl StepTracker {
     }
 
     /// Records that `step` is due and has nothing to act on.
-    pub(super) fn skip(&mut self, step: usize, problem: Problem) {
+    pub(super) fn skip(&mut self, step: usize, problem: StepProblem) {
         self.statuses[step] = (StepOutcome::NoEffect, Some(problem));
     }
 
@@ -128,7 +121,7 @@ impl StepTracker {
         self.statuses[step] = APPLIED;
         let disturbed =
             fault_active || self.roles.contains(&None) || !self.dead_sentinels.is_empty();
-        let operation = |kind, process| Operation {
+        let operation = |kind, process| PendingOperation {
             step,
             kind,
             process,
@@ -139,33 +132,31 @@ impl StepTracker {
         if let Action::Operator(node, commands) = action {
             for &command in commands {
                 let node = *node;
-                self.requests.push(Request {
+                self.requests.push(OperatorRequest {
                     step,
                     node,
                     command,
                 });
-                let started =
-                    operation_of(command).map(|kind| operation(kind, Process::Node(node)));
+                let started = operation_of(command).map(|kind| operation(kind, Party::Node(node)));
                 self.operations.extend(started);
                 if let Command::ReplicaOf(Some(primary)) = command
                     && plan.addresses.node(primary).is_none()
                     && plan.led_at(primary).is_none()
                 {
-                    self.skip(step, Problem::UnknownPrimary(primary));
+                    self.skip(step, StepProblem::UnknownPrimary(primary));
                 }
             }
         } else if let (Action::Sentinel(_, SentinelAction::Commands(commands)), Some(sentinel)) =
             (action, sentinel)
         {
             let failovers = commands.iter().filter(|it| **it != SentinelCommand::Reset);
-            let started =
-                |_| operation(OperationKind::SentinelFailover, Process::Sentinel(sentinel));
+            let started = |_| operation(OperationKind::SentinelFailover, Party::Sentinel(sentinel));
             self.operations.extend(failovers.map(started));
         }
     }
 
     /// Records the first problem of a step. A failure replaces an interruption.
-    fn fail(&mut self, step: usize, outcome: StepOutcome, problem: Problem) {
+    fn fail(&mut self, step: usize, outcome: StepOutcome, problem: StepProblem) {
         let status = &mut self.statuses[step];
         let is_worse = status.0 == StepOutcome::Interrupted && outcome != StepOutcome::Interrupted;
         if status.1.is_none() || is_worse {
@@ -174,7 +165,7 @@ impl StepTracker {
     }
 
     /// Ends the operations of `process` without success.
-    fn abandon(&mut self, process: Process, problem: Problem) {
+    fn abandon(&mut self, process: Party, problem: StepProblem) {
         while let Some(index) = self.operations.iter().position(|it| it.process == process) {
             let operation = self.operations.remove(index);
             self.fail(operation.step, operation.outcome(), problem);
@@ -202,7 +193,7 @@ impl StepTracker {
     }
 
     fn observe_node(&mut self, node: NodeId, note: &Note) {
-        let process = Process::Node(node);
+        let process = Party::Node(node);
         match *note {
             Note::Operator { command, reply, .. } => self.replied(node, command, reply),
             Note::Role { role, .. } => {
@@ -216,25 +207,25 @@ impl StepTracker {
             Note::Failover { how, .. } => match how {
                 FailoverEnd::Aborted => {
                     self.disturb();
-                    self.abandon(process, Problem::FailoverEnded(how));
+                    self.abandon(process, StepProblem::FailoverEnded(how));
                 }
                 FailoverEnd::TimedOut | FailoverEnd::Rejected => {
-                    self.abandon(process, Problem::FailoverEnded(how));
+                    self.abandon(process, StepProblem::FailoverEnded(how));
                 }
                 FailoverEnd::Success => self.operations.retain(|it| it.process != process),
                 FailoverEnd::Underway | FailoverEnd::Forced => {}
             },
             Note::Cluster(ClusterEvent::ManualFailoverStarted { replica }) => {
                 let others = self.operations.iter_mut();
-                let others = others.filter(|it| it.process != Process::Node(replica));
+                let others = others.filter(|it| it.process != Party::Node(replica));
                 others.for_each(|other| other.disturbed = true);
             }
             Note::Cluster(ClusterEvent::ManualFailoverEnded {
                 how: ManualEnd::TimedOut,
-            }) => self.abandon(process, Problem::FailoverEnded(FailoverEnd::TimedOut)),
+            }) => self.abandon(process, StepProblem::FailoverEnded(FailoverEnd::TimedOut)),
             Note::Cluster(ClusterEvent::SlotMigration { step, peer, .. }) => {
                 if step == MigrationStep::Succeeds {
-                    let ends = [process, Process::Node(peer)];
+                    let ends = [process, Party::Node(peer)];
                     self.operations.retain(|it| {
                         it.kind != OperationKind::Migration || !ends.contains(&it.process)
                     });
@@ -242,7 +233,7 @@ impl StepTracker {
                     if why == MigrationFailure::Cancelled {
                         self.disturb();
                     }
-                    self.abandon(process, Problem::MigrationFailed(why));
+                    self.abandon(process, StepProblem::MigrationFailed(why));
                 }
             }
             Note::Cluster(_)
@@ -260,21 +251,21 @@ impl StepTracker {
         if !is_error && matches!(kind, CommandKind::ClientPause | CommandKind::ClientKill) {
             self.disturb();
         }
-        let answers = |it: &Request| it.node == node && it.command.kind() == kind;
+        let answers = |it: &OperatorRequest| it.node == node && it.command.kind() == kind;
         // A command from `faults` belongs to no step.
         let Some(index) = self.requests.iter().position(answers) else {
             return;
         };
-        let Request { step, command, .. } = self.requests.remove(index);
+        let OperatorRequest { step, command, .. } = self.requests.remove(index);
         if is_error {
             self.operations.retain(|it| it.step != step);
-            let problem = Problem::Rejected(node, command, reply);
+            let problem = StepProblem::Rejected(node, command, reply);
             self.fail(step, StepOutcome::Rejected, problem);
         }
     }
 
     fn observe_sentinel(&mut self, sentinel: SentinelId, note: SentinelNote) {
-        let process = Process::Sentinel(sentinel);
+        let process = Party::Sentinel(sentinel);
         if note.is_of_process() || note == SentinelNote::Reset {
             self.disturb();
         }
@@ -285,23 +276,23 @@ impl StepTracker {
                 self.fail(
                     step,
                     StepOutcome::Rejected,
-                    Problem::Refused(sentinel, note),
+                    StepProblem::Refused(sentinel, note),
                 );
             }
         } else if note.aborts_failover() {
-            self.abandon(process, Problem::SentinelAborted(sentinel, note));
+            self.abandon(process, StepProblem::SentinelAborted(sentinel, note));
         } else if matches!(note, SentinelNote::Dies | SentinelNote::HostDown) {
             self.dead_sentinels.push(sentinel);
-            self.abandon(process, Problem::Died(process));
+            self.abandon(process, StepProblem::Died(process));
         } else if note == SentinelNote::StartsAgain {
             self.dead_sentinels.retain(|dead| *dead != sentinel);
         }
     }
 
     fn node_died(&mut self, node: NodeId) {
-        let process = Process::Node(node);
+        let process = Party::Node(node);
         self.roles[usize::from(node.0)] = None;
-        self.abandon(process, Problem::Died(process));
+        self.abandon(process, StepProblem::Died(process));
         while let Some(index) = self.requests.iter().position(|it| it.node == node) {
             let request = self.requests.remove(index);
             // A successful SHUTDOWN has no reply.
@@ -309,7 +300,7 @@ impl StepTracker {
                 self.fail(
                     request.step,
                     StepOutcome::Interrupted,
-                    Problem::Died(process),
+                    StepProblem::Died(process),
                 );
             }
         }
@@ -318,16 +309,19 @@ impl StepTracker {
     /// Ends the run. `untriggered` lists the steps that still wait for their `when` condition.
     pub(super) fn end(&mut self, untriggered: impl Iterator<Item = usize>) {
         for step in untriggered {
-            self.statuses[step] = (StepOutcome::NeverTriggered, Some(Problem::NeverTriggered));
+            self.statuses[step] = (
+                StepOutcome::NeverTriggered,
+                Some(StepProblem::NeverTriggered),
+            );
         }
         while let Some(request) = self.requests.pop() {
             if !request.command.kind().flags().any(Flags::BLOCKING) {
-                let problem = Problem::Unanswered(request.node, request.command);
+                let problem = StepProblem::Unanswered(request.node, request.command);
                 self.fail(request.step, StepOutcome::Unfinished, problem);
             }
         }
         while let Some(operation) = self.operations.pop() {
-            self.fail(operation.step, operation.outcome(), Problem::InProgress);
+            self.fail(operation.step, operation.outcome(), StepProblem::InProgress);
         }
     }
 
@@ -342,7 +336,7 @@ impl StepTracker {
     }
 }
 
-impl Operation {
+impl PendingOperation {
     fn outcome(&self) -> StepOutcome {
         if self.disturbed {
             StepOutcome::Interrupted
@@ -353,8 +347,8 @@ impl Operation {
 
     fn completes_with_promotion(&self, promoted: NodeId) -> bool {
         match self.kind {
-            OperationKind::Failover => self.process != Process::Node(promoted),
-            OperationKind::ClusterFailover => self.process == Process::Node(promoted),
+            OperationKind::Failover => self.process != Party::Node(promoted),
+            OperationKind::ClusterFailover => self.process == Party::Node(promoted),
             OperationKind::SentinelFailover => true,
             OperationKind::Migration => false,
         }

@@ -1,6 +1,6 @@
 //! Descriptions of timeline steps and of their problems.
 
-use crate::world::steps::{Problem, Process};
+use crate::world::steps::StepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
     Action, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage, WhichSentinel,
@@ -90,48 +90,47 @@ fn command(plan: &Plan, command: Command) -> String {
 }
 
 /// Explains a problem of the step at `index`, and names the fix where there is an obvious one.
-pub(super) fn problem(plan: &Plan, index: usize, problem: Problem) -> String {
+pub(super) fn problem(plan: &Plan, index: usize, problem: StepProblem) -> String {
     let names = plan.names();
-    let process = |process| match process {
-        Process::Node(node) => names.node(node).to_owned(),
-        Process::Sentinel(sentinel) => names.sentinel(sentinel),
-    };
+    let process = |process| process_name(plan, process);
     match problem {
-        Problem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
-        Problem::NotReached => "The run ended before the step was due.".to_owned(),
-        Problem::AfterHealing => format!(
+        StepProblem::NeverTriggered => never_triggered(plan, plan.timeline[index].occasion),
+        StepProblem::NotReached => "The run ended before the step was due.".to_owned(),
+        StepProblem::AfterHealing => format!(
             "The fault was due after phases.faults_until ({}). Raise that setting.",
             plan.limits.heal_at
         ),
-        Problem::NotRunning(dead) => format!("{} was not running.", process(dead)),
-        Problem::AlreadyRunning(alive) => format!("{} was still running.", process(alive)),
-        Problem::StillBooting(node) => format!("{} was still booting.", names.node(node)),
-        Problem::HostIsDown(node) => format!("The host of {} was down.", names.node(node)),
-        Problem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
-        Problem::UnknownPrimary(address) => unknown_address(plan, address),
-        Problem::Rejected(node, command, reply) => rejected(plan, node, command, reply),
-        Problem::Refused(sentinel, note) => {
+        StepProblem::NotRunning(dead) => format!("{} was not running.", process(dead)),
+        StepProblem::AlreadyRunning(alive) => format!("{} was still running.", process(alive)),
+        StepProblem::StillBooting(node) => format!("{} was still booting.", names.node(node)),
+        StepProblem::HostIsDown(node) => format!("The host of {} was down.", names.node(node)),
+        StepProblem::NoLeader => "No Sentinel had been elected leader yet.".to_owned(),
+        StepProblem::UnknownPrimary(address) => unknown_address(plan, address),
+        StepProblem::Rejected(node, command, reply) => rejected(plan, node, command, reply),
+        StepProblem::Refused(sentinel, note) => {
             let error = note.name().trim_start_matches('-');
             format!("{} answered \"{error}\".", names.sentinel(sentinel))
         }
-        Problem::Unanswered(node, command) => format!(
+        StepProblem::Unanswered(node, command) => format!(
             "{} had not completed {} when the run ended.",
             names.node(node),
             command.kind().name()
         ),
-        Problem::Died(dead) => format!("{} went down before the step completed.", process(dead)),
-        Problem::FailoverEnded(FailoverEnd::TimedOut) => "The failover timed out.".to_owned(),
-        Problem::FailoverEnded(FailoverEnd::Rejected) => {
+        StepProblem::Died(dead) => {
+            format!("{} went down before the step completed.", process(dead))
+        }
+        StepProblem::FailoverEnded(FailoverEnd::TimedOut) => "The failover timed out.".to_owned(),
+        StepProblem::FailoverEnded(FailoverEnd::Rejected) => {
             "The target rejected PSYNC FAILOVER, or the link to it broke.".to_owned()
         }
-        Problem::FailoverEnded(_) => "The failover was aborted.".to_owned(),
-        Problem::SentinelAborted(sentinel, note) => format!(
+        StepProblem::FailoverEnded(_) => "The failover was aborted.".to_owned(),
+        StepProblem::SentinelAborted(sentinel, note) => format!(
             "{} aborted the failover ({}).",
             names.sentinel(sentinel),
             note.name()
         ),
-        Problem::MigrationFailed(why) => format!("The migration failed: {}.", why.in_words()),
-        Problem::InProgress => format!(
+        StepProblem::MigrationFailed(why) => format!("The migration failed: {}.", why.in_words()),
+        StepProblem::InProgress => format!(
             "The step had not completed when the run ended (phases.load_until is {}).",
             plan.limits.load_until
         ),

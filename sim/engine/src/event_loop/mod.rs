@@ -1,13 +1,15 @@
 //! The event loop, which runs a world through its phases in virtual time and within a budget.
 
-use super::chooser::{Chooser, StreamId};
-use super::lookout::Lookout;
-use super::prefetch::Stage;
-use super::queue::Queue;
-use super::time::Time;
+mod prefetcher;
+
+use self::prefetcher::Prefetcher;
+use crate::chooser::{Chooser, StreamId};
+use crate::prefetch::Stage;
+use crate::queue::EventQueue;
+use crate::time::Time;
 
 /// The number of events between two checks of the backlog and memory budgets.
-const WEIGHED_EVERY: u64 = 256;
+const BUDGET_CHECK_INTERVAL: u64 = 256;
 
 /// A simulated system, as the event loop sees it.
 pub trait World {
@@ -15,10 +17,10 @@ pub trait World {
     type Event: Copy;
 
     /// Handles an event that is due.
-    fn handle(&mut self, event: Self::Event, agenda: &mut Agenda<Self::Event>);
+    fn handle(&mut self, event: Self::Event, scheduler: &mut Scheduler<Self::Event>);
 
     /// Enters a phase of the run.
-    fn enter(&mut self, phase: Phase, agenda: &mut Agenda<Self::Event>);
+    fn enter(&mut self, phase: Phase, scheduler: &mut Scheduler<Self::Event>);
 
     /// Returns whether all work has finished.
     ///
@@ -44,11 +46,13 @@ pub trait World {
     }
 
     /// Returns whether the world exceeds the CPU cache, so that prefetching pays.
+    #[doc(hidden)]
     fn is_large(&self) -> bool {
         false
     }
 
     /// Prefetches for an event that is probably due soon. The event may also have happened already.
+    #[doc(hidden)]
     fn prefetch(&self, _event: Self::Event, _stage: Stage, _chooser: &Chooser) {}
 
     /// Returns whether external input, such as bytes on a real socket, can still arrive.
@@ -65,7 +69,7 @@ pub trait World {
     }
 
     /// Consumes the input that [`World::next_input`] announced, after all events up to its time.
-    fn take_input(&mut self, _agenda: &mut Agenda<Self::Event>) {}
+    fn take_input(&mut self, _agenda: &mut Scheduler<Self::Event>) {}
 }
 
 /// A phase that follows the initial fault phase of a run.
@@ -96,7 +100,7 @@ pub struct Limits {
 
 /// The reason why a run ended.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub enum StopReason {
     /// All work finished.
     Settled,
     /// The liveness bound passed with work unfinished.
@@ -122,29 +126,29 @@ pub enum TieBreak {
 }
 
 /// The virtual clock, the event queue and the randomness of a run.
-pub struct Agenda<E> {
+pub struct Scheduler<E> {
     /// The source of random choices.
     pub chooser: Chooser,
-    queue: Queue<E>,
+    queue: EventQueue<E>,
     events: u64,
     tie_break: TieBreak,
     tie_stream: StreamId,
     /// The time and the number of a pending reseed.
-    redraw: Option<(Time, u64)>,
+    reseed: Option<(Time, u64)>,
 }
 
-impl<E: Copy> Agenda<E> {
+impl<E: Copy> Scheduler<E> {
     /// Creates an empty scheduler.
-    pub fn new(tie_break: TieBreak) -> Agenda<E> {
+    pub fn new(tie_break: TieBreak) -> Scheduler<E> {
         let mut chooser = Chooser::default();
         let tie_stream = chooser.stream("engine/tie");
-        Agenda {
+        Scheduler {
             chooser,
-            queue: Queue::default(),
+            queue: EventQueue::default(),
             events: 0,
             tie_break,
             tie_stream,
-            redraw: None,
+            reseed: None,
         }
     }
 
@@ -153,13 +157,13 @@ impl<E: Copy> Agenda<E> {
         self.chooser.reset(seed);
         self.queue.clear();
         self.events = 0;
-        self.redraw = None;
+        self.reseed = None;
     }
 
     /// Reseeds all streams at time `at` from the seed and `future`. The run is unchanged before
     /// then.
-    pub fn redraw_at(&mut self, at: Time, future: u64) {
-        self.redraw = Some((at, future));
+    pub fn reseed_at(&mut self, at: Time, future: u64) {
+        self.reseed = Some((at, future));
     }
 
     /// Returns the current virtual time.
@@ -174,12 +178,12 @@ impl<E: Copy> Agenda<E> {
         let at = at.max(self.chooser.now);
         match self.tie_break {
             TieBreak::Fifo => self.queue.push(at, 0, event),
-            TieBreak::Seeded => self.schedule_by_lot(at, event),
+            TieBreak::Seeded => self.schedule_with_random_tie(at, event),
         }
     }
 
     #[inline(never)]
-    fn schedule_by_lot(&mut self, at: Time, event: E) {
+    fn schedule_with_random_tie(&mut self, at: Time, event: E) {
         let tie = self.chooser.below(self.tie_stream, "order", 1 << 32) as u32;
         self.queue.push(at, tie, event);
     }
@@ -196,7 +200,7 @@ impl<E: Copy> Agenda<E> {
     ///
     /// # Panics
     /// If the limits are out of order. Scenario validation prevents that.
-    pub fn run<W: World<Event = E>>(&mut self, world: &mut W, limits: &Limits) -> Stop {
+    pub fn run<W: World<Event = E>>(&mut self, world: &mut W, limits: &Limits) -> StopReason {
         assert!(limits.heal_at <= limits.load_until && limits.load_until <= limits.deadline);
         for (phase, begins) in [
             (Phase::Healing, limits.heal_at),
@@ -209,12 +213,12 @@ impl<E: Copy> Agenda<E> {
             world.enter(phase, self);
         }
         if world.settled() {
-            return Stop::Settled;
+            return StopReason::Settled;
         }
         self.run_until(world, limits.deadline, limits, true)
             .unwrap_or_else(|| {
                 self.chooser.now = limits.deadline;
-                Stop::Deadline
+                StopReason::Deadline
             })
     }
 
@@ -226,12 +230,12 @@ impl<E: Copy> Agenda<E> {
         end: Time,
         limits: &Limits,
         draining: bool,
-    ) -> Option<Stop> {
-        if let Some((at, future)) = self.redraw.take_if(|(at, _)| *at < end) {
-            if let Some(stop) = self.run_on(world, at, limits, draining) {
+    ) -> Option<StopReason> {
+        if let Some((at, future)) = self.reseed.take_if(|(at, _)| *at < end) {
+            if let Some(stop) = self.run_events(world, at, limits, draining) {
                 return Some(stop);
             }
-            self.chooser.redraw(future);
+            self.chooser.reseed(future);
         }
         while world.is_open() {
             let next = self.queue.earliest().min(end);
@@ -240,42 +244,42 @@ impl<E: Copy> Agenda<E> {
                 self.chooser.now = at;
                 world.take_input(self);
                 if draining && world.settled() {
-                    return Some(Stop::Settled);
+                    return Some(StopReason::Settled);
                 }
             } else if next == end {
                 return None;
-            } else if let Some(stop) = self.run_on(world, Time(next.0 + 1), limits, draining) {
+            } else if let Some(stop) = self.run_events(world, Time(next.0 + 1), limits, draining) {
                 return Some(stop);
             }
         }
-        self.run_on(world, end, limits, draining)
+        self.run_events(world, end, limits, draining)
     }
 
-    fn run_on<W: World<Event = E>>(
+    fn run_events<W: World<Event = E>>(
         &mut self,
         world: &mut W,
         end: Time,
         limits: &Limits,
         draining: bool,
-    ) -> Option<Stop> {
-        let mut lookout = world.is_large().then(Lookout::default);
+    ) -> Option<StopReason> {
+        let mut prefetcher = world.is_large().then(Prefetcher::default);
         // Before this event count, only the work budget can stop the run.
-        let mut look_at = 0;
+        let mut next_check = 0;
         while let Some((at, event)) = self.queue.pop_before(end) {
             assert!(at >= self.chooser.now, "time runs forward");
             self.chooser.now = at;
             self.events += 1;
             world.handle(event, self);
-            if let Some(lookout) = &mut lookout {
-                lookout.prefetch(world, &mut self.queue, &self.chooser);
+            if let Some(prefetcher) = &mut prefetcher {
+                prefetcher.prefetch(world, &mut self.queue, &self.chooser);
             }
-            if self.events >= look_at || world.work() > limits.max_events {
+            if self.events >= next_check || world.work() > limits.max_events {
                 if let Some(stop) = self.reason_to_stop(world, limits, draining) {
                     return Some(stop);
                 }
                 if !draining {
-                    look_at = (self.events + 1).next_multiple_of(WEIGHED_EVERY);
-                    look_at = look_at.min(limits.max_events);
+                    next_check = (self.events + 1).next_multiple_of(BUDGET_CHECK_INTERVAL);
+                    next_check = next_check.min(limits.max_events);
                 }
             }
         }
@@ -284,25 +288,30 @@ impl<E: Copy> Agenda<E> {
 
     /// Returns the reason to stop after the latest event, if there is one.
     #[inline(never)]
-    fn reason_to_stop<W: World>(&self, world: &W, limits: &Limits, draining: bool) -> Option<Stop> {
+    fn reason_to_stop<W: World>(
+        &self,
+        world: &W,
+        limits: &Limits,
+        draining: bool,
+    ) -> Option<StopReason> {
         if draining && world.settled() {
-            return Some(Stop::Settled);
+            return Some(StopReason::Settled);
         }
         if self.events >= limits.max_events {
-            return Some(Stop::EventBudget);
+            return Some(StopReason::EventBudget);
         }
         if world.work() > limits.max_events {
-            return Some(Stop::WorkBudget);
+            return Some(StopReason::WorkBudget);
         }
-        if !self.events.is_multiple_of(WEIGHED_EVERY) {
+        if !self.events.is_multiple_of(BUDGET_CHECK_INTERVAL) {
             return None;
         }
         let pending = self.queue.len();
         if pending as u64 + world.backlog() > limits.max_backlog {
-            return Some(Stop::BacklogBudget);
+            return Some(StopReason::BacklogBudget);
         }
-        let memory = Queue::<E>::memory(pending).saturating_add(world.memory());
-        (memory > limits.max_memory).then_some(Stop::MemoryBudget)
+        let memory = EventQueue::<E>::memory(pending).saturating_add(world.memory());
+        (memory > limits.max_memory).then_some(StopReason::MemoryBudget)
     }
 }
 
@@ -325,20 +334,20 @@ mod tests {
     impl World for Countdown {
         type Event = ();
 
-        fn handle(&mut self, (): (), agenda: &mut Agenda<()>) {
-            self.log.push((agenda.now(), "tick"));
+        fn handle(&mut self, (): (), scheduler: &mut Scheduler<()>) {
+            self.log.push((scheduler.now(), "tick"));
             self.left = self.left.saturating_sub(1);
             if self.left > 0 || self.forever {
-                agenda.schedule(agenda.now() + Duration::millis(1), ());
+                scheduler.schedule(scheduler.now() + Duration::millis(1), ());
             }
         }
 
-        fn enter(&mut self, phase: Phase, agenda: &mut Agenda<()>) {
+        fn enter(&mut self, phase: Phase, scheduler: &mut Scheduler<()>) {
             let name = match phase {
                 Phase::Healing => "heal",
                 Phase::Draining => "drain",
             };
-            self.log.push((agenda.now(), name));
+            self.log.push((scheduler.now(), name));
         }
 
         fn settled(&self) -> bool {
@@ -369,12 +378,12 @@ mod tests {
         }
     }
 
-    fn run(world: &mut Countdown, limits: &Limits) -> (Stop, Time, u64) {
-        let mut agenda = Agenda::new(TieBreak::Fifo);
-        agenda.reset(1);
-        agenda.schedule(Time(1_000_000), ());
-        let stop = agenda.run(world, limits);
-        (stop, agenda.now(), agenda.events())
+    fn run(world: &mut Countdown, limits: &Limits) -> (StopReason, Time, u64) {
+        let mut scheduler = Scheduler::new(TieBreak::Fifo);
+        scheduler.reset(1);
+        scheduler.schedule(Time(1_000_000), ());
+        let stop = scheduler.run(world, limits);
+        (stop, scheduler.now(), scheduler.events())
     }
 
     #[test]
@@ -385,7 +394,7 @@ mod tests {
         };
         assert_eq!(
             run(&mut world, &limits()),
-            (Stop::Settled, Time(4_000_000), 4)
+            (StopReason::Settled, Time(4_000_000), 4)
         );
         let names: Vec<_> = world.log.iter().map(|(_, name)| *name).collect();
         assert_eq!(names, ["tick", "heal", "tick", "drain", "tick", "tick"]);
@@ -397,7 +406,7 @@ mod tests {
             forever: true,
             ..Countdown::default()
         };
-        assert_eq!(run(&mut world, &limits()).0, Stop::Deadline);
+        assert_eq!(run(&mut world, &limits()).0, StopReason::Deadline);
     }
 
     #[test]
@@ -412,7 +421,7 @@ mod tests {
         };
         assert_eq!(
             run(&mut world, &few),
-            (Stop::EventBudget, Time(5_000_000), 5)
+            (StopReason::EventBudget, Time(5_000_000), 5)
         );
     }
 
@@ -424,7 +433,7 @@ mod tests {
             ..Countdown::default()
         };
         let (stop, _, events) = run(&mut world, &limits());
-        assert_eq!((stop, events), (Stop::WorkBudget, 2));
+        assert_eq!((stop, events), (StopReason::WorkBudget, 2));
     }
 
     #[test]
@@ -440,7 +449,7 @@ mod tests {
             ..limits()
         };
         let (stop, _, events) = run(&mut world, &many);
-        assert_eq!((stop, events), (Stop::MemoryBudget, 256));
+        assert_eq!((stop, events), (StopReason::MemoryBudget, 256));
     }
 
     #[test]
@@ -451,7 +460,7 @@ mod tests {
         };
         assert_eq!(
             run(&mut world, &limits()),
-            (Stop::Settled, Time(3_000_000), 1)
+            (StopReason::Settled, Time(3_000_000), 1)
         );
     }
 
@@ -464,11 +473,11 @@ mod tests {
     impl World for Open {
         type Event = char;
 
-        fn handle(&mut self, event: char, agenda: &mut Agenda<char>) {
-            self.seen.push((agenda.now().0, event));
+        fn handle(&mut self, event: char, scheduler: &mut Scheduler<char>) {
+            self.seen.push((scheduler.now().0, event));
         }
 
-        fn enter(&mut self, _: Phase, _: &mut Agenda<char>) {}
+        fn enter(&mut self, _: Phase, _: &mut Scheduler<char>) {}
 
         fn settled(&self) -> bool {
             self.inputs.is_empty()
@@ -486,17 +495,17 @@ mod tests {
             Some(Time(self.inputs[0])).filter(|at| *at < until)
         }
 
-        fn take_input(&mut self, agenda: &mut Agenda<char>) {
-            self.seen.push((agenda.now().0, 'i'));
-            agenda.schedule(Time(self.inputs.remove(0) + 1), 'r');
+        fn take_input(&mut self, scheduler: &mut Scheduler<char>) {
+            self.seen.push((scheduler.now().0, 'i'));
+            scheduler.schedule(Time(self.inputs.remove(0) + 1), 'r');
         }
     }
 
     #[test]
     fn an_input_comes_after_the_events_of_its_time_and_before_later_ones() {
-        let mut agenda = Agenda::new(TieBreak::Fifo);
-        agenda.schedule(Time(5), 'e');
-        agenda.schedule(Time(1 << 40), 'e');
+        let mut scheduler = Scheduler::new(TieBreak::Fifo);
+        scheduler.schedule(Time(5), 'e');
+        scheduler.schedule(Time(1 << 40), 'e');
         let mut world = Open {
             inputs: vec![2, 5, 30],
             seen: Vec::new(),
@@ -509,7 +518,7 @@ mod tests {
             max_backlog: 100,
             max_memory: u64::MAX,
         };
-        assert_eq!(agenda.run(&mut world, &limits), Stop::Settled);
+        assert_eq!(scheduler.run(&mut world, &limits), StopReason::Settled);
         assert_eq!(
             world.seen,
             [(2, 'i'), (3, 'r'), (5, 'e'), (5, 'i'), (6, 'r'), (30, 'i')]

@@ -5,7 +5,7 @@
 //! write whose value was returned. So a read that two overlapping writes could explain is never
 //! stale.
 
-use super::history::{CommandRef, Scope, Step};
+use super::history::{CommandRef, HistoryEvent, HistoryScope};
 use crate::trace::Event;
 use rebound_client::{WriteRange, WrittenKeys};
 use rebound_engine::{Time, memory};
@@ -14,7 +14,7 @@ use rebound_server::valkey::{Addr, Value, WriteId, Writes};
 
 /// One write of the run. Its [`WriteId`] is its index.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Written {
+pub(crate) struct WriteRecord {
     /// The time at which its command was issued.
     pub(crate) issued: Time,
     /// The time of its acknowledgement. [`Time::NEVER`] means that it has none, so it may take
@@ -26,7 +26,7 @@ pub(crate) struct Written {
 
 /// An acknowledged write, linked to the earlier ones of its key.
 #[derive(Copy, Clone, Debug)]
-struct Acknowledged {
+struct AcknowledgedWrite {
     at: Time,
     write: WriteId,
     /// The last-issued write among this one and the earlier ones of its key.
@@ -35,11 +35,11 @@ struct Acknowledged {
     before: u32,
 }
 
-const NO_PLACE: u32 = u32::MAX;
+const NO_INDEX: u32 = u32::MAX;
 
 /// The write history of one key.
 #[derive(Copy, Clone, Debug)]
-struct Key {
+struct KeyHistory {
     /// The index of the latest acknowledged write.
     latest: u32,
     /// The number of unacknowledged deletions. Any of them can explain a missing value.
@@ -48,15 +48,15 @@ struct Key {
     removed: Option<Time>,
 }
 
-const UNTOUCHED: Key = Key {
-    latest: NO_PLACE,
+const UNTOUCHED: KeyHistory = KeyHistory {
+    latest: NO_INDEX,
     removals_open: 0,
     removed: None,
 };
 
 /// A read that returned an overwritten value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Stale {
+pub struct StaleValue {
     /// The client, the command's number and its kind.
     pub command: CommandRef,
     /// The address of the node that replied.
@@ -73,21 +73,21 @@ pub struct Stale {
 
 /// Finds stale reads in a stream of trace events.
 #[derive(Debug)]
-pub struct Freshness {
-    scope: Scope,
-    writes: Vec<Written>,
-    keys: Vec<Key>,
-    acknowledged: Vec<Acknowledged>,
+pub struct StaleReadDetector {
+    scope: HistoryScope,
+    writes: Vec<WriteRecord>,
+    keys: Vec<KeyHistory>,
+    acknowledged: Vec<AcknowledgedWrite>,
 }
 
-impl Freshness {
+impl StaleReadDetector {
     /// Creates a detector for runs of `plan`.
     ///
     /// Clients that sent `READONLY` accept old values, so their reads count only if the plan says
     /// so.
-    pub fn new(plan: &Plan) -> Freshness {
-        Freshness {
-            scope: Scope::new(plan, plan.checks.stale_read.readonly_clients),
+    pub fn new(plan: &Plan) -> StaleReadDetector {
+        StaleReadDetector {
+            scope: HistoryScope::new(plan, plan.checks.stale_read.readonly_clients),
             writes: Vec::new(),
             keys: Vec::new(),
             acknowledged: Vec::new(),
@@ -102,20 +102,20 @@ impl Freshness {
     }
 
     pub(crate) fn memory(&self) -> u64 {
-        memory::of_list::<Written>(self.writes.len())
-            + memory::of_list::<Key>(self.keys.len())
-            + memory::of_list::<Acknowledged>(self.acknowledged.len())
+        memory::of_list::<WriteRecord>(self.writes.len())
+            + memory::of_list::<KeyHistory>(self.keys.len())
+            + memory::of_list::<AcknowledgedWrite>(self.acknowledged.len())
     }
 
-    pub(crate) fn written(&self, write: WriteId) -> Option<&Written> {
+    pub(crate) fn written(&self, write: WriteId) -> Option<&WriteRecord> {
         self.writes.get(write.0 as usize)
     }
 
     /// Processes an event, and returns the stale read that it completes, if any.
     #[inline]
-    pub fn observe(&mut self, now: Time, event: &Event) -> Option<Stale> {
-        match Step::of(now, event)? {
-            Step::Issued {
+    pub fn observe(&mut self, now: Time, event: &Event) -> Option<StaleValue> {
+        match HistoryEvent::of(now, event)? {
+            HistoryEvent::Issued {
                 command,
                 writes,
                 keys,
@@ -123,21 +123,21 @@ impl Freshness {
                 self.issued(now, command, writes, keys);
                 None
             }
-            Step::Read {
+            HistoryEvent::Read {
                 command,
                 from,
                 key,
                 value,
                 issued,
             } => self.read(command, from, key, value, issued),
-            Step::Served { writes, .. } => {
+            HistoryEvent::Served { writes, .. } => {
                 self.ended(now, writes);
                 None
             }
         }
     }
 
-    fn key(&mut self, key: u32) -> &mut Key {
+    fn key(&mut self, key: u32) -> &mut KeyHistory {
         let index = key as usize;
         if index >= self.keys.len() {
             self.keys.resize(index + 1, UNTOUCHED);
@@ -148,7 +148,7 @@ impl Freshness {
     fn issued(&mut self, now: Time, command: CommandRef, writes: WriteRange, keys: WrittenKeys) {
         for index in 0..writes.count {
             let key = keys.key(index);
-            self.writes.push(Written {
+            self.writes.push(WriteRecord {
                 issued: now,
                 ended: Time::NEVER,
                 command,
@@ -166,7 +166,7 @@ impl Freshness {
                 return;
             };
             written.ended = now;
-            let Written {
+            let WriteRecord {
                 issued,
                 command: (_, _, kind),
                 key,
@@ -186,7 +186,7 @@ impl Freshness {
                 .map(|before| before.newest)
                 .filter(|newest| self.writes[newest.0 as usize].issued > issued)
                 .unwrap_or(write);
-            self.acknowledged.push(Acknowledged {
+            self.acknowledged.push(AcknowledgedWrite {
                 at: now,
                 write,
                 newest,
@@ -203,7 +203,7 @@ impl Freshness {
         key: u32,
         value: Value,
         issued: Time,
-    ) -> Option<Stale> {
+    ) -> Option<StaleValue> {
         let state = self.keys.get(key as usize)?;
         let mut latest = self.acknowledged.get(state.latest as usize)?;
         if value == Value::Text(latest.newest) {
@@ -238,7 +238,7 @@ impl Freshness {
             }
             older = self.acknowledged.get(acknowledged.before as usize);
         }
-        Some(Stale {
+        Some(StaleValue {
             command,
             from,
             key,
@@ -256,8 +256,8 @@ mod tests {
     use rebound_engine::Duration;
     use rebound_server::valkey::CommandKind;
 
-    fn freshness() -> Freshness {
-        Freshness::new(&plan("{}"))
+    fn freshness() -> StaleReadDetector {
+        StaleReadDetector::new(&plan("{}"))
     }
 
     fn at(millis: u64) -> Time {
@@ -265,14 +265,14 @@ mod tests {
     }
 
     /// SET of key 5, by its number, from then till then.
-    fn set(freshness: &mut Freshness, number: u32, from: u64, until: Option<u64>) {
+    fn set(freshness: &mut StaleReadDetector, number: u32, from: u64, until: Option<u64>) {
         for (at, event) in write(CommandKind::Set, number, 5, at(from), until.map(at)) {
             assert_eq!(freshness.observe(at, &event), None);
         }
     }
 
     /// The write that is said to have overwritten what a GET of key 5 was told.
-    fn told(freshness: &mut Freshness, value: Value, from: u64, until: u64) -> Option<u32> {
+    fn told(freshness: &mut StaleReadDetector, value: Value, from: u64, until: u64) -> Option<u32> {
         let event = read(5, value, at(from), at(until));
         let stale = freshness.observe(at(until), &event)?;
         assert_eq!((stale.key, stale.issued), (5, at(from)));
@@ -372,7 +372,7 @@ mod tests {
             rebound_scenario::scenario::parse(&text, "test.json").expect("right")
         };
         let stale = |plan: Plan, key| {
-            let mut freshness = Freshness::new(&plan);
+            let mut freshness = StaleReadDetector::new(&plan);
             for (at, event) in write(CommandKind::Set, 0, key, at(0), Some(at(10))) {
                 freshness.observe(at, &event);
             }

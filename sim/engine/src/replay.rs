@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use super::choice::{Answer, ChoiceName, Decided, Schedule, Topic};
-use super::time::{Duration, Time};
+use crate::choice::{ChoiceName, ChoiceTopic, ChoiceValue, RecordedChoice, Schedule};
+use crate::time::{Duration, Time};
 
 /// An interned subject of choices, such as `app/0`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -13,7 +13,7 @@ pub(super) struct Subject(u32);
 
 /// The value of a choice that a schedule omits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Calm {
+pub enum DefaultChoice {
     /// This fixed value.
     Always(u64),
     /// Each possible value in round-robin order, so that none is starved.
@@ -22,9 +22,9 @@ pub enum Calm {
 
 /// The unit, default and range of a choice.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Question {
-    unit: Unit,
-    calm: Calm,
+pub(super) struct ChoiceSpec {
+    unit: ValueUnit,
+    default: DefaultChoice,
     /// The inclusive bounds. Replayed values are clamped, since a schedule may come from another
     /// version of the scenario.
     range: (u64, u64),
@@ -32,31 +32,32 @@ pub(super) struct Question {
 
 /// The unit of a choice's value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Unit {
+enum ValueUnit {
     Nanoseconds,
     One,
 }
 
-impl Unit {
-    fn answer(self, value: u64) -> Answer {
+impl ValueUnit {
+    fn answer(self, value: u64) -> ChoiceValue {
         match self {
-            Unit::Nanoseconds => Answer::Time(Duration(value)),
-            Unit::One => Answer::Number(value),
+            ValueUnit::Nanoseconds => ChoiceValue::Time(Duration(value)),
+            ValueUnit::One => ChoiceValue::Number(value),
         }
     }
 
-    fn value(self, answer: Answer) -> Option<u64> {
+    fn value(self, answer: ChoiceValue) -> Option<u64> {
         match (self, answer) {
-            (Unit::Nanoseconds, Answer::Time(time)) => Some(time.0),
-            (Unit::One, Answer::Number(number)) => Some(number),
-            (Unit::Nanoseconds, Answer::Number(_)) | (Unit::One, Answer::Time(_)) => None,
+            (ValueUnit::Nanoseconds, ChoiceValue::Time(time)) => Some(time.0),
+            (ValueUnit::One, ChoiceValue::Number(number)) => Some(number),
+            (ValueUnit::Nanoseconds, ChoiceValue::Number(_))
+            | (ValueUnit::One, ChoiceValue::Time(_)) => None,
         }
     }
 }
 
 /// A [`ChoiceName`] without its topic, and with an interned subject.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Place {
+struct ChoiceKey {
     subject: Subject,
     part: Option<u32>,
     number: u32,
@@ -64,22 +65,22 @@ struct Place {
 
 /// The number of draws so far, indexed by subject.
 #[derive(Debug, Default)]
-struct Counts(Vec<Count>);
+struct DrawCounts(Vec<SubjectCounts>);
 
 /// The number of draws about one subject, by part and topic.
 #[derive(Clone, Debug, Default)]
-struct Count {
+struct SubjectCounts {
     /// The number of each part, such as a connection, by its unique ID.
     parts: BTreeMap<u64, u32>,
     asked: BTreeMap<(Option<u32>, &'static str), u32>,
 }
 
-impl Counts {
+impl DrawCounts {
     /// Counts a draw and returns its key.
-    fn place(&mut self, subject: Subject, topic: Topic) -> Place {
+    fn place(&mut self, subject: Subject, topic: ChoiceTopic) -> ChoiceKey {
         let place = subject.0 as usize;
         if self.0.len() <= place {
-            self.0.resize(place + 1, Count::default());
+            self.0.resize(place + 1, SubjectCounts::default());
         }
         let count = &mut self.0[place];
         let part = topic.part_of.map(|whole| {
@@ -90,7 +91,7 @@ impl Counts {
         if topic.what == topic.counted_with {
             *number += 1;
         }
-        Place {
+        ChoiceKey {
             subject,
             part,
             number: *number,
@@ -100,12 +101,12 @@ impl Counts {
 
 /// An interner of subject names.
 #[derive(Debug, Default)]
-pub(super) struct Subjects {
+pub(super) struct SubjectTable {
     names: Vec<String>,
     by_name: BTreeMap<String, Subject>,
 }
 
-impl Subjects {
+impl SubjectTable {
     pub fn number(&mut self, name: &str) -> Subject {
         if let Some(subject) = self.by_name.get(name) {
             return *subject;
@@ -116,7 +117,7 @@ impl Subjects {
         subject
     }
 
-    fn choice(&self, place: Place, what: &str) -> ChoiceName {
+    fn choice(&self, place: ChoiceKey, what: &str) -> ChoiceName {
         ChoiceName {
             subject: self.names[place.subject.0 as usize].clone(),
             what: what.to_owned(),
@@ -127,34 +128,34 @@ impl Subjects {
 }
 
 #[derive(Debug)]
-struct Kept {
+struct RecordEntry {
     at: Time,
-    place: Place,
+    place: ChoiceKey,
     what: &'static str,
-    answer: Answer,
-    calm: Answer,
+    answer: ChoiceValue,
+    calm: ChoiceValue,
 }
 
 /// The non-default choices of a run, in order.
 #[derive(Debug, Default)]
-pub(super) struct Recording {
-    counts: Counts,
-    kept: Vec<Kept>,
+pub(super) struct ChoiceLog {
+    counts: DrawCounts,
+    entries: Vec<RecordEntry>,
 }
 
-impl Recording {
-    pub fn note(
+impl ChoiceLog {
+    pub fn record(
         &mut self,
         (at, subject): (Time, Subject),
-        topic: Topic,
-        question: Question,
+        topic: ChoiceTopic,
+        spec: ChoiceSpec,
         value: u64,
     ) {
         let place = self.counts.place(subject, topic);
-        let calm = question.calm_at(place.number);
+        let calm = spec.default_at(place.number);
         if value != calm {
-            let [answer, calm] = [value, calm].map(|value| question.unit.answer(value));
-            self.kept.push(Kept {
+            let [answer, calm] = [value, calm].map(|value| spec.unit.answer(value));
+            self.entries.push(RecordEntry {
                 at,
                 place,
                 what: topic.what,
@@ -165,29 +166,29 @@ impl Recording {
     }
 
     /// Counts a choice that takes its default, and returns that value.
-    pub(crate) fn note_default(
+    pub(crate) fn count_default(
         &mut self,
         subject: Subject,
-        topic: Topic,
-        question: Question,
+        topic: ChoiceTopic,
+        spec: ChoiceSpec,
     ) -> u64 {
-        question.calm_at(self.counts.place(subject, topic).number)
+        spec.default_at(self.counts.place(subject, topic).number)
     }
 
-    pub fn choices(self, subjects: &Subjects) -> Vec<Decided> {
-        let decided = |kept: Kept| Decided {
-            at: kept.at,
-            name: subjects.choice(kept.place, kept.what),
-            answer: kept.answer,
-            calm: kept.calm,
+    pub fn choices(self, subjects: &SubjectTable) -> Vec<RecordedChoice> {
+        let choice = |entry: RecordEntry| RecordedChoice {
+            at: entry.at,
+            name: subjects.choice(entry.place, entry.what),
+            answer: entry.answer,
+            calm: entry.calm,
         };
-        self.kept.into_iter().map(decided).collect()
+        self.entries.into_iter().map(choice).collect()
     }
 }
 
 /// The source of the choices that a replayed schedule omits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Unnamed {
+pub enum Fallback {
     /// Their defaults.
     Calm,
     /// The seed.
@@ -198,45 +199,45 @@ pub enum Unnamed {
 
 /// A choice of the replayed schedule.
 #[derive(Debug)]
-struct Given {
+struct ReplayEntry {
     what: String,
-    answer: Answer,
-    met: bool,
+    answer: ChoiceValue,
+    used: bool,
 }
 
 /// The state of a replay.
 #[derive(Debug)]
-pub(super) struct Following {
-    unnamed: Unnamed,
-    counts: Counts,
-    given: BTreeMap<Place, Vec<Given>>,
+pub(super) struct Replay {
+    fallback: Fallback,
+    counts: DrawCounts,
+    given: BTreeMap<ChoiceKey, Vec<ReplayEntry>>,
     /// Indexed by subject: `true` if the schedule has a choice for it.
     subjects: Vec<bool>,
 }
 
-impl Following {
-    pub fn new(schedule: &Schedule, unnamed: Unnamed, subjects: &mut Subjects) -> Following {
-        let mut given: BTreeMap<Place, Vec<Given>> = BTreeMap::new();
+impl Replay {
+    pub fn new(schedule: &Schedule, fallback: Fallback, subjects: &mut SubjectTable) -> Replay {
+        let mut given: BTreeMap<ChoiceKey, Vec<ReplayEntry>> = BTreeMap::new();
         let mut with_any = Vec::new();
         for (name, answer) in &schedule.choices {
             let subject = subjects.number(&name.subject);
             let place = subject.0 as usize;
             with_any.resize(with_any.len().max(place + 1), false);
             with_any[place] = true;
-            let place = Place {
+            let place = ChoiceKey {
                 subject,
                 part: name.part,
                 number: name.number,
             };
-            given.entry(place).or_default().push(Given {
+            given.entry(place).or_default().push(ReplayEntry {
                 what: name.what.clone(),
                 answer: *answer,
-                met: false,
+                used: false,
             });
         }
-        Following {
-            unnamed,
-            counts: Counts::default(),
+        Replay {
+            fallback,
+            counts: DrawCounts::default(),
             given,
             subjects: with_any,
         }
@@ -246,41 +247,41 @@ impl Following {
     pub fn answer(
         &mut self,
         subject: Subject,
-        topic: Topic,
-        question: Question,
+        topic: ChoiceTopic,
+        spec: ChoiceSpec,
         drawn: u64,
     ) -> u64 {
         let has_any = self.subjects.get(subject.0 as usize) == Some(&true);
-        let number = match (has_any, question.calm) {
+        let number = match (has_any, spec.default) {
             // Most subjects are not in the schedule, so their draws need no counting.
-            (false, Calm::Always(calm)) => return self.unnamed(topic, drawn, calm),
-            (true, _) | (false, Calm::InTurn) => {
+            (false, DefaultChoice::Always(value)) => return self.fallback(topic, drawn, value),
+            (true, _) | (false, DefaultChoice::InTurn) => {
                 let place = self.counts.place(subject, topic);
                 let given = self.given.get_mut(&place).into_iter().flatten();
                 for given in given.filter(|given| given.what == topic.what) {
-                    if let Some(value) = question.unit.value(given.answer) {
-                        given.met = true;
-                        return value.clamp(question.range.0, question.range.1);
+                    if let Some(value) = spec.unit.value(given.answer) {
+                        given.used = true;
+                        return value.clamp(spec.range.0, spec.range.1);
                     }
                 }
                 place.number
             }
         };
-        self.unnamed(topic, drawn, question.calm_at(number))
+        self.fallback(topic, drawn, spec.default_at(number))
     }
 
-    fn unnamed(&self, topic: Topic, drawn: u64, calm: u64) -> u64 {
-        match self.unnamed {
-            Unnamed::Calm => calm,
-            Unnamed::SeededBut(topics) if topics.contains(&topic.what) => calm,
-            Unnamed::Seeded | Unnamed::SeededBut(_) => drawn,
+    fn fallback(&self, topic: ChoiceTopic, drawn: u64, default: u64) -> u64 {
+        match self.fallback {
+            Fallback::Calm => default,
+            Fallback::SeededBut(topics) if topics.contains(&topic.what) => default,
+            Fallback::Seeded | Fallback::SeededBut(_) => drawn,
         }
     }
 
     /// Returns the choices that the run has not used, sorted.
-    pub fn unmet(&self, subjects: &Subjects) -> Vec<ChoiceName> {
+    pub fn unmet(&self, subjects: &SubjectTable) -> Vec<ChoiceName> {
         let unmet = self.given.iter().flat_map(|(place, given)| {
-            let given = given.iter().filter(|given| !given.met);
+            let given = given.iter().filter(|given| !given.used);
             given.map(|given| subjects.choice(*place, &given.what))
         });
         let mut unmet: Vec<_> = unmet.collect();
@@ -289,21 +290,21 @@ impl Following {
     }
 }
 
-impl Question {
+impl ChoiceSpec {
     /// Describes a choice of a number in `0..=most`.
-    pub fn number(most: u64, calm: Calm) -> Question {
-        Question {
-            unit: Unit::One,
-            calm,
+    pub fn number(most: u64, default: DefaultChoice) -> ChoiceSpec {
+        ChoiceSpec {
+            unit: ValueUnit::One,
+            default,
             range: (0, most),
         }
     }
 
     /// Describes a choice of a duration in `shortest..=longest`.
-    pub fn duration((shortest, longest): (Duration, Duration), calm: Duration) -> Question {
-        Question {
-            unit: Unit::Nanoseconds,
-            calm: Calm::Always(calm.0),
+    pub fn duration((shortest, longest): (Duration, Duration), default: Duration) -> ChoiceSpec {
+        ChoiceSpec {
+            unit: ValueUnit::Nanoseconds,
+            default: DefaultChoice::Always(default.0),
             range: (shortest.0, longest.0),
         }
     }
@@ -314,11 +315,11 @@ impl Question {
     }
 
     /// Returns the default for the draw with this `number`.
-    fn calm_at(&self, number: u32) -> u64 {
+    fn default_at(&self, number: u32) -> u64 {
         let (least, most) = self.range;
-        match self.calm {
-            Calm::Always(calm) => calm.clamp(least, most),
-            Calm::InTurn => {
+        match self.default {
+            DefaultChoice::Always(value) => value.clamp(least, most),
+            DefaultChoice::InTurn => {
                 let earlier = u64::from(number.saturating_sub(1));
                 least + earlier % (most - least).saturating_add(1).max(1)
             }

@@ -12,12 +12,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::Time;
-use super::outages::{Outages, Target};
-use super::pops::Pops;
+use super::blocking_pops::BlockingPops;
+use super::outages::{OutageScope, Outages};
 use crate::trace::FaultKind;
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Pending};
-use rebound_engine::{Duration, prefetch};
-use rebound_net::{HostId, Note as NetNote};
+use rebound_engine::Duration;
+use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{GroupTally, ServiceKind};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, Note as NodeNote};
@@ -28,60 +28,60 @@ const ROUND_TRIPS: u64 = 4;
 
 /// The latencies and outages of all clients in a run.
 #[derive(Debug)]
-pub(super) struct Applications {
+pub(super) struct ClientMetrics {
     plan: Arc<Plan>,
     groups: Vec<GroupTally>,
     /// Indexed by group: the highest latency of a healthy system.
-    at_once: Vec<Duration>,
-    clients: Vec<Application>,
+    prompt: Vec<Duration>,
+    pub(super) clients: Vec<ClientHistory>,
     /// Parallel to `clients`.
-    briefs: Vec<Brief>,
+    summaries: Vec<ClientSummary>,
 }
 
 /// The per-client state that the fast path reads. Sixteen fit in a cache line.
 #[derive(Copy, Clone, Debug)]
-struct Brief {
+struct ClientSummary {
     group: u16,
     /// `true` if it has no outage, and none of its open commands was postponed or queued.
-    is_untroubled: bool,
+    is_healthy: bool,
 }
 
 /// The per-client state that only the slow path needs.
 #[derive(Debug, Default)]
-struct Application {
+pub(super) struct ClientHistory {
     /// Indexed by [`ServiceKind`].
-    lines: [Outages; ServiceKind::ALL.len()],
+    outages_by_kind: [Outages; ServiceKind::ALL.len()],
     /// The sorted numbers of open commands that a server has postponed.
     postponed: VecDeque<u32>,
     /// Open commands that the application had to queue before issuing, with their waiting times.
     /// Sorted by number.
     queued: VecDeque<(u32, Duration)>,
-    pops: Pops,
+    pops: BlockingPops,
 }
 
-impl Applications {
-    pub(super) fn new(plan: &Arc<Plan>) -> Applications {
+impl ClientMetrics {
+    pub(super) fn new(plan: &Arc<Plan>) -> ClientMetrics {
         let tally = |group: &rebound_scenario::scenario::ClientGroup| GroupTally {
             name: group.name.clone(),
             clients: u64::from(group.count),
             ..GroupTally::default()
         };
         let group_of = |(group, plan): (u16, &rebound_scenario::scenario::ClientGroup)| {
-            (0..plan.count).map(move |_| Brief {
+            (0..plan.count).map(move |_| ClientSummary {
                 group,
-                is_untroubled: true,
+                is_healthy: true,
             })
         };
-        Applications {
+        ClientMetrics {
             plan: Arc::clone(plan),
             groups: plan.groups.iter().map(tally).collect(),
-            at_once: (0..plan.groups.len())
+            prompt: (0..plan.groups.len())
                 .map(|group| plan.longest_round_trip(group).times(ROUND_TRIPS))
                 .collect(),
             clients: (0..plan.clients())
-                .map(|_| Application::default())
+                .map(|_| ClientHistory::default())
                 .collect(),
-            briefs: (0..).zip(&plan.groups).flat_map(group_of).collect(),
+            summaries: (0..).zip(&plan.groups).flat_map(group_of).collect(),
         }
     }
 
@@ -90,12 +90,12 @@ impl Applications {
         for group in &mut self.groups {
             group.forget_runs();
         }
-        for (client, brief) in self.clients.iter_mut().zip(&mut self.briefs) {
-            brief.is_untroubled = true;
-            client.lines.iter_mut().for_each(Outages::reset);
+        for (client, summary) in self.clients.iter_mut().zip(&mut self.summaries) {
+            summary.is_healthy = true;
+            client.outages_by_kind.iter_mut().for_each(Outages::reset);
             client.postponed.clear();
             client.queued.clear();
-            client.pops = Pops::default();
+            client.pops = BlockingPops::default();
         }
     }
 
@@ -107,13 +107,7 @@ impl Applications {
     /// Returns each client's longest outage of `kind` in nanoseconds, once the run has ended.
     pub(super) fn outages(&self, kind: ServiceKind) -> impl Iterator<Item = u64> {
         let clients = self.clients.iter();
-        clients.map(move |client| client.lines[kind as usize].longest().as_nanos())
-    }
-
-    /// Prefetches for the end of a command that is not served at once.
-    #[inline(always)]
-    pub(super) fn prefetch(&self, client: ClientId) {
-        prefetch::element(&self.clients, client.0 as usize);
+        clients.map(move |client| client.outages_by_kind[kind as usize].longest().as_nanos())
     }
 
     #[inline(always)]
@@ -137,7 +131,7 @@ impl Applications {
             } => {
                 if outcome != CommandOutcome::Served
                     || hops > 0
-                    || !self.served_at_once(client, kind, took)
+                    || !self.served_promptly(client, kind, took)
                 {
                     self.ended(now, client, (command, kind, key), outcome, (hops, took));
                 }
@@ -183,8 +177,8 @@ impl Applications {
     }
 
     #[inline(always)]
-    pub(super) fn observe_net(&mut self, now: Time, note: &NetNote<Message>) {
-        if let NetNote::Closed { from, to, .. } = *note
+    pub(super) fn observe_net(&mut self, now: Time, note: &TcpEvent<Message>) {
+        if let TcpEvent::Closed { from, to, .. } = *note
             && let Some(client) = self.plan.client_at(to)
         {
             self.clients[client.0 as usize].pops.lost(from, now);
@@ -207,13 +201,13 @@ impl Applications {
         (number, kind, key): (u32, CommandKind, u32),
         queued_us: u32,
     ) {
-        let brief = &mut self.briefs[client.0 as usize];
+        let summary = &mut self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
-        self.groups[usize::from(brief.group)].commands.issued += 1;
+        self.groups[usize::from(summary.group)].commands.issued += 1;
         if queued_us > 0 {
             let queued = Duration::micros(queued_us.into());
             client.queued.push_back((number, queued));
-            brief.is_untroubled = false;
+            summary.is_healthy = false;
         }
         if kind.is_blocking_pop() {
             client.pops.issued(number, key, now);
@@ -223,18 +217,18 @@ impl Applications {
     /// The fast path for a command that was served without a redirect. Counts it and returns `true`
     /// if it neither starts nor ends an outage.
     #[inline(always)]
-    fn served_at_once(&mut self, client: ClientId, kind: CommandKind, took: Duration) -> bool {
-        let brief = self.briefs[client.0 as usize];
-        let group = usize::from(brief.group);
-        let at_once = brief.is_untroubled && took <= self.at_once[group] && !kind.is_blocking_pop();
-        if at_once {
+    fn served_promptly(&mut self, client: ClientId, kind: CommandKind, took: Duration) -> bool {
+        let summary = self.summaries[client.0 as usize];
+        let group = usize::from(summary.group);
+        let prompt = summary.is_healthy && took <= self.prompt[group] && !kind.is_blocking_pop();
+        if prompt {
             let group = &mut self.groups[group];
             group.commands.served += 1;
             group.service[ServiceKind::of(kind) as usize]
                 .latencies
                 .add(took.as_nanos());
         }
-        at_once
+        prompt
     }
 
     #[inline(never)]
@@ -246,10 +240,10 @@ impl Applications {
         outcome: CommandOutcome,
         (hops, took): (u32, Duration),
     ) {
-        let brief = &mut self.briefs[client.0 as usize];
+        let summary = &mut self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         let took = took + client.forget_queued(number);
-        let group = &mut self.groups[usize::from(brief.group)];
+        let group = &mut self.groups[usize::from(summary.group)];
         let code = outcome.code();
         match code {
             None => group.commands.served += 1,
@@ -259,24 +253,24 @@ impl Applications {
             }
         }
         let was_postponed = client.forget_postponed(number);
-        let target = Target::of(&self.plan, kind, key);
+        let target = OutageScope::of(&self.plan, kind, key);
         if kind.is_blocking_pop() {
             client.popped(number, target, now, code.is_none());
-            brief.is_untroubled = client.is_untroubled();
+            summary.is_healthy = client.is_healthy();
             return;
         }
         let kind = ServiceKind::of(kind);
         group.service[kind as usize].latencies.add(took.as_nanos());
         let issued = Time(now.0 - took.0);
-        let line = &mut client.lines[kind as usize];
+        let outages = &mut client.outages_by_kind[kind as usize];
         if code.is_some() {
-            line.failed(target, issued);
+            outages.failed(target, issued);
         } else {
-            let longest = self.at_once[usize::from(brief.group)];
-            let at_once = hops == 0 && !was_postponed && took <= longest;
-            line.served(target, issued, now, at_once);
+            let longest = self.prompt[usize::from(summary.group)];
+            let prompt = hops == 0 && !was_postponed && took <= longest;
+            outages.served(target, issued, now, prompt);
         }
-        brief.is_untroubled = client.is_untroubled();
+        summary.is_healthy = client.is_healthy();
     }
 
     /// Records that a node executed a blocking pop, which either got an element or is now blocked.
@@ -285,16 +279,16 @@ impl Applications {
         let Some(client) = self.plan.client_at(peer) else {
             return;
         };
-        let brief = self.briefs[client.0 as usize];
+        let summary = self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
-        let longest = self.at_once[usize::from(brief.group)];
+        let longest = self.prompt[usize::from(summary.group)];
         let Some(pop) = client.pops.waits(number, node) else {
             return;
         };
         if let Some(since) = pop.unserved_since {
-            let at_once = !pop.troubled && now.since(since) <= longest;
-            let target = Target::of(&self.plan, CommandKind::BlPop, pop.key);
-            client.lines[ServiceKind::Write as usize].served(target, since, now, at_once);
+            let prompt = !pop.troubled && now.since(since) <= longest;
+            let target = OutageScope::of(&self.plan, CommandKind::BlPop, pop.key);
+            client.outages_by_kind[ServiceKind::Write as usize].served(target, since, now, prompt);
         }
     }
 
@@ -303,13 +297,13 @@ impl Applications {
         let Some(client) = self.plan.client_at(peer) else {
             return;
         };
-        let brief = &mut self.briefs[client.0 as usize];
+        let summary = &mut self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
         if kind.is_blocking_pop() {
             client.pops.trouble(number, now);
         } else if let Err(place) = client.postponed.binary_search(&number) {
             client.postponed.insert(place, number);
-            brief.is_untroubled = false;
+            summary.is_healthy = false;
         }
     }
 
@@ -320,9 +314,9 @@ impl Applications {
         now: Time,
         unfinished: impl Iterator<Item = Pending>,
     ) {
-        let brief = self.briefs[client.0 as usize];
+        let summary = self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
-        let group = &mut self.groups[usize::from(brief.group)];
+        let group = &mut self.groups[usize::from(summary.group)];
         for pending in unfinished {
             group.commands.unfinished += 1;
             let kind = ServiceKind::of(pending.kind);
@@ -333,28 +327,28 @@ impl Applications {
                 let took = now.since(pending.issued_at) + pending.queued;
                 group.service[kind as usize].latencies.add(took.as_nanos());
                 // A command that was still within its normal latency is no outage.
-                let is_late = took > self.at_once[usize::from(brief.group)];
+                let is_late = took > self.prompt[usize::from(summary.group)];
                 is_late.then(|| Time(now.0 - took.0))
             };
             if let Some(since) = since {
                 // The scope does not matter, since the outage lasts until the end.
-                client.lines[kind as usize].failed(Target::Keyless, since);
+                client.outages_by_kind[kind as usize].failed(OutageScope::Keyless, since);
             }
         }
-        for (line, service) in client.lines.iter_mut().zip(&mut group.service) {
-            line.end(now);
-            let longest = line.longest().as_nanos();
+        for (outages, service) in client.outages_by_kind.iter_mut().zip(&mut group.service) {
+            outages.end(now);
+            let longest = outages.longest().as_nanos();
             service.outages.add(longest);
             service.longest_outage = service.longest_outage.max(longest);
         }
     }
 }
 
-impl Application {
-    fn is_untroubled(&self) -> bool {
+impl ClientHistory {
+    fn is_healthy(&self) -> bool {
         self.postponed.is_empty()
             && self.queued.is_empty()
-            && !self.lines.iter().any(Outages::is_ongoing)
+            && !self.outages_by_kind.iter().any(Outages::is_ongoing)
     }
 
     /// Removes a finished command from `queued`, and returns its waiting time.
@@ -374,12 +368,12 @@ impl Application {
         place.map(|place| self.postponed.remove(place)).is_ok()
     }
 
-    fn popped(&mut self, number: u32, target: Target, now: Time, served: bool) {
+    fn popped(&mut self, number: u32, target: OutageScope, now: Time, served: bool) {
         if let Some(pop) = self.pops.take(number)
             && !served
         {
             let since = pop.unserved_since.unwrap_or(now);
-            self.lines[ServiceKind::Write as usize].failed(target, since);
+            self.outages_by_kind[ServiceKind::Write as usize].failed(target, since);
         }
     }
 }
@@ -398,7 +392,7 @@ mod tests {
                            "clients": [{"name": "app", "count": 1, "policy": "warm"}]}"#;
             let plan = Arc::new(rebound_scenario::scenario::parse(text, "one").unwrap());
             let [with, without] = [true, false].map(|short| {
-                let (mut felt, client, mut now) = (Applications::new(&plan), ClientId(0), Time(1_000));
+                let (mut felt, client, mut now) = (ClientMetrics::new(&plan), ClientId(0), Time(1_000));
                 for (number, (kind, fate, sixteenths)) in (0..).zip(commands.iter().copied()) {
                     let kind = [CommandKind::Get, CommandKind::Set, CommandKind::BlPop][kind];
                     let (waited, postponed, failed) = (fate == 0, fate == 1, fate == 2);
@@ -406,10 +400,10 @@ mod tests {
                     if postponed {
                         felt.postponed(now, plan.client_host(client), (number, kind));
                     }
-                    let took = Duration(felt.at_once[0].0 * sixteenths / 16);
+                    let took = Duration(felt.prompt[0].0 * sixteenths / 16);
                     now += took;
                     let outcome = if failed { CommandOutcome::TimedOut } else { CommandOutcome::Served };
-                    if failed || !short || !felt.served_at_once(client, kind, took) {
+                    if failed || !short || !felt.served_promptly(client, kind, took) {
                         felt.ended(now, client, (number, kind, 0), outcome, (0, took));
                     }
                 }

@@ -7,32 +7,31 @@
 //! (`inet_csk_in_pingpong_mode`). So the second of two unanswered messages can be late by that
 //! delay. Measured on Linux 6.18.
 
-use super::connection::{Connection, Items, Pipe, Timing};
-use super::network::Network;
-use super::types::{ConnId, Side, TcpTimers};
+use super::{Connection, Pipe, PipeItems, SegmentTiming};
+use crate::types::{Side, TcpTimers};
 use rebound_engine::{Duration, Time};
 
 /// The ACK state of both kernels, for the initiator's segments.
 #[derive(Copy, Clone)]
-pub(super) struct Nagle {
+pub(crate) struct Nagle {
     /// The arrival of the latest segment.
     arrives_at: Time,
     /// The latest time at which the initiator gets its ACK.
     acknowledged_at: Time,
     /// The expiry of the delayed-ACK timer, or [`Time::NEVER`] if the ACK is not delayed.
-    goes_at: Time,
+    ack_timer_at: Time,
     /// The arrival of the previous segment, for whose ACK the latest one may be waiting.
-    before_arrives_at: Time,
+    previous_arrives_at: Time,
     /// `true` if the acceptor has replied since its delayed-ACK timer last expired.
-    answers: bool,
+    ping_pong: bool,
 }
 
 /// The segment in which a write travels.
-pub(super) enum Begins {
+pub(crate) enum Placement {
     /// A new segment, first transmitted at this time.
     At(Time),
     /// The previous segment, which has these times.
-    With(Timing),
+    With(SegmentTiming),
 }
 
 impl Default for Nagle {
@@ -40,43 +39,43 @@ impl Default for Nagle {
         Nagle {
             arrives_at: Time::ZERO,
             acknowledged_at: Time::ZERO,
-            goes_at: Time::NEVER,
-            before_arrives_at: Time::ZERO,
-            answers: false,
+            ack_timer_at: Time::NEVER,
+            previous_arrives_at: Time::ZERO,
+            ping_pong: false,
         }
     }
 }
 
 impl Nagle {
     /// Returns the segment for a message that is written at `at`.
-    pub fn begins<M>(&self, pipe: &Pipe, items: &Items<M>, at: Time) -> Begins {
+    pub fn place_message<M>(&self, pipe: &Pipe, items: &PipeItems<M>, at: Time) -> Placement {
         match pipe.back(items) {
             Some(last) if last.timing.waits(at) => {
                 let mut timing = last.timing;
                 timing.sent_at = at;
-                Begins::With(timing)
+                Placement::With(timing)
             }
-            Some(_) | None => Begins::At(at.max(self.acknowledged_at)),
+            Some(_) | None => Placement::At(at.max(self.acknowledged_at)),
         }
     }
 
     /// Returns the segment for a FIN or reset, which is never held back and flushes earlier writes.
-    pub fn ends<M>(
+    pub fn place_close<M>(
         &mut self,
         pipe: &mut Pipe,
-        items: &mut Items<M>,
+        items: &mut PipeItems<M>,
         at: Time,
         timers: &TcpTimers,
-    ) -> Begins {
+    ) -> Placement {
         self.release(pipe, items, at, timers);
-        Begins::At(at)
+        Placement::At(at)
     }
 
     /// Transmits the held-back segments at `at`, and returns whether there were any.
     fn release<M>(
         &mut self,
         pipe: &mut Pipe,
-        items: &mut Items<M>,
+        items: &mut PipeItems<M>,
         at: Time,
         timers: &TcpTimers,
     ) -> bool {
@@ -88,22 +87,22 @@ impl Nagle {
     }
 
     /// Computes the ACK of the latest segment, which is delivered at `arrives_at`.
-    fn expect(&mut self, arrives_at: Time, timing: Timing, timers: &TcpTimers) {
+    fn expect(&mut self, arrives_at: Time, timing: SegmentTiming, timers: &TcpTimers) {
         let (arrives_at, back) = if timers.proxied {
             (timing.first_at, Duration::ZERO)
         } else {
             (arrives_at, timing.latency)
         };
-        self.answers &= self.goes_at > arrives_at;
+        self.ping_pong &= self.ack_timer_at > arrives_at;
         self.arrives_at = arrives_at;
-        let delayed = self.answers && timers.delayed_ack > Duration::ZERO;
-        let goes_at = if delayed {
+        let delayed = self.ping_pong && timers.delayed_ack > Duration::ZERO;
+        let ack_timer_at = if delayed {
             arrives_at + timers.delayed_ack
         } else {
             arrives_at
         };
-        self.acknowledged_at = goes_at + back;
-        self.goes_at = if delayed { goes_at } else { Time::NEVER };
+        self.acknowledged_at = ack_timer_at + back;
+        self.ack_timer_at = if delayed { ack_timer_at } else { Time::NEVER };
     }
 
     /// Handles a piggybacked ACK that the acceptor sends at `at` and that arrives at `back_at`.
@@ -111,7 +110,7 @@ impl Nagle {
     fn answered<M>(
         &mut self,
         pipe: &mut Pipe,
-        items: &mut Items<M>,
+        items: &mut PipeItems<M>,
         at: Time,
         back_at: Time,
         timers: &TcpTimers,
@@ -119,7 +118,7 @@ impl Nagle {
         let last = pipe.back(items);
         let waits = last.is_some_and(|last| last.timing.waits(back_at));
         let came_at = if waits {
-            self.before_arrives_at
+            self.previous_arrives_at
         } else {
             self.arrives_at
         };
@@ -127,8 +126,8 @@ impl Nagle {
             return false;
         }
         let is_answer = at.since(came_at) < TcpTimers::DELAYED_ACK;
-        self.answers = is_answer || (self.answers && self.goes_at > at);
-        self.goes_at = Time::NEVER;
+        self.ping_pong = is_answer || (self.ping_pong && self.ack_timer_at > at);
+        self.ack_timer_at = Time::NEVER;
         if waits {
             return self.release(pipe, items, back_at, timers);
         }
@@ -137,25 +136,15 @@ impl Nagle {
     }
 }
 
-impl<M: Copy> Network<M> {
-    /// The initiator has not set `TCP_NODELAY`: what it sends may wait until all before is
-    /// acknowledged. To be said before it sends anything.
-    pub fn clear_nodelay(&mut self, conn: ConnId) {
-        if let Some(index) = self.live(conn) {
-            self.connections[index].nagle = Some(Nagle::default());
-        }
-    }
-}
-
 impl Connection {
     /// Updates the ACK state after `side` has sent a new segment. Returns whether that makes the
     /// initiator transmit earlier.
     #[cold]
-    pub(super) fn acknowledges<M>(
+    pub(crate) fn update_acks<M>(
         &mut self,
-        items: &mut Items<M>,
+        items: &mut PipeItems<M>,
         side: Side,
-        timing: Timing,
+        timing: SegmentTiming,
         timers: &TcpTimers,
     ) -> bool {
         let [forward, backward] = &mut self.pipes;
@@ -173,7 +162,7 @@ impl Connection {
         }
         match side {
             Side::Initiator => {
-                nagle.before_arrives_at = nagle.arrives_at;
+                nagle.previous_arrives_at = nagle.arrives_at;
                 nagle.expect(arrives_at, timing, timers);
                 false
             }

@@ -6,13 +6,13 @@ use rebound_engine::{Duration, Time};
 
 /// The recent occurrences of an event. It reports an excess once per run.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Rush {
+pub(super) struct RateWindow {
     /// The times of the latest occurrences, at most as many as the limit.
     latest: VecDeque<Time>,
     reported: bool,
 }
 
-impl Rush {
+impl RateWindow {
     pub(super) fn reset(&mut self) {
         self.latest.clear();
         self.reported = false;
@@ -20,7 +20,7 @@ impl Rush {
 
     /// Records an occurrence. The first time that there are more than `most` in less than `within`,
     /// returns the time that they spanned.
-    pub(super) fn another(&mut self, now: Time, most: u32, within: Duration) -> Option<Duration> {
+    pub(super) fn record(&mut self, now: Time, most: u32, within: Duration) -> Option<Duration> {
         if self.reported {
             return None;
         }

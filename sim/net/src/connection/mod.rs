@@ -3,14 +3,17 @@
 //! A loss never removes anything from a pipe: it delays it, and with it everything behind it
 //! (head-of-line blocking). Each pipe has at most one event pending, for its head.
 
-use super::nagle::Nagle;
-use super::path::{Fate, NONE, Route};
-use super::types::{HostId, TcpTimers};
-use rebound_engine::{Duration, LinkId, Pool, Time};
+mod nagle;
+
+pub(super) use self::nagle::{Nagle, Placement};
+
+use crate::path::{NONE, Route, SegmentDraw};
+use crate::types::{HostId, TcpTimers};
+use rebound_engine::{Duration, ListArena, ListIndex, Time};
 
 /// The number of later segments that must get through to trigger a fast retransmit. RACK and the
 /// classic three duplicate ACKs agree on it (RFC 8985, RFC 5681).
-const FAST_AFTER: u8 = 3;
+const DUPLICATE_ACK_THRESHOLD: u8 = 3;
 
 /// The payload of a pipe item.
 #[derive(Copy, Clone)]
@@ -24,7 +27,7 @@ pub(super) enum Content<M> {
 
 /// The times of a segment. Everything written at the same instant forms one segment.
 #[derive(Copy, Clone)]
-pub(super) struct Timing {
+pub(super) struct SegmentTiming {
     /// The time of the write.
     pub sent_at: Time,
     /// The first transmission. It equals `sent_at` unless Nagle's algorithm held the segment back.
@@ -41,28 +44,28 @@ pub(super) struct Timing {
     later: u8,
 }
 
-impl Timing {
+impl SegmentTiming {
     /// Computes the times of a segment that is first sent at `at`.
     #[inline]
-    pub fn new(at: Time, fate: Fate, timers: &TcpTimers) -> Timing {
-        let transmitted_at = match fate.losses {
+    pub fn new(at: Time, drawn: SegmentDraw, timers: &TcpTimers) -> SegmentTiming {
+        let transmitted_at = match drawn.losses {
             0 => at,
-            n => at + timers.retransmission(fate.latency, n),
+            n => at + timers.retransmission(drawn.latency, n),
         };
-        Timing {
+        SegmentTiming {
             sent_at: at,
             first_at: at,
             transmitted_at,
-            arrives_at: transmitted_at + fate.latency,
-            latency: fate.latency,
-            losses: fate.losses as u8,
+            arrives_at: transmitted_at + drawn.latency,
+            latency: drawn.latency,
+            losses: drawn.losses as u8,
             later: 0,
         }
     }
 
     /// Returns whether the first transmission gets through.
     #[inline]
-    pub fn at_once(&self) -> bool {
+    pub fn is_first_try(&self) -> bool {
         self.losses == 0
     }
 
@@ -85,7 +88,7 @@ impl Timing {
     }
 
     /// Returns the last instant at which later segments can trigger its fast retransmit.
-    fn hastened_until(&self) -> Time {
+    fn fast_retransmit_deadline(&self) -> Time {
         self.first_at + self.latency.times(2)
     }
 }
@@ -93,21 +96,21 @@ impl Timing {
 /// A message, FIN or reset in flight.
 #[derive(Copy, Clone)]
 #[repr(C)] // What is written first is copied straight from the sender.
-pub(super) struct Item<M> {
+pub(super) struct PipeItem<M> {
     pub content: Content<M>,
     /// The time of in-order delivery. [`Time::NEVER`] while a cut blocks it or an earlier item.
     pub deliver_at: Time,
-    pub timing: Timing,
+    pub timing: SegmentTiming,
 }
 
 /// The items of all pipes. They share one arena because most pipes are empty most of the time.
-pub(super) type Items<M> = Pool<Item<M>>;
+pub(super) type PipeItems<M> = ListArena<PipeItem<M>>;
 
 /// One direction of a connection.
 pub(super) struct Pipe {
     /// The ends of the list of items in flight, oldest first.
-    first: LinkId,
-    last: LinkId,
+    pub first: ListIndex,
+    last: ListIndex,
     /// The stream and profile for its segments. It is set by the handshake.
     pub route: Option<Route>,
     /// The time of the pending arrival event, or [`Time::NEVER`].
@@ -115,7 +118,7 @@ pub(super) struct Pipe {
     /// The time of the latest write.
     pub last_sent_at: Time,
     /// The time until which a new segment can trigger a fast retransmit.
-    hasten_until: Time,
+    fast_retransmit_until: Time,
     /// The send time of the oldest segment whose ACK a cut lost, or [`Time::NEVER`].
     pub unacknowledged_since: Time,
     /// `true` if a [`RetriesOver`](crate::NetEvent::RetriesOver) event is pending.
@@ -131,12 +134,12 @@ pub(super) struct Pipe {
 impl Default for Pipe {
     fn default() -> Self {
         Pipe {
-            first: LinkId::END,
-            last: LinkId::END,
+            first: ListIndex::END,
+            last: ListIndex::END,
             route: None,
             armed_at: Time::NEVER,
             last_sent_at: Time::ZERO,
-            hasten_until: Time::ZERO,
+            fast_retransmit_until: Time::ZERO,
             unacknowledged_since: Time::NEVER,
             retries_armed: false,
             ended: false,
@@ -155,33 +158,33 @@ impl Pipe {
 
     #[inline]
     pub fn is_empty(&self) -> bool {
-        self.first == LinkId::END
+        self.first == ListIndex::END
     }
 
     /// Iterates over the items, oldest first.
-    pub fn iter<'a, M>(&self, items: &'a Items<M>) -> impl Iterator<Item = &'a Item<M>> {
+    pub fn iter<'a, M>(&self, items: &'a PipeItems<M>) -> impl Iterator<Item = &'a PipeItem<M>> {
         items.iter(self.first).map(|(_, item)| item)
     }
 
     /// Returns the oldest item.
     #[inline]
-    pub fn front<'a, M>(&self, items: &'a Items<M>) -> Option<&'a Item<M>> {
+    pub fn front<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a PipeItem<M>> {
         items.get(self.first).map(|link| &link.value)
     }
 
     /// Returns the newest item.
     #[inline]
-    pub fn back<'a, M>(&self, items: &'a Items<M>) -> Option<&'a Item<M>> {
+    pub fn back<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a PipeItem<M>> {
         items.get(self.last).map(|link| &link.value)
     }
 
     /// Drops the items after `kept`, or all of them, and returns their number.
-    fn drop_after<M>(&mut self, items: &mut Items<M>, kept: Option<LinkId>) -> usize {
+    fn drop_after<M>(&mut self, items: &mut PipeItems<M>, kept: Option<ListIndex>) -> usize {
         let rest = kept.map_or(&mut self.first, |kept| &mut items[kept].next);
-        let mut next = std::mem::replace(rest, LinkId::END);
-        self.last = kept.unwrap_or(LinkId::END);
+        let mut next = std::mem::replace(rest, ListIndex::END);
+        self.last = kept.unwrap_or(ListIndex::END);
         let mut count = 0;
-        while next != LinkId::END {
+        while next != ListIndex::END {
             next = items.remove(next);
             count += 1;
         }
@@ -189,7 +192,7 @@ impl Pipe {
     }
 
     /// Drops all items and returns their number.
-    pub fn empty<M>(&mut self, items: &mut Items<M>) -> usize {
+    pub fn drop_all<M>(&mut self, items: &mut PipeItems<M>) -> usize {
         let count = self.drop_after(items, None);
         *self = Pipe {
             route: self.route,
@@ -208,16 +211,18 @@ impl Pipe {
     #[inline(always)]
     pub fn push<M>(
         &mut self,
-        items: &mut Items<M>,
-        timing: Timing,
+        items: &mut PipeItems<M>,
+        timing: SegmentTiming,
         content: impl FnOnce() -> Content<M>,
     ) -> Option<Time> {
         self.last_sent_at = timing.sent_at;
         if timing.losses == 1 {
-            self.hasten_until = self.hasten_until.max(timing.hastened_until());
+            self.fast_retransmit_until = self
+                .fast_retransmit_until
+                .max(timing.fast_retransmit_deadline());
         }
         let deliver_at = timing.arrives_at;
-        let new = items.insert(LinkId::END, || Item {
+        let new = items.insert(ListIndex::END, || PipeItem {
             timing,
             deliver_at,
             content: content(),
@@ -241,9 +246,9 @@ impl Pipe {
         None
     }
 
-    /// Removes the head, which must exist. Its slot stays readable until the next send.
+    /// Removes and returns the head, which must exist.
     #[inline(always)]
-    pub fn pop<M>(&mut self, items: &mut Items<M>) -> LinkId {
+    pub fn pop<'a, M>(&mut self, items: &'a mut PipeItems<M>) -> &'a PipeItem<M> {
         let head = self.first;
         let item = &items[head].value;
         assert!(
@@ -252,14 +257,15 @@ impl Pipe {
         );
         self.first = items.remove(head);
         if self.is_empty() {
-            self.last = LinkId::END;
+            self.last = ListIndex::END;
         }
-        head
+        // The slot is free, and the borrow keeps a send from reusing it while it is read.
+        &items[head].value
     }
 
     /// Returns the delivery time of the head, or [`Time::NEVER`] if the pipe is empty or clogged.
     #[inline]
-    pub fn due<M>(&self, items: &Items<M>) -> Time {
+    pub fn due<M>(&self, items: &PipeItems<M>) -> Time {
         match self.front(items) {
             Some(first) if !self.clogged => first.deliver_at,
             Some(_) | None => Time::NEVER,
@@ -269,7 +275,7 @@ impl Pipe {
     /// If exactly one message is due `now`, as scheduled, returns the delivery time of its
     /// successor.
     #[inline(always)]
-    pub(crate) fn after_single<M>(&self, items: &Items<M>, now: Time) -> Option<Time> {
+    pub(crate) fn due_after_single<M>(&self, items: &PipeItems<M>, now: Time) -> Option<Time> {
         let head = items.get(self.first)?;
         let is_due = self.armed_at == now && head.value.deliver_at == now && !self.clogged;
         let next_at = items
@@ -281,51 +287,51 @@ impl Pipe {
 
     /// Returns whether a segment sent at `at` can count towards a fast retransmit.
     #[inline]
-    pub(crate) fn may_hasten(&self, at: Time) -> bool {
-        at <= self.hasten_until
+    pub(crate) fn may_fast_retransmit(&self, at: Time) -> bool {
+        at <= self.fast_retransmit_until
     }
 
     /// Counts a segment, sent at `at`, that gets through. A segment that was lost once in the
     /// previous round trip may then be retransmitted one round trip after its loss. Returns whether
     /// any delivery time changed.
     #[cold]
-    pub(crate) fn hasten<M>(&mut self, items: &mut Items<M>, at: Time) -> bool {
-        let mut hastened = false;
+    pub(crate) fn fast_retransmit<M>(&mut self, items: &mut PipeItems<M>, at: Time) -> bool {
+        let mut changed = false;
         items.for_each(self.first, |item| {
             let timing = &mut item.timing;
-            let until = timing.hastened_until();
+            let until = timing.fast_retransmit_deadline();
             if timing.losses == 1
                 && !timing.is_stuck()
-                && timing.later < FAST_AFTER
+                && timing.later < DUPLICATE_ACK_THRESHOLD
                 && timing.first_at < at
                 && at <= until
             {
                 timing.later += 1;
-                if timing.later == FAST_AFTER && until < timing.transmitted_at {
+                if timing.later == DUPLICATE_ACK_THRESHOLD && until < timing.transmitted_at {
                     timing.transmitted_at = until;
                     timing.arrives_at = until + timing.latency;
-                    hastened = true;
+                    changed = true;
                 }
             }
         });
-        if hastened {
-            self.settle(items);
+        if changed {
+            self.recompute_delivery(items);
         }
-        hastened
+        changed
     }
 
     /// Transmits the segments that Nagle's algorithm holds back at the earlier time `at`. A segment
     /// that a busy process writes after `at` leaves when it is written. Returns whether there were
     /// any.
     #[cold]
-    pub(super) fn release<M>(&mut self, items: &mut Items<M>, at: Time) -> bool {
+    pub(super) fn release<M>(&mut self, items: &mut PipeItems<M>, at: Time) -> bool {
         let Some((first, _)) = items
             .iter(self.first)
             .find(|(_, item)| item.timing.waits(at))
         else {
             return false;
         };
-        items.for_each(first, |Item { timing, .. }| {
+        items.for_each(first, |PipeItem { timing, .. }| {
             let begins = at.max(timing.sent_at);
             let earlier = timing.first_at.since(begins);
             timing.first_at = begins;
@@ -335,12 +341,12 @@ impl Pipe {
                 }
             }
         });
-        self.settle(items);
+        self.recompute_delivery(items);
         true
     }
 
     /// Recomputes delivery times, each no earlier than the one before.
-    fn settle<M>(&mut self, items: &mut Items<M>) {
+    fn recompute_delivery<M>(&mut self, items: &mut PipeItems<M>) {
         let mut earliest = Time::ZERO;
         items.for_each(self.first, |item| {
             earliest = earliest.max(item.timing.arrives_at);
@@ -350,18 +356,18 @@ impl Pipe {
 
     /// Cuts this direction at `now`: later transmissions never arrive. With `all`, neither do those
     /// in flight.
-    pub(crate) fn stick<M>(&mut self, items: &mut Items<M>, now: Time, all: bool) {
+    pub(crate) fn block<M>(&mut self, items: &mut PipeItems<M>, now: Time, all: bool) {
         items.for_each(self.first, |item| {
             if all || item.timing.transmitted_at > now {
                 item.timing.arrives_at = Time::NEVER;
             }
         });
-        self.settle(items);
+        self.recompute_delivery(items);
     }
 
     /// Ends a cut at `now`. The oldest blocked segment leaves with its next retransmission, and
     /// those behind it follow at once.
-    pub(crate) fn unstick<M>(&mut self, items: &mut Items<M>, now: Time, timers: &TcpTimers) {
+    pub(crate) fn unblock<M>(&mut self, items: &mut PipeItems<M>, now: Time, timers: &TcpTimers) {
         let mut resumed_at = None;
         items.for_each(self.first, |item| {
             let timing = &mut item.timing;
@@ -377,13 +383,13 @@ impl Pipe {
             timing.arrives_at = timing.transmitted_at + timing.latency;
             resumed_at = resumed_at.or(Some(timing.transmitted_at));
         });
-        self.settle(items);
+        self.recompute_delivery(items);
     }
 
     /// Drops the items that still await a transmission or retransmission at `at`, and returns their
     /// number.
-    pub(crate) fn lose_unsent<M>(&mut self, items: &mut Items<M>, at: Time) -> usize {
-        let unsent = |item: &Item<M>| item.timing.is_stuck() || item.timing.transmitted_at > at;
+    pub(crate) fn lose_unsent<M>(&mut self, items: &mut PipeItems<M>, at: Time) -> usize {
+        let unsent = |item: &PipeItem<M>| item.timing.is_stuck() || item.timing.transmitted_at > at;
         let sent = items.iter(self.first).take_while(|(_, item)| !unsent(item));
         let kept = sent.last().map(|(id, _)| id);
         let count = self.drop_after(items, kept);
@@ -396,22 +402,22 @@ impl Pipe {
 
     /// Returns the send time of the oldest segment that is undelivered or whose ACK was lost, or
     /// [`Time::NEVER`].
-    pub(crate) fn oldest_unacknowledged<M>(&self, items: &Items<M>) -> Time {
+    pub(crate) fn oldest_unacknowledged<M>(&self, items: &PipeItems<M>) -> Time {
         let first = self.front(items).map(|item| item.timing.sent_at);
         self.unacknowledged_since.min(first.unwrap_or(Time::NEVER))
     }
 
     /// Returns whether some segment will not be acknowledged within `limit`, under the current
     /// faults.
-    pub(crate) fn is_in_trouble<M>(&self, items: &Items<M>, limit: Duration) -> bool {
-        let late = |item: &Item<M>| item.timing.is_late(limit);
+    pub(crate) fn may_time_out<M>(&self, items: &PipeItems<M>, limit: Duration) -> bool {
+        let late = |item: &PipeItem<M>| item.timing.is_late(limit);
         self.unacknowledged_since != Time::NEVER || self.iter(items).any(late)
     }
 }
 
 /// The state of one end of a connection.
 #[derive(Copy, Clone, Default)]
-pub(super) struct End {
+pub(super) struct EndState {
     /// The process's cookie for the connection.
     pub cookie: u32,
     /// The process has closed it, or has learned that it is closed.
@@ -422,7 +428,7 @@ pub(super) struct End {
     pub timed_out: bool,
 }
 
-impl End {
+impl EndState {
     /// Returns whether nothing more can be delivered to this end.
     pub(crate) fn is_gone(&self) -> bool {
         self.done || (self.forgotten && !self.timed_out)
@@ -431,7 +437,7 @@ impl End {
 
 /// The phase of a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Phase {
+pub(super) enum TcpState {
     /// This slot is free.
     Free,
     /// The SYN has not reached the acceptor.
@@ -446,7 +452,7 @@ pub(super) enum Phase {
 
 /// The event for which a handshake waits.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Wait {
+pub(super) enum HandshakeWait {
     /// The arrival of the SYN or of its answer.
     Arrival,
     /// The end of a cut, and the next SYN.
@@ -468,7 +474,7 @@ pub(super) struct Handshake {
     pub arrives_at: Time,
     /// The one-way delays of the SYN and of its answer.
     pub latencies: [Duration; 2],
-    pub wait: Wait,
+    pub wait: HandshakeWait,
     /// `true` if a [`SynGivenUp`](crate::NetEvent::SynGivenUp) event is pending.
     pub armed: bool,
 }
@@ -478,13 +484,13 @@ pub(super) struct Handshake {
 pub(super) struct Connection {
     /// The number of earlier connections in this slot.
     pub generation: u32,
-    pub phase: Phase,
+    pub phase: TcpState,
     /// The index of its path.
     pub path: u32,
     /// Indexed by side.
     pub hosts: [HostId; 2],
     /// Indexed by side.
-    pub ends: [End; 2],
+    pub ends: [EndState; 2],
     /// Indexed by direction.
     pub pipes: [Pipe; 2],
     /// `Some` if the initiator has not set `TCP_NODELAY`.
@@ -500,19 +506,19 @@ impl Default for Connection {
     fn default() -> Self {
         Connection {
             generation: 0,
-            phase: Phase::Free,
+            phase: TcpState::Free,
             path: NONE,
             previous: NONE,
             next: NONE,
             hosts: [HostId(NONE); 2],
-            ends: [End::default(); 2],
+            ends: [EndState::default(); 2],
             pipes: [Pipe::default(), Pipe::default()],
             handshake: Handshake {
                 opened_at: Time::ZERO,
                 transmitted_at: Time::ZERO,
                 arrives_at: Time::ZERO,
                 latencies: [Duration::ZERO; 2],
-                wait: Wait::Nothing,
+                wait: HandshakeWait::Nothing,
                 armed: false,
             },
             nagle: None,

@@ -1,17 +1,17 @@
 //! The provenance of a lost write: the nodes that had it, discarded it, or were promoted without
 //! it.
 
-use super::chronicle::Became;
-use super::{Cause, Ending, Known, NodeAtEnd};
+use super::role_log::Transition;
+use super::{Cause, NodeAtEnd, RunEnd, SharedCheckState};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Dropped, NodeId, Replaced, WriteId};
 
 /// A lost write, with the state needed to trace it through the nodes of its shard.
-pub(super) struct Whereabouts<'a> {
+pub(super) struct WriteProvenance<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) known: &'a Known,
-    pub(super) ending: &'a Ending<'a>,
+    pub(super) shared: &'a SharedCheckState,
+    pub(super) ending: &'a RunEnd<'a>,
     /// The node that acknowledged it, if the address belongs to one.
     pub(super) by: Option<NodeId>,
     pub(super) at: Time,
@@ -19,7 +19,7 @@ pub(super) struct Whereabouts<'a> {
 }
 
 /// The fate of the write on one node.
-enum Fact<'a> {
+enum WriteFate<'a> {
     /// The node discarded the dataset that contained it.
     Dropped(&'a Dropped),
     /// The node died with it, and has not restarted.
@@ -32,26 +32,26 @@ enum Fact<'a> {
     Promoted { by_force: Option<NodeId> },
 }
 
-impl Whereabouts<'_> {
+impl WriteProvenance<'_> {
     /// Derives the cause from the earliest fact.
     pub(super) fn cause(&self) -> Cause {
         match self.facts().min_by_key(|(at, _, _)| *at) {
-            Some((_, _, Fact::Dropped(dropped))) => match dropped.how {
+            Some((_, _, WriteFate::Dropped(dropped))) => match dropped.how {
                 Replaced::BySnapshot { .. } => Cause::Snapshot,
                 Replaced::ByRestart => Cause::Restart,
                 Replaced::WithSlots => Cause::OtherShard,
             },
-            Some((_, _, Fact::Died)) => Cause::Crash,
-            Some((_, _, Fact::NeverHad)) => Cause::TwoHistories,
-            Some((_, _, Fact::Promoted { by_force: Some(_) })) => Cause::Force,
-            Some((at, _, Fact::Promoted { by_force: None })) => {
+            Some((_, _, WriteFate::Died)) => Cause::Crash,
+            Some((_, _, WriteFate::NeverHad)) => Cause::TwoHistories,
+            Some((_, _, WriteFate::Promoted { by_force: Some(_) })) => Cause::Force,
+            Some((at, _, WriteFate::Promoted { by_force: None })) => {
                 if self.died_before(at) {
                     Cause::Crash
                 } else {
                     Cause::Promotion
                 }
             }
-            Some((_, _, Fact::Keeps)) | None => Cause::Unseen,
+            Some((_, _, WriteFate::Keeps)) | None => Cause::Unseen,
         }
     }
 
@@ -65,19 +65,19 @@ impl Whereabouts<'_> {
     }
 
     /// Describes the facts in order of time. Each sentence has a leading space.
-    pub(super) fn in_words(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let mut facts: Vec<_> = self.facts().collect();
         facts.sort_by_key(|(at, _, _)| *at);
         facts
             .iter()
-            .map(|(at, node, fact)| format!(" {}.", self.told(*at, *node, fact)))
+            .map(|(at, node, fact)| format!(" {}.", self.describe_one(*at, *node, fact)))
             .collect()
     }
 
     /// Returns the facts of all nodes in the write's shard, with their times.
-    fn facts(&self) -> impl Iterator<Item = (Time, NodeId, Fact<'_>)> {
+    fn facts(&self) -> impl Iterator<Item = (Time, NodeId, WriteFate<'_>)> {
         let nodes = (0..).map(NodeId).zip(&self.ending.nodes);
-        let shards = self.known.primaries.shards();
+        let shards = self.shared.primaries.shards();
         let its = nodes.filter(move |(id, _)| {
             self.by.is_none_or(|by| {
                 let shard = shards.before(self.at, by);
@@ -86,23 +86,23 @@ impl Whereabouts<'_> {
         });
         its.flat_map(|(id, node)| {
             let dropped = node.dropped.iter().filter(|d| d.has(self.write));
-            let dropped = dropped.map(|dropped| (dropped.at, Fact::Dropped(dropped)));
+            let dropped = dropped.map(|dropped| (dropped.at, WriteFate::Dropped(dropped)));
             let others = self
-                .left(id, node)
+                .remaining_copy(id, node)
                 .into_iter()
                 .chain(self.promoted(id, node));
             dropped.chain(others).map(move |(at, fact)| (at, id, fact))
         })
     }
 
-    fn told(&self, at: Time, node: NodeId, fact: &Fact<'_>) -> String {
+    fn describe_one(&self, at: Time, node: NodeId, fact: &WriteFate<'_>) -> String {
         let name = self.plan.node_name(node);
         match fact {
-            Fact::Dropped(dropped) => self.dropped(name, dropped),
-            Fact::Died => format!("{name} had it when it died at {at}, and is not back"),
-            Fact::Keeps => format!("{name} has it at the end, and is a replica"),
-            Fact::NeverHad => format!("{name}, a primary since {at}, never had it"),
-            Fact::Promoted { by_force } => {
+            WriteFate::Dropped(dropped) => self.dropped(name, dropped),
+            WriteFate::Died => format!("{name} had it when it died at {at}, and is not back"),
+            WriteFate::Keeps => format!("{name} has it at the end, and is a replica"),
+            WriteFate::NeverHad => format!("{name}, a primary since {at}, never had it"),
+            WriteFate::Promoted { by_force } => {
                 let forced = by_force.map_or(String::new(), |by| {
                     format!(": {} had handed over by FORCE", self.plan.node_name(by))
                 });
@@ -133,29 +133,29 @@ impl Whereabouts<'_> {
     }
 
     /// Returns the fact for a node that still has the write.
-    fn left(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, Fact<'_>)> {
+    fn remaining_copy(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, WriteFate<'_>)> {
         if !node.data.has(self.write) {
             return None;
         }
         if node.is_alive {
-            return Some((self.ending.at, Fact::Keeps));
+            return Some((self.ending.at, WriteFate::Keeps));
         }
-        let died = self.known.chronicle.of(id).next_back()?;
-        Some((died.at, Fact::Died))
+        let died = self.shared.role_log.of(id).next_back()?;
+        Some((died.at, WriteFate::Died))
     }
 
     /// Returns the fact for a final primary that never had the write.
-    fn promoted(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, Fact<'_>)> {
+    fn promoted(&self, id: NodeId, node: &NodeAtEnd<'_>) -> Option<(Time, WriteFate<'_>)> {
         let had = node.dropped.iter().any(|dropped| dropped.has(self.write));
         if had || !node.is_primary || !node.is_alive {
             return None;
         }
-        let at = self.known.chronicle.of(id).next_back()?.at;
+        let at = self.shared.role_log.of(id).next_back()?.at;
         let fact = if at <= self.at {
-            Fact::NeverHad
+            WriteFate::NeverHad
         } else {
-            Fact::Promoted {
-                by_force: self.became(Became::Forced, at),
+            WriteFate::Promoted {
+                by_force: self.became(Transition::Forced, at),
             }
         };
         Some((at, fact))
@@ -163,15 +163,15 @@ impl Whereabouts<'_> {
 
     /// Returns whether the acknowledging node died before the promotion.
     fn died_before(&self, promoted: Time) -> bool {
-        self.became(Became::Dead, promoted).is_some()
+        self.became(Transition::Dead, promoted).is_some()
     }
 
     /// Returns the acknowledging node if it entered `became` between the write and the promotion.
-    fn became(&self, became: Became, promoted: Time) -> Option<NodeId> {
+    fn became(&self, became: Transition, promoted: Time) -> Option<NodeId> {
         let by = self.by?;
-        let mut moments = self.known.chronicle.of(by);
-        let meanwhile = moments
-            .any(|moment| moment.became == became && self.at <= moment.at && moment.at <= promoted);
+        let mut entries = self.shared.role_log.of(by);
+        let meanwhile = entries
+            .any(|entry| entry.became == became && self.at <= entry.at && entry.at <= promoted);
         meanwhile.then_some(by)
     }
 }

@@ -4,53 +4,53 @@
 //! that their predecessor just touched. Guessing the others is enough. In a *burst* each event
 //! concerns a different client and the next ones are all scheduled, so the queue pops them early.
 
-use super::chooser::Chooser;
-use super::event_loop::World;
-use super::prefetch::Stage;
-use super::queue::{AHEAD, Queue};
-use super::time::{Duration, Time};
+use crate::chooser::Chooser;
+use crate::event_loop::World;
+use crate::prefetch::Stage;
+use crate::queue::{AHEAD, EventQueue};
+use crate::time::{Duration, Time};
 
 /// The number of events over which the event rate is measured.
 const SAMPLE: u32 = 64;
 
 /// A sample that spans less time than this is a burst. With events 2.5 µs apart, popping them early
 /// took a fifth more time than guessing.
-const CROWDED: Duration = Duration(SAMPLE as u64 * 1_500);
+const BURST_SPAN: Duration = Duration(SAMPLE as u64 * 1_500);
 
 /// The state of the prefetch pipeline.
-pub(crate) struct Lookout<E> {
+pub(crate) struct Prefetcher<E> {
     /// The latest guesses, newest first.
     guessed: Option<[E; 3]>,
-    is_crowded: bool,
+    in_burst: bool,
     /// The start time and the event count of the current sample.
     sample: (Time, u32),
 }
 
-impl<E> Default for Lookout<E> {
+impl<E> Default for Prefetcher<E> {
     fn default() -> Self {
-        Lookout {
+        Prefetcher {
             guessed: None,
-            is_crowded: false,
+            in_burst: false,
             sample: (Time::ZERO, 0),
         }
     }
 }
 
-impl<E: Copy> Lookout<E> {
+impl<E: Copy> Prefetcher<E> {
     /// Advances the upcoming events by one stage. Call this after each event.
     #[inline(never)]
     pub(crate) fn prefetch<W: World<Event = E>>(
         &mut self,
         world: &W,
-        queue: &mut Queue<E>,
+        queue: &mut EventQueue<E>,
         chooser: &Chooser,
     ) {
         self.count(chooser.now);
-        if self.is_crowded {
-            queue.line_up();
+        if self.in_burst {
+            queue.fill_lookahead();
             // Stages are two events apart, which is about one memory latency.
-            let lined_up = |stage| queue.lined_up(AHEAD - 1 - 2 * stage as usize);
-            pass(world, lined_up, chooser);
+            let lookahead = |stage| queue.lookahead(AHEAD - 1 - 2 * stage as usize);
+            pass(world, lookahead, chooser);
         } else if let Some(new) = queue.guess() {
             let [second, third, fourth] = self.guessed.unwrap_or([new; 3]);
             self.guessed = Some([new, second, third]);
@@ -64,7 +64,7 @@ impl<E: Copy> Lookout<E> {
         let (began, events) = &mut self.sample;
         *events += 1;
         if *events == SAMPLE {
-            self.is_crowded = now < *began + CROWDED;
+            self.in_burst = now < *began + BURST_SPAN;
             self.sample = (now, 0);
         }
     }
@@ -88,7 +88,7 @@ mod tests {
     use std::cell::RefCell;
 
     use super::Stage::{self, Fifth, First, Fourth, Second, Third};
-    use crate::{Agenda, Chooser, Limits, Phase, TieBreak, Time, World};
+    use crate::{Chooser, Limits, Phase, Scheduler, TieBreak, Time, World};
 
     /// Notes the stages that each event had passed when it came.
     struct Watcher {
@@ -100,11 +100,11 @@ mod tests {
     impl World for Watcher {
         type Event = usize;
 
-        fn handle(&mut self, event: usize, _: &mut Agenda<usize>) {
+        fn handle(&mut self, event: usize, _: &mut Scheduler<usize>) {
             self.passed.push(self.stages.get_mut()[event].clone());
         }
 
-        fn enter(&mut self, _: Phase, _: &mut Agenda<usize>) {}
+        fn enter(&mut self, _: Phase, _: &mut Scheduler<usize>) {}
 
         fn settled(&self) -> bool {
             false
@@ -125,9 +125,9 @@ mod tests {
 
     /// How many of a thousand events, which are `apart` nanoseconds apart, had passed just `stages`.
     fn prepared(is_large: bool, apart: u64, stages: &[Stage]) -> usize {
-        let mut agenda = Agenda::new(TieBreak::Fifo);
+        let mut scheduler = Scheduler::new(TieBreak::Fifo);
         for event in 0..1_000 {
-            agenda.schedule(Time(event as u64 * apart), event);
+            scheduler.schedule(Time(event as u64 * apart), event);
         }
         let mut world = Watcher {
             is_large,
@@ -142,7 +142,7 @@ mod tests {
             max_backlog: u64::MAX,
             max_memory: u64::MAX,
         };
-        agenda.run(&mut world, &limits);
+        scheduler.run(&mut world, &limits);
         let passed = world.passed.iter();
         passed.filter(|passed| *passed == stages).count()
     }

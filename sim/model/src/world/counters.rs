@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use rebound_client::{CommandOutcome, Note as ClientNote};
-use rebound_net::{HostId, Note as NetNote};
+use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{Bounces, Commands, Hops, Resyncs};
 use rebound_server::valkey::{Message, Note as NodeNote};
 
@@ -12,7 +12,7 @@ const HISTOGRAM: usize = 33;
 
 /// The counts of a run so far.
 #[derive(Debug)]
-pub(super) struct Tally {
+pub(super) struct RunCounters {
     pub(super) commands: Commands,
     pub(super) hops: Hops,
     pub(super) bounces: Bounces,
@@ -23,9 +23,9 @@ pub(super) struct Tally {
     pub(super) resyncs: BTreeMap<HostId, Resyncs>,
 }
 
-impl Default for Tally {
+impl Default for RunCounters {
     fn default() -> Self {
-        Tally {
+        RunCounters {
             commands: Commands::default(),
             hops: Hops {
                 histogram: vec![0; HISTOGRAM],
@@ -39,7 +39,7 @@ impl Default for Tally {
     }
 }
 
-impl Tally {
+impl RunCounters {
     #[inline(always)]
     pub(super) fn observe_client(&mut self, note: &ClientNote) {
         match *note {
@@ -88,13 +88,13 @@ impl Tally {
     }
 
     #[inline(always)]
-    pub(super) fn observe_net(&mut self, note: &NetNote<Message>) {
+    pub(super) fn observe_net(&mut self, note: &TcpEvent<Message>) {
         match note {
-            NetNote::Dialled { .. } => self.connections += 1,
-            NetNote::Connected { .. }
-            | NetNote::ConnectFailed { .. }
-            | NetNote::Delivered { .. }
-            | NetNote::Closed { .. } => {}
+            TcpEvent::Dialled { .. } => self.connections += 1,
+            TcpEvent::Connected { .. }
+            | TcpEvent::ConnectFailed { .. }
+            | TcpEvent::Delivered { .. }
+            | TcpEvent::Closed { .. } => {}
         }
     }
 

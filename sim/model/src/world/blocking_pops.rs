@@ -8,7 +8,7 @@ use rebound_server::valkey::NodeId;
 
 /// An open blocking pop.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Pop {
+pub(super) struct BlockingPop {
     /// The node on which it is blocked, or was blocked last.
     at: Option<HostId>,
     /// The list's key.
@@ -21,16 +21,16 @@ pub(super) struct Pop {
 
 /// The open blocking pops of one client.
 #[derive(Debug, Default)]
-pub(super) struct Pops {
+pub(super) struct BlockingPops {
     /// By command number.
-    open: BTreeMap<u32, Pop>,
+    open: BTreeMap<u32, BlockingPop>,
     /// The pops that blocked on a node after that node's last lost connection.
     waiting: BTreeSet<(HostId, u32)>,
 }
 
-impl Pops {
+impl BlockingPops {
     pub(super) fn issued(&mut self, number: u32, key: u32, now: Time) {
-        let pop = Pop {
+        let pop = BlockingPop {
             key,
             at: None,
             unserved_since: Some(now),
@@ -40,9 +40,9 @@ impl Pops {
     }
 
     /// Records that a pop is blocked on `node`, and returns its previous state.
-    pub(super) fn waits(&mut self, number: u32, node: NodeId) -> Option<Pop> {
+    pub(super) fn waits(&mut self, number: u32, node: NodeId) -> Option<BlockingPop> {
         let (before, host) = (self.take(number)?, HostId(node.0.into()));
-        let pop = Pop {
+        let pop = BlockingPop {
             key: before.key,
             at: Some(host),
             unserved_since: None,
@@ -71,7 +71,7 @@ impl Pops {
     }
 
     /// Removes a pop and returns its state.
-    pub(super) fn take(&mut self, number: u32) -> Option<Pop> {
+    pub(super) fn take(&mut self, number: u32) -> Option<BlockingPop> {
         let pop = self.open.remove(&number)?;
         if let Some(host) = pop.at {
             self.waiting.remove(&(host, number));
@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn the_first_loss_troubles_what_still_waits_at_that_node() {
-        let mut pops = Pops::default();
+        let mut pops = BlockingPops::default();
         for number in [0, 1] {
             pops.issued(number, 0, Time(1));
             pops.waits(number, NodeId(0));

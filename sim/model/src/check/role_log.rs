@@ -1,13 +1,13 @@
 //! A log of role changes and election events, from which checks derive the cause of a finding.
 
-use super::primaries::Standing;
+use super::primaries::Availability;
 use crate::trace::Event;
 use rebound_engine::{Time, memory};
 use rebound_server::valkey::{ClusterEvent, FailoverEnd, NodeId, Note as NodeNote};
 
 /// The state that a node entered.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Became {
+pub(super) enum Transition {
     /// It was promoted, or started as a primary.
     Primary,
     /// It was demoted, or started as a replica.
@@ -20,35 +20,35 @@ pub(super) enum Became {
 
 /// One entry of the [`RoleLog`].
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Moment {
+pub(super) struct RoleLogEntry {
     pub(super) at: Time,
     pub(super) node: NodeId,
-    pub(super) became: Became,
+    pub(super) became: Transition,
 }
 
 /// The role changes and cluster election events of a run, in order of time.
 #[derive(Default)]
-pub(super) struct Chronicle {
-    moments: Vec<Moment>,
+pub(super) struct RoleLog {
+    entries: Vec<RoleLogEntry>,
     elections: Vec<(Time, NodeId, ClusterEvent)>,
 }
 
-impl Chronicle {
+impl RoleLog {
     pub(super) fn observe(&mut self, at: Time, event: &Event) {
-        let (node, became) = if let Some((node, standing)) = Standing::after(event) {
+        let (node, became) = if let Some((node, standing)) = Availability::after(event) {
             let became = match standing {
-                Standing::Primary => Became::Primary,
-                Standing::Replica => Became::Replica,
-                Standing::Gone => Became::Dead,
+                Availability::Primary => Transition::Primary,
+                Availability::Replica => Transition::Replica,
+                Availability::Gone => Transition::Dead,
             };
             (node, became)
         } else if let Event::Node(node, NodeNote::Failover { how, .. }) = *event
             && how == FailoverEnd::Forced
         {
-            (node, Became::Forced)
+            (node, Transition::Forced)
         } else {
             if let Event::Node(node, NodeNote::Cluster(what)) = *event
-                && decides_who_serves(node, what)
+                && affects_ownership(node, what)
             {
                 self.elections.push((at, node, what));
             }
@@ -56,56 +56,54 @@ impl Chronicle {
         };
         // A node also reports its role whenever its replication link changes.
         if self.of(node).next_back().map(|last| last.became) != Some(became) {
-            self.moments.push(Moment { at, node, became });
+            self.entries.push(RoleLogEntry { at, node, became });
         }
     }
 
     /// Returns the role changes of `node`, oldest first.
-    pub(super) fn of(&self, node: NodeId) -> impl DoubleEndedIterator<Item = &Moment> {
-        self.moments
-            .iter()
-            .filter(move |moment| moment.node == node)
+    pub(super) fn of(&self, node: NodeId) -> impl DoubleEndedIterator<Item = &RoleLogEntry> {
+        self.entries.iter().filter(move |entry| entry.node == node)
     }
 
     /// Returns the changes after `since`, up to and including `until`. The initial roles are thus
     /// excluded.
-    pub(super) fn changes(&self, since: Time, until: Time) -> impl Iterator<Item = &Moment> {
-        let all = self.moments.iter();
-        all.filter(move |moment| since < moment.at && moment.at <= until)
+    pub(super) fn changes(&self, since: Time, until: Time) -> impl Iterator<Item = &RoleLogEntry> {
+        let all = self.entries.iter();
+        all.filter(move |entry| since < entry.at && entry.at <= until)
     }
 
     /// Returns whether `node` was a primary just before `at`.
     pub(super) fn was_primary_before(&self, node: NodeId, at: Time) -> bool {
-        let before = self.of(node).take_while(|moment| moment.at < at);
+        let before = self.of(node).take_while(|entry| entry.at < at);
         let last = before.last();
-        last.is_some_and(|last| last.became == Became::Primary)
+        last.is_some_and(|last| last.became == Transition::Primary)
     }
 
     /// Returns the change by which a node stopped being a primary at exactly `at`.
-    pub(super) fn resigned(&self, at: Time) -> Option<&Moment> {
-        self.moments.iter().find(|moment| {
-            moment.at == at
-                && matches!(moment.became, Became::Replica | Became::Dead)
-                && self.was_primary_before(moment.node, at)
+    pub(super) fn primary_lost_at(&self, at: Time) -> Option<&RoleLogEntry> {
+        self.entries.iter().find(|entry| {
+            entry.at == at
+                && matches!(entry.became, Transition::Replica | Transition::Dead)
+                && self.was_primary_before(entry.node, at)
         })
     }
 
     /// Returns the change by which a node became a primary at exactly `at`.
-    pub(super) fn promoted(&self, at: Time) -> Option<&Moment> {
-        let mut all = self.moments.iter();
-        all.find(|moment| moment.at == at && moment.became == Became::Primary)
+    pub(super) fn promoted(&self, at: Time) -> Option<&RoleLogEntry> {
+        let mut all = self.entries.iter();
+        all.find(|entry| entry.at == at && entry.became == Transition::Primary)
     }
 
     /// Returns whether `node` was a primary throughout the period.
     pub(super) fn was_primary(&self, node: NodeId, since: Time, until: Time) -> bool {
         let mut last = None;
-        for moment in self.of(node).take_while(|moment| moment.at < until) {
-            if moment.at > since && moment.became != Became::Primary {
+        for entry in self.of(node).take_while(|entry| entry.at < until) {
+            if entry.at > since && entry.became != Transition::Primary {
                 return false;
             }
-            last = Some(moment);
+            last = Some(entry);
         }
-        last.is_some_and(|last| last.at <= since && last.became == Became::Primary)
+        last.is_some_and(|last| last.at <= since && last.became == Transition::Primary)
     }
 
     /// Returns the election events of a period, including both ends, each with its node.
@@ -137,18 +135,18 @@ impl Chronicle {
     }
 
     pub(super) fn reset(&mut self) {
-        self.moments.clear();
+        self.entries.clear();
         self.elections.clear();
     }
 
     pub(super) fn memory(&self) -> u64 {
-        memory::of_list::<Moment>(self.moments.len())
+        memory::of_list::<RoleLogEntry>(self.entries.len())
             + memory::of_list::<(Time, NodeId, ClusterEvent)>(self.elections.len())
     }
 }
 
 /// Returns whether the event is part of an election, or gives slots to `node`.
-fn decides_who_serves(node: NodeId, what: ClusterEvent) -> bool {
+fn affects_ownership(node: NodeId, what: ClusterEvent) -> bool {
     match what {
         ClusterEvent::Failed { .. }
         | ClusterEvent::CannotFailOver { .. }

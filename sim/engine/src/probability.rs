@@ -4,18 +4,18 @@
 ///
 /// An event occurs if a draw is below it, so raising a probability only ever adds events.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Odds(u64);
+pub struct Probability(u64);
 
-impl Odds {
+impl Probability {
     /// Probability zero.
-    pub const NEVER: Odds = Odds(0);
+    pub const NEVER: Probability = Probability(0);
 
     /// Converts parts per million. A million or more gives 1 − 2⁻⁶⁴.
-    pub const fn per_million(parts: u32) -> Odds {
+    pub const fn per_million(parts: u32) -> Probability {
         if parts >= 1_000_000 {
-            return Odds(u64::MAX);
+            return Probability(u64::MAX);
         }
-        Odds(((parts as u128) << 64).div_euclid(1_000_000) as u64)
+        Probability(((parts as u128) << 64).div_euclid(1_000_000) as u64)
     }
 
     /// Returns the probability in units of 2⁻⁶⁴, for comparison with raw draws.

@@ -2,7 +2,7 @@
 
 use rebound_engine::{Time, hashed};
 
-use super::types::{Closing, ConnId, ConnectFailure, HostId};
+use crate::types::{CloseReason, ConnId, ConnectFailure, HostId};
 
 /// A message at the moment when it is sent.
 ///
@@ -26,7 +26,7 @@ pub struct Sending<M> {
 /// A trace event of a connection or a message.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)] // A tag of its own is read faster than one in a niche.
-pub enum Note<M> {
+pub enum TcpEvent<M> {
     /// A connection attempt begins.
     Dialled {
         /// The connection.
@@ -76,11 +76,11 @@ pub enum Note<M> {
         /// The end that learns of it.
         to: HostId,
         /// The reason.
-        how: Closing,
+        how: CloseReason,
     },
 }
 
-hashed!(enum Note<M> {
+hashed!(enum TcpEvent<M> {
     Dialled { conn, from, to },
     Connected { conn, from, to },
     ConnectFailed { from, to, why },

@@ -1,22 +1,22 @@
 //! External clients in the world: the connections and effects of real client programs.
 
-use super::{Pending, Session};
+use super::{ActiveRun, Scheduler};
 use crate::trace::Event as TraceEvent;
 use rebound_client::{ClientId, ConnSlot, Effect, Input};
-use rebound_net::{ConnId, ConnectFailure, Note as NetNote, Side};
+use rebound_net::{ConnId, ConnectFailure, Side, TcpEvent};
 use rebound_scenario::guests::{Effects, Guests};
 use rebound_server::valkey::{Addr, Message, Module};
 
 /// The external clients of a run, with their connections.
-pub(super) struct GuestPort<'a> {
+pub(super) struct ExternalClientPort<'a> {
     pub(super) guests: &'a mut dyn Guests,
     /// Indexed by [`ConnSlot`].
     slots: Vec<Option<ConnId>>,
 }
 
-impl<'a> GuestPort<'a> {
-    pub(super) fn new(guests: &'a mut dyn Guests) -> GuestPort<'a> {
-        GuestPort {
+impl<'a> ExternalClientPort<'a> {
+    pub(super) fn new(guests: &'a mut dyn Guests) -> ExternalClientPort<'a> {
+        ExternalClientPort {
             guests,
             slots: Vec::new(),
         }
@@ -29,15 +29,15 @@ impl<'a> GuestPort<'a> {
     }
 }
 
-impl Session<'_> {
+impl ActiveRun<'_> {
     /// Hands the external clients an input, or lets them take their next step if there is none.
     /// Then applies their effects.
     #[cold]
-    pub(super) fn guests_turn(&mut self, input: Option<Input>, agenda: &mut Pending) {
+    pub(super) fn external_turn(&mut self, input: Option<Input>, scheduler: &mut Scheduler) {
         let Some(mut port) = self.guests.take() else {
             return;
         };
-        let (now, mut effects) = (agenda.now(), Effects::new());
+        let (now, mut effects) = (scheduler.now(), Effects::new());
         match input {
             Some(input) => port.guests.handle(now, input, &mut effects),
             None => port.guests.step(now, &mut effects),
@@ -47,7 +47,7 @@ impl Session<'_> {
             done += 1;
             match effect {
                 Effect::Dial(slot, address) => {
-                    let conn = self.guest_dials(client, slot, address, agenda);
+                    let conn = self.external_dials(client, slot, address, scheduler);
                     port.slots.push(conn);
                     if conn.is_none() {
                         let refused = Input::ConnectFailed(slot, ConnectFailure::Refused);
@@ -57,12 +57,12 @@ impl Session<'_> {
                 Effect::Send(slot, request) => {
                     if let Some(conn) = port.slots[slot.0 as usize] {
                         let message = Message::Request(request);
-                        self.transmit(now, (conn, Side::Initiator), message, agenda);
+                        self.transmit(now, (conn, Side::Initiator), message, scheduler);
                     }
                 }
                 Effect::Close(slot) => {
                     if let Some(conn) = port.slots[slot.0 as usize].take() {
-                        self.state.net.close(agenda, now, conn, Side::Initiator);
+                        self.state.net.close(scheduler, now, conn, Side::Initiator);
                     }
                 }
                 Effect::Note(note) => self.emit(now, &TraceEvent::Client(client, note)),
@@ -73,18 +73,18 @@ impl Session<'_> {
     }
 
     /// Opens a connection. All external clients share one machine, and so the first client's paths.
-    fn guest_dials(
+    fn external_dials(
         &mut self,
         client: ClientId,
         slot: ConnSlot,
         address: Addr,
-        agenda: &mut Pending,
+        scheduler: &mut Scheduler,
     ) -> Option<ConnId> {
-        let (now, to) = (agenda.now(), self.host_at(address)?);
+        let (now, to) = (scheduler.now(), self.resolve_host(address)?);
         let [machine, from] = [ClientId(0), client].map(|id| self.state.plan.client_host(id));
-        let conn = self.state.net.connect(agenda, now, machine, to, slot.0);
+        let conn = self.state.net.connect(scheduler, now, machine, to, slot.0);
         self.state.net.attribute(conn, from);
-        self.emit(now, &TraceEvent::Net(NetNote::Dialled { conn, from, to }));
+        self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
         Some(conn)
     }
 }

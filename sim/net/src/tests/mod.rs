@@ -2,12 +2,13 @@
 
 mod faults;
 mod nagle;
+mod parcel;
 mod properties;
 
 use super::*;
 use rebound_engine::{
-    Agenda, Answer, Distribution, Duration, Limits, Odds, Phase, Schedule, TieBreak, Time, Unnamed,
-    World,
+    ChoiceValue, Distribution, Duration, Fallback, Limits, Phase, Probability, Schedule, Scheduler,
+    TieBreak, Time, World,
 };
 
 /// One-way delay in most tests; a round trip is 10 ms and R is 210 ms.
@@ -34,50 +35,49 @@ enum Seen {
     Connected,
     Failed(ConnectFailure),
     Got(Side, u32),
-    Closed(Side, Closing),
+    Closed(Side, CloseReason),
 }
 
 use Seen::{Accepted, Closed, Connected, Failed, Got};
 use Side::{Acceptor, Initiator};
 
-type Step = Box<dyn FnOnce(&mut Wire, &mut Agenda<Event>)>;
+type Step = Box<dyn FnOnce(&mut Wire, &mut Scheduler<Event>)>;
 
 /// Two servers and two clients on one network, a script, and a log of what was seen.
 struct Wire {
     network: Network<u32>,
     script: Vec<Option<Step>>,
     log: Vec<(Time, ConnId, Seen)>,
-    /// Whether random acts go by the short paths, of [`Network::send`] and [`Network::take_single`].
-    short_paths: bool,
+    /// Whether random acts go by the short paths, of [`Network::send`] and [`Network::receive_single`].
+    fast_paths: bool,
 }
 
 impl World for Wire {
     type Event = Event;
 
-    fn handle(&mut self, event: Event, agenda: &mut Agenda<Event>) {
-        let now = agenda.now();
-        if self.short_paths
+    fn handle(&mut self, event: Event, scheduler: &mut Scheduler<Event>) {
+        let now = scheduler.now();
+        if self.fast_paths
             && let Event::Net(NetEvent::Arrives(conn, side)) = event
-            && let Some(parcel) = self.network.take_single(agenda, conn, side)
+            && let Some((_, message)) = self.network.receive_single(scheduler, conn, side)
         {
-            let (_, &message) = self.network.read(parcel);
             return self.log.push((now, conn, Got(side, message)));
         }
         match event {
             Event::Script(place) => {
                 let step = self.script[place].take().expect("each step happens once");
-                step(self, agenda);
+                step(self, scheduler);
             }
-            Event::Net(event) => match self.network.handle(agenda, event) {
+            Event::Net(event) => match self.network.handle(scheduler, event) {
                 None => {}
                 Some(Notice::Accepted(conn)) => self.log.push((now, conn, Accepted)),
                 Some(Notice::Connected(conn)) => self.log.push((now, conn, Connected)),
                 Some(Notice::ConnectFailed(conn, why)) => self.log.push((now, conn, Failed(why))),
                 Some(Notice::Arrivals(conn, side)) => {
-                    while let Some((arrival, more)) = self.network.take(agenda, conn, side) {
+                    while let Some((arrival, more)) = self.network.receive(scheduler, conn, side) {
                         let seen = match arrival {
-                            Arrival::Message(parcel) => Got(side, *self.network.read(parcel).1),
-                            Arrival::Closed(closing) => Closed(side, closing),
+                            Ok((_, message)) => Got(side, message),
+                            Err(closing) => Closed(side, closing),
                         };
                         self.log.push((now, conn, seen));
                         if more == More::No {
@@ -89,7 +89,7 @@ impl World for Wire {
         }
     }
 
-    fn enter(&mut self, _: Phase, _: &mut Agenda<Event>) {}
+    fn enter(&mut self, _: Phase, _: &mut Scheduler<Event>) {}
 
     fn settled(&self) -> bool {
         false
@@ -102,29 +102,29 @@ impl World for Wire {
 
 struct Bench {
     wire: Wire,
-    agenda: Agenda<Event>,
+    scheduler: Scheduler<Event>,
 }
 
 impl Bench {
-    fn with(latency: Distribution, loss: Odds) -> Bench {
+    fn with(latency: Distribution, loss: Probability) -> Bench {
         let names = ["a", "b", "c0", "c1"].map(String::from);
         let profiles = vec![PathProfile { latency, loss }];
-        let mut agenda = Agenda::new(TieBreak::Fifo);
+        let mut scheduler = Scheduler::new(TieBreak::Fifo);
         let tcp = TcpTimers::default();
-        let network = Network::new(&names, 2, profiles, tcp, &mut agenda.chooser);
-        agenda.reset(1);
+        let network = Network::new(&names, 2, profiles, tcp, &mut scheduler.chooser);
+        scheduler.reset(1);
         let wire = Wire {
             network,
             script: Vec::new(),
             log: Vec::new(),
-            short_paths: false,
+            fast_paths: false,
         };
-        Bench { wire, agenda }
+        Bench { wire, scheduler }
     }
 
     /// A network without losses whose latency is constant.
     fn plain() -> Bench {
-        Bench::with(Distribution::Constant(ONE_WAY), Odds::NEVER)
+        Bench::with(Distribution::Constant(ONE_WAY), Probability::NEVER)
     }
 
     /// A plain network with a connection that is established when this returns, at 100 ms.
@@ -137,35 +137,35 @@ impl Bench {
     }
 
     fn connect(&mut self) -> ConnId {
-        let Bench { wire, agenda } = self;
-        let now = agenda.now();
-        wire.network.connect(agenda, now, CLIENT, SERVER, 7)
+        let Bench { wire, scheduler } = self;
+        let now = scheduler.now();
+        wire.network.connect(scheduler, now, CLIENT, SERVER, 7)
     }
 
     /// Lets something happen, this many milliseconds after the start.
-    fn at(&mut self, ms: u64, step: impl FnOnce(&mut Wire, &mut Agenda<Event>) + 'static) {
+    fn at(&mut self, ms: u64, step: impl FnOnce(&mut Wire, &mut Scheduler<Event>) + 'static) {
         let place = self.wire.script.len();
         self.wire.script.push(Some(Box::new(step)));
         let at = Time::ZERO + Duration::millis(ms);
-        self.agenda.schedule(at, Event::Script(place));
+        self.scheduler.schedule(at, Event::Script(place));
     }
 
     fn send_at(&mut self, ms: u64, conn: ConnId, side: Side, message: u32) {
-        self.at(ms, move |wire, agenda| {
+        self.at(ms, move |wire, scheduler| {
             wire.network
-                .send(agenda, agenda.now(), conn, side, &message);
+                .send(scheduler, scheduler.now(), conn, side, &message);
         });
     }
 
     fn cut_at(&mut self, ms: u64, direction: Direction) {
-        self.at(ms, move |wire, agenda| {
-            wire.network.cut(agenda, CLIENT, SERVER, direction);
+        self.at(ms, move |wire, scheduler| {
+            wire.network.cut(scheduler, CLIENT, SERVER, direction);
         });
     }
 
     fn uncut_at(&mut self, ms: u64, direction: Direction) {
-        self.at(ms, move |wire, agenda| {
-            wire.network.uncut(agenda, CLIENT, SERVER, direction);
+        self.at(ms, move |wire, scheduler| {
+            wire.network.uncut(scheduler, CLIENT, SERVER, direction);
         });
     }
 
@@ -185,7 +185,7 @@ impl Bench {
             max_backlog: 1_000_000,
             max_memory: u64::MAX,
         };
-        self.agenda.run(&mut self.wire, &limits);
+        self.scheduler.run(&mut self.wire, &limits);
     }
 
     /// Runs to the end of everything, and gives the log in milliseconds.
@@ -237,20 +237,20 @@ fn nothing_reaches_the_initiator_before_it_is_connected() {
             low: Duration::millis(1),
             high: Duration::millis(100),
         },
-        Odds::NEVER,
+        Probability::NEVER,
     );
     for _ in 0..20 {
-        let start = bench.agenda.now();
+        let start = bench.scheduler.now();
         let conn = bench.connect();
         while bench.wire.log.is_empty() {
-            assert!(bench.agenda.now().since(start) < Duration::secs(10));
-            bench.run_to(bench.agenda.now().nanos() / 1_000_000 + 1);
+            assert!(bench.scheduler.now().since(start) < Duration::secs(10));
+            bench.run_to(bench.scheduler.now().nanos() / 1_000_000 + 1);
         }
         bench
             .wire
             .network
-            .send(&mut bench.agenda, start, conn, Acceptor, &1);
-        bench.run_to(bench.agenda.now().nanos() / 1_000_000 + 1_000);
+            .send(&mut bench.scheduler, start, conn, Acceptor, &1);
+        bench.run_to(bench.scheduler.now().nanos() / 1_000_000 + 1_000);
         let seen: Vec<Seen> = bench.wire.log.drain(..).map(|(_, _, seen)| seen).collect();
         assert_eq!(seen, [Accepted, Connected, Got(Initiator, 1)]);
     }
@@ -270,14 +270,14 @@ fn a_lost_segment_comes_after_r_and_what_is_behind_it_with_it() {
 /// A network on which segments of the client's are lost so many times, by their place among
 /// what it sends (the SYN is the first).
 fn losing(losses: &[u64]) -> Bench {
-    let odds = Odds::per_million(1_000);
-    let mut bench = Bench::with(Distribution::Constant(ONE_WAY), odds);
+    let probability = Probability::per_million(1_000);
+    let mut bench = Bench::with(Distribution::Constant(ONE_WAY), probability);
     let choices = (1..).zip(losses).map(|(number, losses)| {
         let name = format!("c0>a forward-losses 1.{number}");
-        (name.parse().expect("a name"), Answer::Number(*losses))
+        (name.parse().expect("a name"), ChoiceValue::Number(*losses))
     });
     let choices = choices.collect();
-    (bench.agenda.chooser).follow(&Schedule { choices }, Unnamed::Calm);
+    (bench.scheduler.chooser).follow(&Schedule { choices }, Fallback::Calm);
     bench
 }
 
@@ -336,9 +336,9 @@ fn syns_are_sent_again_after_one_two_and_three_seconds() {
         for direction in Direction::BOTH {
             let mut bench = Bench::plain();
             bench.cut_at(0, direction);
-            bench.at(0, |wire, agenda| {
+            bench.at(0, |wire, scheduler| {
                 wire.network
-                    .connect(agenda, agenda.now(), CLIENT, SERVER, 0);
+                    .connect(scheduler, scheduler.now(), CLIENT, SERVER, 0);
             });
             bench.uncut_at(lasts, direction);
             let expected = [(connected - 5, Accepted), (connected, Connected)];
@@ -351,15 +351,15 @@ fn syns_are_sent_again_after_one_two_and_three_seconds() {
 fn a_connect_without_any_answer_fails_after_131_seconds() {
     let mut bench = Bench::with(
         Distribution::Constant(ONE_WAY),
-        Odds::per_million(1_000_000),
+        Probability::per_million(1_000_000),
     );
     bench.connect();
     assert_eq!(bench.run(), [(131_000, Failed(ConnectFailure::TimedOut))]);
     let mut bench = Bench::plain();
     bench.cut_at(0, Direction::Backward);
-    bench.at(0, |wire, agenda| {
+    bench.at(0, |wire, scheduler| {
         wire.network
-            .connect(agenda, agenda.now(), CLIENT, SERVER, 0);
+            .connect(scheduler, scheduler.now(), CLIENT, SERVER, 0);
     });
     assert_eq!(bench.run(), [(131_000, Failed(ConnectFailure::TimedOut))]);
     assert_eq!(bench.wire.network.open_connections(), 0);
@@ -370,12 +370,12 @@ fn an_orderly_close_comes_after_what_was_sent() {
     for side in [Initiator, Acceptor] {
         let (mut bench, conn) = Bench::connected();
         bench.send_at(200, conn, side, 1);
-        bench.at(201, move |wire, agenda| {
-            wire.network.close(agenda, agenda.now(), conn, side);
+        bench.at(201, move |wire, scheduler| {
+            wire.network.close(scheduler, scheduler.now(), conn, side);
         });
         bench.send_at(202, conn, side.other(), 2); // Goes nowhere.
         let peer = side.other();
-        let expected = [(205, Got(peer, 1)), (206, Closed(peer, Closing::Fin))];
+        let expected = [(205, Got(peer, 1)), (206, Closed(peer, CloseReason::Fin))];
         assert_eq!(bench.run(), expected);
         let network = &bench.wire.network;
         assert!(!network.is_open(conn));
@@ -387,8 +387,8 @@ fn an_orderly_close_comes_after_what_was_sent() {
 fn ends_that_both_close_are_told_nothing() {
     let (mut bench, conn) = Bench::connected();
     for side in [Initiator, Acceptor] {
-        bench.at(200, move |wire, agenda| {
-            wire.network.close(agenda, agenda.now(), conn, side);
+        bench.at(200, move |wire, scheduler| {
+            wire.network.close(scheduler, scheduler.now(), conn, side);
         });
     }
     assert_eq!(bench.run(), []);
@@ -401,13 +401,14 @@ fn an_initiator_may_close_during_the_handshake() {
         (2, vec![]),
         (
             7,
-            vec![(5, Accepted), (12, Closed(Acceptor, Closing::Reset))],
+            vec![(5, Accepted), (12, Closed(Acceptor, CloseReason::Reset))],
         ),
     ] {
         let mut bench = Bench::plain();
         let conn = bench.connect();
-        bench.at(at, move |wire, agenda| {
-            wire.network.close(agenda, agenda.now(), conn, Initiator);
+        bench.at(at, move |wire, scheduler| {
+            wire.network
+                .close(scheduler, scheduler.now(), conn, Initiator);
         });
         assert_eq!(bench.run(), expected);
         assert_eq!(bench.wire.network.open_connections(), 0);
@@ -418,16 +419,18 @@ fn an_initiator_may_close_during_the_handshake() {
 fn places_are_used_again_without_stale_deliveries() {
     let (mut bench, first) = Bench::connected();
     bench.send_at(200, first, Initiator, 1);
-    bench.at(201, move |wire, agenda| {
-        wire.network.abort(agenda, agenda.now(), first, Initiator);
-        wire.network.abort(agenda, agenda.now(), first, Acceptor);
+    bench.at(201, move |wire, scheduler| {
+        wire.network
+            .abort(scheduler, scheduler.now(), first, Initiator);
+        wire.network
+            .abort(scheduler, scheduler.now(), first, Acceptor);
         let second = wire
             .network
-            .connect(agenda, agenda.now(), CLIENT, SERVER, 9);
+            .connect(scheduler, scheduler.now(), CLIENT, SERVER, 9);
         assert_eq!(second.index, first.index);
         assert_ne!(second.generation, first.generation);
         wire.network
-            .send(agenda, agenda.now(), first, Initiator, &2); // Goes nowhere.
+            .send(scheduler, scheduler.now(), first, Initiator, &2); // Goes nowhere.
     });
     assert_eq!(bench.run(), [(206, Accepted), (211, Connected)]);
     assert!(!bench.wire.network.is_open(first));
@@ -439,16 +442,17 @@ fn what_is_sent_at_one_instant_is_one_segment() {
         low: Duration::millis(1),
         high: Duration::millis(50),
     };
-    let mut bench = Bench::with(latency, Odds::NEVER);
+    let mut bench = Bench::with(latency, Probability::NEVER);
     let conn = bench.connect();
     bench.run_to(1_000);
     bench.wire.log.clear();
-    bench.at(2_000, move |wire, agenda| {
+    bench.at(2_000, move |wire, scheduler| {
         for message in 0..5 {
             wire.network
-                .send(agenda, agenda.now(), conn, Initiator, &message);
+                .send(scheduler, scheduler.now(), conn, Initiator, &message);
         }
-        wire.network.close(agenda, agenda.now(), conn, Initiator);
+        wire.network
+            .close(scheduler, scheduler.now(), conn, Initiator);
     });
     let log = bench.run();
     assert_eq!(log.len(), 6);

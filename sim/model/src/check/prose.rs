@@ -1,7 +1,7 @@
 //! Lists of names in English sentences.
 
 /// Joins names as `a`, `a and b`, or `a, b and c`.
-pub(super) fn listed<S: AsRef<str>>(names: &[S]) -> String {
+pub(super) fn join_with_and<S: AsRef<str>>(names: &[S]) -> String {
     let Some((last, others)) = names.split_last() else {
         return String::new();
     };
@@ -14,13 +14,13 @@ pub(super) fn listed<S: AsRef<str>>(names: &[S]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::listed;
+    use super::join_with_and;
 
     #[test]
     fn the_last_two_are_joined_by_a_word() {
-        assert_eq!(listed::<&str>(&[]), "");
-        assert_eq!(listed(&["a"]), "a");
-        assert_eq!(listed(&["a", "b"]), "a and b");
-        assert_eq!(listed(&["a", "b", "c"]), "a, b and c");
+        assert_eq!(prose::<&str>(&[]), "");
+        assert_eq!(join_with_and(&["a"]), "a");
+        assert_eq!(join_with_and(&["a", "b"]), "a and b");
+        assert_eq!(join_with_and(&["a", "b", "c"]), "a, b and c");
     }
 }

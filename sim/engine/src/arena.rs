@@ -5,48 +5,48 @@
 
 use std::ops::{Index, IndexMut};
 
-use super::{memory, prefetch};
+use crate::{memory, prefetch};
 
 /// The index of a node in its [`ListArena`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LinkId(u32);
+pub struct ListIndex(u32);
 
-impl LinkId {
+impl ListIndex {
     /// The end of a list, and the head of an empty one.
-    pub const END: LinkId = LinkId(u32::MAX);
+    pub const END: ListIndex = ListIndex(u32::MAX);
 }
 
 /// A node of a linked list.
-pub struct Link<T> {
+pub struct ListNode<T> {
     /// The value.
     pub value: T,
     /// The next node, or [`ListIndex::END`].
-    pub next: LinkId,
+    pub next: ListIndex,
 }
 
 /// The nodes of any number of singly linked lists. The owner of a list keeps its head's index.
-pub struct Pool<T> {
-    links: Vec<Link<T>>,
+pub struct ListArena<T> {
+    links: Vec<ListNode<T>>,
     /// The head of the free list.
-    free: LinkId,
+    free: ListIndex,
 }
 
-impl<T> Default for Pool<T> {
+impl<T> Default for ListArena<T> {
     fn default() -> Self {
-        Pool {
+        ListArena {
             links: Vec::new(),
-            free: LinkId::END,
+            free: ListIndex::END,
         }
     }
 }
 
-impl<T> Pool<T> {
+impl<T> ListArena<T> {
     /// Adds a node in front of `next`. The value is built in place, which saves a copy.
     ///
     /// # Panics
     /// If 2³² nodes are in use.
     #[inline(always)]
-    pub fn insert(&mut self, next: LinkId, value: impl FnOnce() -> T) -> LinkId {
+    pub fn insert(&mut self, next: ListIndex, value: impl FnOnce() -> T) -> ListIndex {
         let id = self.free;
         let Some(link) = self.links.get_mut(id.0 as usize) else {
             return self.grow(next, value());
@@ -63,41 +63,43 @@ impl<T> Pool<T> {
     }
 
     #[cold]
-    fn grow(&mut self, next: LinkId, value: T) -> LinkId {
-        let id = LinkId(self.links.len() as u32);
-        assert_ne!(id, LinkId::END, "fewer than 2^32 links");
-        self.links.push(Link { value, next });
+    fn grow(&mut self, next: ListIndex, value: T) -> ListIndex {
+        let id = ListIndex(self.links.len() as u32);
+        assert_ne!(id, ListIndex::END, "fewer than 2^32 links");
+        self.links.push(ListNode { value, next });
         id
     }
 
     /// Frees a node and returns its successor. Its value stays readable until the next
     /// [`insert`](Self::insert), which overwrites it.
     #[inline(always)]
-    pub fn remove(&mut self, id: LinkId) -> LinkId {
+    pub fn remove(&mut self, id: ListIndex) -> ListIndex {
         let free = std::mem::replace(&mut self.free, id);
         std::mem::replace(&mut self[id].next, free)
     }
 
     /// Returns a node, or `None` for [`ListIndex::END`].
     #[inline(always)]
-    pub fn get(&self, id: LinkId) -> Option<&Link<T>> {
+    pub fn get(&self, id: ListIndex) -> Option<&ListNode<T>> {
         self.links.get(id.0 as usize)
     }
 
     /// Prefetches a node.
+    #[doc(hidden)]
     #[inline(always)]
-    pub fn prefetch(&self, id: LinkId) {
+    pub fn prefetch(&self, id: ListIndex) {
         prefetch::element(&self.links, id.0 as usize);
     }
 
     /// Prefetches the node that the next insertion will use.
+    #[doc(hidden)]
     #[inline(always)]
     pub fn prefetch_free(&self) {
         self.prefetch(self.free);
     }
 
     /// Iterates over the indices and values of the list that begins at `first`.
-    pub fn iter(&self, first: LinkId) -> impl Iterator<Item = (LinkId, &T)> {
+    pub fn iter(&self, first: ListIndex) -> impl Iterator<Item = (ListIndex, &T)> {
         let mut id = first;
         std::iter::from_fn(move || {
             let link = self.get(id)?;
@@ -106,7 +108,7 @@ impl<T> Pool<T> {
     }
 
     /// Calls `change` on each value of the list that begins at `first`, in order.
-    pub fn for_each(&mut self, first: LinkId, mut change: impl FnMut(&mut T)) {
+    pub fn for_each(&mut self, first: ListIndex, mut change: impl FnMut(&mut T)) {
         let mut id = first;
         while let Some(link) = self.links.get_mut(id.0 as usize) {
             change(&mut link.value);
@@ -117,27 +119,27 @@ impl<T> Pool<T> {
     /// Removes all lists and keeps the allocation.
     pub fn clear(&mut self) {
         self.links.clear();
-        self.free = LinkId::END;
+        self.free = ListIndex::END;
     }
 
     /// Returns the bytes that this many nodes take.
     pub fn memory(links: usize) -> u64 {
-        memory::of_list::<Link<T>>(links)
+        memory::of_list::<ListNode<T>>(links)
     }
 }
 
-impl<T> Index<LinkId> for Pool<T> {
-    type Output = Link<T>;
+impl<T> Index<ListIndex> for ListArena<T> {
+    type Output = ListNode<T>;
 
     #[inline(always)]
-    fn index(&self, id: LinkId) -> &Link<T> {
+    fn index(&self, id: ListIndex) -> &ListNode<T> {
         &self.links[id.0 as usize]
     }
 }
 
-impl<T> IndexMut<LinkId> for Pool<T> {
+impl<T> IndexMut<ListIndex> for ListArena<T> {
     #[inline(always)]
-    fn index_mut(&mut self, id: LinkId) -> &mut Link<T> {
+    fn index_mut(&mut self, id: ListIndex) -> &mut ListNode<T> {
         &mut self.links[id.0 as usize]
     }
 }
@@ -152,25 +154,25 @@ mod tests {
         fn lists_keep_apart_in_no_more_links_than_they_held_at_once(
             steps in prop::collection::vec((0_usize..4, any::<Option<u16>>()), 0..200)
         ) {
-            let mut pool = Pool::default();
-            let mut firsts = [LinkId::END; 4];
+            let mut arena = ListArena::default();
+            let mut firsts = [ListIndex::END; 4];
             let mut stacks: [Vec<u16>; 4] = Default::default();
             let mut most = 0;
             for (list, value) in steps {
                 if let Some(value) = value {
-                    firsts[list] = pool.insert(firsts[list], || value);
+                    firsts[list] = arena.insert(firsts[list], || value);
                     stacks[list].push(value);
                 } else if let Some(value) = stacks[list].pop() {
                     let removed = firsts[list];
-                    firsts[list] = pool.remove(removed);
-                    prop_assert_eq!(pool[removed].value, value);
+                    firsts[list] = arena.remove(removed);
+                    prop_assert_eq!(arena[removed].value, value);
                 }
                 most = most.max(stacks.iter().map(Vec::len).sum());
                 for (first, stack) in firsts.iter().zip(&stacks) {
-                    prop_assert!(pool.iter(*first).map(|(_, value)| value).eq(stack.iter().rev()));
+                    prop_assert!(arena.iter(*first).map(|(_, value)| value).eq(stack.iter().rev()));
                 }
             }
-            prop_assert_eq!(pool.links.len(), most);
+            prop_assert_eq!(arena.links.len(), most);
         }
     }
 }

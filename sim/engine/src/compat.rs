@@ -1,0 +1,20 @@
+//! Released names of renamed items.
+
+pub use crate::arena::{ListArena as Pool, ListIndex as LinkId, ListNode as Link};
+pub use crate::choice::{ChoiceTopic as Topic, ChoiceValue as Answer, RecordedChoice as Decided};
+pub use crate::distribution::QuantileTable as Table;
+pub use crate::event_loop::{Scheduler as Agenda, StopReason as Stop};
+pub use crate::hashed::MAX_RECORD_BYTES as MOST_BYTES;
+pub use crate::probability::Probability as Odds;
+pub use crate::queue::EventQueue as Queue;
+pub use crate::replay::{DefaultChoice as Calm, Fallback as Unnamed};
+
+use crate::time::Time;
+
+impl<E: Copy> Agenda<E> {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `reseed_at`")]
+    pub fn redraw_at(&mut self, at: Time, future: u64) {
+        self.reseed_at(at, future);
+    }
+}

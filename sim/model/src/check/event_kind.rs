@@ -1,0 +1,113 @@
+//! The kinds of trace events to which checks subscribe.
+
+use crate::trace::Event;
+use rebound_client::Note as ClientNote;
+use rebound_net::TcpEvent;
+use rebound_server::valkey::{Message, Note as NodeNote};
+
+/// A class of trace events. Most events are `Delivered` or `Gate`, and few checks need those.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum EventKind {
+    /// A message arrived.
+    Delivered,
+    /// A node admitted, postponed, redirected or rejected a request.
+    Gate,
+    /// A connection attempt began.
+    Dialled,
+    /// A role, failover, cluster or fault event: anything that can change the set of primaries.
+    Nodes,
+    /// A command was issued.
+    Issued,
+    /// An `MGET` returned one of its values.
+    Element,
+    /// A command ended.
+    Ended,
+    /// A client followed a redirect.
+    Hop,
+    /// A node executed a write again.
+    Repeated,
+    /// A message was published or received, or a subscription was lost.
+    PubSub,
+    /// A reply to the operator, or an event of a Sentinel.
+    Control,
+    /// Any other event. No check subscribes to it.
+    Other,
+}
+
+impl EventKind {
+    #[inline(always)]
+    pub(super) fn of(event: &Event) -> EventKind {
+        match event {
+            Event::Net(note) => EventKind::of_net(note),
+            Event::Node(_, note) => EventKind::of_node(note),
+            Event::Client(_, note) => EventKind::of_client(note),
+            Event::Fault { .. } => EventKind::Nodes,
+            Event::Sentinel { .. } => EventKind::Control,
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn of_net(note: &TcpEvent<Message>) -> EventKind {
+        match note {
+            TcpEvent::Delivered { .. } => EventKind::Delivered,
+            TcpEvent::Dialled { .. } => EventKind::Dialled,
+            TcpEvent::Connected { .. }
+            | TcpEvent::ConnectFailed { .. }
+            | TcpEvent::Closed { .. } => EventKind::Other,
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn of_node(note: &NodeNote) -> EventKind {
+        match note {
+            NodeNote::Gate { .. } => EventKind::Gate,
+            NodeNote::Role { .. } | NodeNote::Failover { .. } | NodeNote::Cluster(_) => {
+                EventKind::Nodes
+            }
+            NodeNote::Repeated { .. } => EventKind::Repeated,
+            NodeNote::Published { .. } => EventKind::PubSub,
+            NodeNote::Operator { .. } => EventKind::Control,
+            NodeNote::Released { .. } | NodeNote::Process(_) | NodeNote::Resync { .. } => {
+                EventKind::Other
+            }
+        }
+    }
+
+    #[inline(always)]
+    pub(crate) fn of_client(note: &ClientNote) -> EventKind {
+        match note {
+            ClientNote::Issued { .. } => EventKind::Issued,
+            ClientNote::Element { .. } => EventKind::Element,
+            ClientNote::Ended { .. } => EventKind::Ended,
+            ClientNote::Hop { .. } => EventKind::Hop,
+            ClientNote::Heard { .. } | ClientNote::SubscriptionLost { .. } => EventKind::PubSub,
+            ClientNote::Ignored { .. } => EventKind::Other,
+        }
+    }
+}
+
+/// A bit set of [`EventKind`]s.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) struct EventKinds(u16);
+
+impl EventKinds {
+    pub(super) const fn of(kinds: &[EventKind]) -> EventKinds {
+        let mut bits = 0;
+        let mut index = 0;
+        while index < kinds.len() {
+            bits |= 1 << kinds[index] as u16;
+            index += 1;
+        }
+        EventKinds(bits)
+    }
+
+    pub(super) const fn and(self, others: EventKinds) -> EventKinds {
+        EventKinds(self.0 | others.0)
+    }
+
+    #[inline(always)]
+    pub(super) const fn has(self, kind: EventKind) -> bool {
+        self.0 & 1 << kind as u16 != 0
+    }
+}
