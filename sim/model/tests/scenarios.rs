@@ -417,8 +417,7 @@ fn a_node_that_names_its_own_address_keeps_whoever_stays() {
         assert!(errors("stays") > 100);
         assert_eq!(errors("reconnects"), 0);
         let why = "16 redirects in a row, 15 of them back to a node that had already redirected \
-                   the command. a sent the client to shard-a:6379, and by that name the client \
-                   came back to a.";
+                   the command. a sent the client to shard-a:6379, which resolved to a itself.";
         assert!(
             report
                 .findings

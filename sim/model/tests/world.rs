@@ -315,7 +315,7 @@ fn a_run_that_does_too_much_in_an_event_is_stopped() {
         assert!(report.events < 1_000, "{} events", report.events);
         let why = &report.findings[0].why;
         assert!(
-            why.contains("more than 10000 commands and changes"),
+            why.contains("more than 10000 commands and fault-induced"),
             "{why}"
         );
     }

@@ -170,18 +170,18 @@ impl DuplicateWrite {
     /// Describes the repetitions and their effect on the dataset.
     fn describe(&self, kind: CommandKind, all: &[Repeated]) -> String {
         let effect = if !all.iter().any(|one| one.changed) {
-            "The data were as it had left them, so nothing changed."
+            "The repetition left the dataset unchanged."
         } else if kind == CommandKind::Incr {
-            "The counter went up once for each time."
+            "The counter was incremented once per execution."
         } else if matches!(kind, CommandKind::LPush | CommandKind::RPush) {
-            "The element is in the list once for each time."
+            "The element was added to the list once per execution."
         } else if kind.is_blocking_pop() {
-            "An element was taken each time, and the application can have got only one."
+            "One element was popped per execution, but the application received at most one."
         } else if self.plan.visit.is_some() {
             // A real client's transaction or script can do anything.
-            "It changed the data each time."
+            "Each execution changed the dataset."
         } else {
-            "Others had written to its keys in between: that is undone."
+            "It undid other writes that had been made to its keys in between."
         };
         let times = all.iter().filter(|one| one.write == all[0].write).count();
         let more = match times {
@@ -225,7 +225,7 @@ mod tests {
         assert_eq!(
             found[0].why,
             "It was sent again, and new executed it although its dataset already contained it. That \
-             happened 2 times. The counter went up once for each time."
+             happened 2 times. The counter was incremented once per execution."
         );
     }
 }

@@ -116,7 +116,7 @@ impl EarlyUnblock {
         }
         findings.add(Cause::NoPrimaryYet, || {
             let why = format!(
-                "{} unblocked the client's blocked command with an error at {sent_at}, when no other node was a primary: there was nowhere to block again.",
+                "{} unblocked the client's blocked command with an error at {sent_at}, when no other node was a primary: the client had no primary to retry on.",
                 self.plan.node_name(node)
             );
             let mut found = RawFinding::of_nodes(Cause::NoPrimaryYet, now, why).about(node);
@@ -184,7 +184,7 @@ mod tests {
         assert_eq!(found[0].client, Some(ClientId(0)));
         assert_eq!(
             found[0].why,
-            "old unblocked the client's blocked command with an error at 0.010000s, when no other node was a primary: there was nowhere to block again."
+            "old unblocked the client's blocked command with an error at 0.010000s, when no other node was a primary: the client had no primary to retry on."
         );
     }
 

@@ -109,14 +109,14 @@ impl Elections<'_> {
             .config
             .cluster_replica_no_failover
         {
-            return format!(" {name} may not stand for election (cluster-replica-no-failover).");
+            return format!(" {name} is not allowed to fail over (cluster-replica-no-failover).");
         }
         let own = self.events().filter(|(_, by, _)| *by == node);
         let mut its_primary_failed = false;
         let mut planned = None;
         for (at, _, what) in own {
             if let ClusterEvent::CannotFailOver { why } = what {
-                return format!(" {name} did not stand for election: {}.", why.in_words());
+                return format!(" {name} did not start an election: {}.", why.in_words());
             }
             if let ClusterEvent::ElectionPlanned { delay, .. }
             | ClusterEvent::ElectionMoved { delay } = what
@@ -129,8 +129,8 @@ impl Elections<'_> {
             }
         }
         match planned {
-            Some(at) => format!(" {name} was to stand for election at {at}."),
-            None if its_primary_failed => format!(" {name} did not stand for election."),
+            Some(at) => format!(" {name} had scheduled an election for {at}."),
+            None if its_primary_failed => format!(" {name} did not start an election."),
             None => format!(" {name} had not marked its primary as failed (FAIL)."),
         }
     }

@@ -71,15 +71,14 @@ impl Check for ErrorSurfaced {
             let cause = Cause::Error(kind.code);
             findings.add(cause, || {
                 let more = match kind.count {
-                    1 => "The only one of its kind".to_owned(),
-                    count => format!("The first of {count} of its kind"),
+                    1 => format!("The only {} error", kind.code),
+                    count => format!("The first of {count} {} errors", kind.code),
                 };
                 let from = kind
                     .node
                     .map(|node| format!(" from {}", self.plan.node_name(node)));
                 let why = format!(
-                    "{more} ({}): the application got \"{}\"{}.",
-                    kind.code,
+                    "{more}: the application got \"{}\"{}.",
                     kind.text.trim_start_matches('-'),
                     from.unwrap_or_default()
                 );

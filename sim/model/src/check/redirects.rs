@@ -86,7 +86,10 @@ impl<'a> Redirects<'a> {
     pub(super) fn describe(&self, why: &Diagnosis<'_>) -> String {
         let hops = self.hops;
         let counted = match hops.iter().filter(|hop| hop.bounce).count() {
-            0 => format!("{} redirects in a row, none of them back.", hops.len()),
+            0 => format!(
+                "{} redirects in a row, none of them back to a node that had already redirected the command.",
+                hops.len()
+            ),
             bounces => format!(
                 "{} redirects in a row, {bounces} of them back to a node that had already redirected the command.",
                 hops.len()
@@ -100,7 +103,7 @@ impl<'a> Redirects<'a> {
             Diagnosis::OwnName(hop) => {
                 let from = self.name(hop.from);
                 format!(
-                    "{from} sent the client to {}, and by that name the client came back to {from}.",
+                    "{from} sent the client to {}, which resolved to {from} itself.",
                     self.plan.names().address(hop.to)
                 )
             }
@@ -134,7 +137,7 @@ impl<'a> Redirects<'a> {
                 )
             }
             Diagnosis::SetSlot(slot) => format!(
-                "Slots were being moved by hand (CLUSTER SETSLOT), {} perhaps among them.",
+                "Slots were being migrated with CLUSTER SETSLOT, possibly including slot {}.",
                 slot.0
             ),
             Diagnosis::LateNews(slot, hop, owner) => {
@@ -142,7 +145,7 @@ impl<'a> Redirects<'a> {
                     .epoch
                     .map_or(String::new(), |epoch| format!(" under epoch {epoch}"));
                 format!(
-                    "{} sent the client to {}, though {} had owned slot {} since {}{under}: it had not heard of that.",
+                    "{} sent the client to {}, though {} had owned slot {} since {}{under}: its slot map was out of date.",
                     self.name(hop.from),
                     self.plan.names().listener(hop.to),
                     self.name(owner.node),
@@ -151,12 +154,14 @@ impl<'a> Redirects<'a> {
                 )
             }
             Diagnosis::SlotMoved(slot, Some(owner)) => format!(
-                "None of them was wrong when it was given: {} took slot {} at {}.",
+                "Each redirect was correct when it was sent: {} took slot {} at {}.",
                 self.name(owner.node),
                 slot.0,
                 owner.since
             ),
-            Diagnosis::SlotMoved(_, None) => "None of them was wrong when it was given.".to_owned(),
+            Diagnosis::SlotMoved(_, None) => {
+                "Each redirect was correct when it was sent.".to_owned()
+            }
         }
     }
 
@@ -165,7 +170,7 @@ impl<'a> Redirects<'a> {
         let became = match entry.became {
             Transition::Primary => "became a primary",
             Transition::Replica => "became a replica",
-            Transition::Forced => "handed over by FORCE",
+            Transition::Forced => "forced a failover",
             Transition::Dead => "died",
         };
         format!("{name} {became} at {}", entry.at)

@@ -121,7 +121,7 @@ impl StaleRead {
         let believed = self.belief(stale);
         let believed = believed.map_or(String::new(), |belief| format!(" ({belief})"));
         let value = match stale.value {
-            Value::Text(write) => names(write).map(|write| format!("what {write} had written")),
+            Value::Text(write) => names(write).map(|write| format!("the value of {write}")),
             Value::Absent | Value::Number(_) | Value::List(_) | Value::Stream(_) => None,
         };
         let value = value.unwrap_or_else(|| "no value".to_owned());
@@ -133,8 +133,7 @@ impl StaleRead {
             .map_or(stale.issued, |written| written.ended);
         let age = stale.issued.since(acknowledged);
         format!(
-            "{who}{believed} answered with {value} to key {key}, although {by} had overwritten it: \
-             that was acknowledged at {acknowledged}, {age} before this read was issued."
+            "{who}{believed} returned {value} for key {key}, although {by} had overwritten it. That write was acknowledged at {acknowledged}, {age} before this read was issued."
         )
     }
 }
@@ -176,8 +175,7 @@ mod tests {
         );
         assert_eq!(
             found[0].why,
-            "old (replica, failover-in-progress, link down) answered with what SET #0 of app/0 had \
-             written to key 5, although SET #1 of app/0 had overwritten it: that was acknowledged \
+            "old (replica, failover-in-progress, link down) returned the value of SET #0 of app/0 for key 5, although SET #1 of app/0 had overwritten it. That write was acknowledged \
              at 0.030000s, 70ms before this read was issued."
         );
     }

@@ -79,7 +79,7 @@ impl Check for StaleRedirect {
             let others = if names.is_empty() {
                 "there was no primary".to_owned()
             } else {
-                format!("primary was {}", names.join(" and "))
+                format!("the primary was {}", names.join(" and "))
             };
             let to = self.plan.names().listener(to);
             let why = format!(
@@ -171,7 +171,7 @@ mod tests {
         let (total, found) = said(0, &records, &[Addr(1)]);
         assert_eq!(total, 1);
         assert!(found[0].why.contains("new, which was not running when"));
-        assert!(found[0].why.ends_with("; primary was old."));
+        assert!(found[0].why.ends_with("; the primary was old."));
     }
 
     #[test]

@@ -121,7 +121,7 @@ impl StuckClient {
                 let last = shared.role_log.of(node).next_back()?;
                 let name = self.plan.node_name(node);
                 (last.became == Transition::Dead)
-                    .then(|| format!(" {name} died at {}, and is not back.", last.at))
+                    .then(|| format!(" {name} died at {}, and is still down.", last.at))
             })
             .collect()
     }

@@ -113,11 +113,11 @@ impl TwoInOneEpoch {
         let epoch = first.epoch;
         let had = match first.how {
             EpochSource::Won => "had won it",
-            EpochSource::Taken => "had given itself that epoch",
+            EpochSource::Taken => "had bumped to that epoch",
         };
         let now = match second.how {
             EpochSource::Won => format!("won the election of epoch {epoch}"),
-            EpochSource::Taken => format!("gave itself epoch {epoch}"),
+            EpochSource::Taken => format!("bumped its config epoch to {epoch}"),
         };
         format!(
             "{} {now}, though {} {had} at {}. In that epoch {} had voted for {}, and {} for {}.",
@@ -177,7 +177,7 @@ mod tests {
                 (B2, ClusterEvent::ElectionWon { epoch: 9 }),
             ]),
             [
-                "b2 won the election of epoch 9, though a2 had given itself that epoch at 1.000000s. In that epoch nobody had voted for a2, and 2 nodes for b2."
+                "b2 won the election of epoch 9, though a2 had bumped to that epoch at 1.000000s. In that epoch nobody had voted for a2, and 2 nodes for b2."
             ]
         );
     }

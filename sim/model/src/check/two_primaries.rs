@@ -122,7 +122,7 @@ impl TwoPrimaries {
             match shared.primaries.of(*node) {
                 Availability::Replica => format!("{name} became a replica"),
                 Availability::Gone => format!("{name} was down"),
-                Availability::Primary => format!("{name} accepted no more"),
+                Availability::Primary => format!("{name} stopped accepting writes"),
             }
         });
         self.judge(now, &overlap, &until, findings);
@@ -201,7 +201,7 @@ impl TwoPrimaries {
         };
         let all: Vec<String> = nodes.iter().map(by).collect();
         format!(
-            "Writes that clients had acknowledged in that time: {}.",
+            "Writes acknowledged to clients in that time: {}.",
             join_with_and(&all)
         )
     }

@@ -99,7 +99,7 @@ impl UndoneMigration {
             findings.add(cause, || {
                 let name = |node| self.plan.node_name(node);
                 let why = format!(
-                    "{} had taken slots {slots} from {} at {}, and lost them to {}, to which nobody had moved them.",
+                    "{} had taken slots {slots} from {} at {}, and lost them to {}, although no migration had moved them there.",
                     name(node),
                     name(taken.from),
                     taken.at,
@@ -142,7 +142,7 @@ mod tests {
         assert_eq!(found[0].cause, Cause::BackToSource);
         assert_eq!(
             found[0].why,
-            "b had taken slots 0-9 from a at 1.000000s, and lost them to a2, to which nobody had moved them."
+            "b had taken slots 0-9 from a at 1.000000s, and lost them to a2, although no migration had moved them there."
         );
     }
 }

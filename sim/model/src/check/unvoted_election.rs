@@ -77,7 +77,7 @@ impl UnvotedElection {
             );
             if let Some(before) = before {
                 let votes = counted(shared.role_log.votes(node, before));
-                why += &format!(" In epoch {before} it had got {votes}.");
+                why += &format!(" In epoch {before} it had received {votes}.");
             }
             RawFinding::of_nodes(cause, now, why).about(node)
         });
@@ -134,7 +134,7 @@ mod tests {
         assert_eq!(
             found(&[(1, 8), (2, 8), (2, 9)], "[]"),
             [
-                "a2 won the election of epoch 9 with 1 vote of that epoch; a majority of 3 shards is 2. In epoch 8 it had got 2 votes."
+                "a2 won the election of epoch 9 with 1 vote of that epoch; a majority of 3 shards is 2. In epoch 8 it had received 2 votes."
             ]
         );
     }

@@ -99,12 +99,12 @@ impl WriteProvenance<'_> {
         let name = self.plan.node_name(node);
         match fact {
             WriteFate::Dropped(dropped) => self.dropped(name, dropped),
-            WriteFate::Died => format!("{name} had it when it died at {at}, and is not back"),
+            WriteFate::Died => format!("{name} had it when it died at {at}, and is still down"),
             WriteFate::Keeps => format!("{name} has it at the end, and is a replica"),
             WriteFate::NeverHad => format!("{name}, a primary since {at}, never had it"),
             WriteFate::Promoted { by_force } => {
                 let forced = by_force.map_or(String::new(), |by| {
-                    format!(": {} had handed over by FORCE", self.plan.node_name(by))
+                    format!(": {} had forced the failover", self.plan.node_name(by))
                 });
                 format!("{name} became a primary at {at} without it{forced}")
             }
@@ -126,7 +126,9 @@ impl WriteProvenance<'_> {
             }
             Replaced::ByRestart => "when it restarted from disk".to_owned(),
             Replaced::WithSlots => {
-                return format!("{name} deleted it at {at}, since the slot was another shard's");
+                return format!(
+                    "{name} deleted it at {at}, because the slot belonged to another shard"
+                );
             }
         };
         format!("{name} discarded it at {at}, {how}: its offset went from {before} to {after}")

@@ -207,7 +207,7 @@ impl Runner {
                 let mut reason = pending.reason(self.scheduler.now(), &self.plan.addresses);
                 let conn = pending.over.and_then(|slot| port.slots[slot as usize]);
                 if conn.is_some_and(|conn| !self.state.net.can_send(conn, Side::Acceptor)) {
-                    reason.push_str(", which does not know the connection any more");
+                    reason.push_str(", which no longer has the connection");
                 }
                 unfinished.push(UnfinishedCommand {
                     command: (ClientId(id as u32), pending.command, pending.kind),
@@ -266,7 +266,7 @@ impl Runner {
                 Some(format!("more than {} events", self.plan.limits.max_events))
             }
             StopReason::WorkBudget => Some(format!(
-                "more than {} commands and changes of paths by faults",
+                "more than {} commands and fault-induced path changes",
                 self.plan.limits.max_events
             )),
             StopReason::BacklogBudget => Some(format!(

@@ -31,12 +31,12 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::StuckClient],
-        r"{a} died at {t}, and is not back\.",
+        r"{a} died at {t}, and is still down\.",
         |c| c.died("a"),
     ),
     (
         &[CheckId::ErrorSurfaced],
-        r#"The (?:first of {n}|only one) of its kind \({code}\): the application got "[^"]*"(?: from {a})?\."#,
+        r#"The (?:first of {n}|only) {code} errors?: the application got "[^"]*"(?: from {a})?\."#,
         |c| {
             let code = c.text("code");
             let failed = c.seen.events().filter(|(_, event)| {
@@ -74,7 +74,7 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::DuplicateWrite],
-        r"(?P<effect>The data were as it had left them, so nothing changed|The counter went up once for each time|The element is in the list once for each time|An element was taken each time, and the application can have got only one|Others had written to its keys in between: that is undone)\.",
+        r"(?P<effect>The repetition left the dataset unchanged|The counter was incremented once per execution|The element was added to the list once per execution|One element was popped per execution, but the application received at most one|It undid other writes that had been made to its keys in between)\.",
         |c| {
             let changed = c.repetitions()?.iter().any(|one| one.3);
             let (_, ClientNote::Ended { kind, .. }) = c.command()?.1? else {
@@ -82,7 +82,7 @@ pub const SENTENCES: &[Sentence] = &[
             };
             let effect = c.text("effect");
             let kinds: &[CommandKind] = match effect.split(' ').nth(1)? {
-                "data" => return Some(!changed),
+                "repetition" => return Some(!changed),
                 "counter" => &[CommandKind::Incr],
                 "element" if effect.contains("list") => &[CommandKind::LPush, CommandKind::RPush],
                 "element" => &[CommandKind::BlPop],

@@ -64,7 +64,7 @@ impl Claim<'_> {
 pub const SENTENCES: &[Sentence] = &[
     (
         &[CheckId::UndoneMigration],
-        r"{b} had taken slots {s} from {a} at {t}, and lost them to {x}, to which nobody had moved them\.",
+        r"{b} had taken slots {s} from {a} at {t}, and lost them to {x}, although no migration had moved them there\.",
         |c| {
             let (a, b, x) = (c.node("a")?, c.node("b")?, c.node("x")?);
             let moved = |event: &Event, to: NodeId| matches!(event, Event::Node(of, NodeNote::Cluster(ClusterEvent::SlotsMoved { to: is, .. })) if *of == b && *is == to);
@@ -107,12 +107,12 @@ pub const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::UnvotedElection],
-        r"In epoch {d} it had got (?P<v>1 vote|\d+ votes)\.",
+        r"In epoch {d} it had received (?P<v>1 vote|\d+ votes)\.",
         |c| Some(c.votes(c.first()?, c.number("d")?, c.text("v"))),
     ),
     (
         &[CheckId::TwoInOneEpoch],
-        r"{b} (?P<now>won the election of|gave itself) epoch {e}, though {a} had (?P<had>won it|given itself that epoch) at {t}\.",
+        r"{b} (?P<now>won the election of epoch|bumped its config epoch to) {e}, though {a} had (?P<had>won it|bumped to that epoch) at {t}\.",
         |c| {
             let epoch = c.number("e")?;
             let gets = |is: &ClusterEvent, won| {
@@ -127,7 +127,7 @@ pub const SENTENCES: &[Sentence] = &[
             let had = c.seen.at(c.text("t"), |event| {
                 matches!(event, Event::Node(of, NodeNote::Cluster(is)) if *of == a && gets(is, first))
             });
-            let second = c.text("now") != "gave itself";
+            let second = c.text("now").starts_with("won");
             Some(a != b && had && c.then(b, Time(c.finding.at_ns), |is| gets(is, second)))
         },
     ),
@@ -136,7 +136,12 @@ pub const SENTENCES: &[Sentence] = &[
         r"In that epoch (?P<n>nobody|1 node|\d+ nodes) had voted for {a}, and (?P<m>nobody|1 node|\d+ nodes) for {b}\.",
         |c| {
             let (_, epoch) = c.finding.why.split_once(" epoch ")?;
-            let epoch = epoch.split(',').next()?.parse().ok()?;
+            let epoch = epoch
+                .trim_start_matches("to ")
+                .split(',')
+                .next()?
+                .parse()
+                .ok()?;
             let (a, b) = (c.node("a")?, c.node("b")?);
             Some(c.votes(a, epoch, c.text("n")) && c.votes(b, epoch, c.text("m")))
         },

@@ -218,7 +218,7 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
     ("denies that it went back", CheckId::Bounce, |why| {
         let end = why.find("command. ").map_or(0, |at| at + "command. ".len());
         format!(
-            "{} redirects in a row, none of them back. {}",
+            "{} redirects in a row, none of them back to a node that had already redirected the command. {}",
             why.split(' ').next().unwrap_or(""),
             &why[end..]
         )
@@ -265,7 +265,7 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
     ("says FORCE where nobody did", CheckId::LostWrite, |why| {
         why.replace(
             " without it. ",
-            " without it: old had handed over by FORCE. ",
+            " without it: old had forced the failover. ",
         )
     }),
     ("says who discarded it wrongly", CheckId::LostWrite, |why| {
@@ -280,7 +280,7 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
         why.replace("none by", "7 by")
     }),
     ("says that nobody wrote", CheckId::TwoPrimaries, |why| {
-        let end = why.find("Writes that").unwrap_or(why.len());
+        let end = why.find("Writes acknowledged").unwrap_or(why.len());
         format!(
             "{}No client had a write acknowledged in that time.",
             &why[..end]
@@ -307,15 +307,15 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
         why.replace("of epoch 7", "of epoch 6")
     }),
     ("buries the living", CheckId::StuckClient, |why| {
-        format!("{why} old died at 0.000000s, and is not back.")
+        format!("{why} old died at 0.000000s, and is still down.")
     }),
     ("names another node", CheckId::DuplicateWrite, |why| {
         swapped(why, "old", "new")
     }),
     ("takes a change for none", CheckId::DuplicateWrite, |why| {
         why.replace(
-            "The counter went up once for each time.",
-            "The data were as it had left them, so nothing changed.",
+            "The counter was incremented once per execution.",
+            "The repetition left the dataset unchanged.",
         )
     }),
     ("miscounts messages", CheckId::LostMessage, |why| {
@@ -335,7 +335,7 @@ const MUTANTS: &[(&str, CheckId, Break)] = &[
         why.replace("In epoch 1", "In epoch 2")
     }),
     ("has them elected", CheckId::TwoInOneEpoch, |why| {
-        why.replace("gave itself", "won the election of")
+        why.replace("bumped its config epoch to", "won the election of epoch")
     }),
     (
         "has voters for who had none",

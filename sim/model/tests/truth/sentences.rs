@@ -30,7 +30,7 @@ pub type Sentence = (
 const SENTENCES: &[Sentence] = &[
     (
         &[CheckId::Bounce],
-        r"{n} redirects in a row, none of them back\.",
+        r"{n} redirects in a row, none of them back to a node that had already redirected the command\.",
         |c| Some(c.number("n")? == c.hops() && c.bounces() == 0),
     ),
     (
@@ -50,7 +50,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Bounce],
-        r"{a} sent the client to {b}, and by that name the client came back to {c}\.",
+        r"{a} sent the client to {b}, which resolved to {c} itself\.",
         |c| {
             let names_no_node = c.seen.node(c.host(c.text("b"))).is_none();
             let mut pairs = c.finding.chain.windows(2);
@@ -113,7 +113,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Bounce],
-        r"Slots were being moved by hand \(CLUSTER SETSLOT\), {n} perhaps among them\.",
+        r"Slots were being migrated with CLUSTER SETSLOT, possibly including slot {n}\.",
         |c| {
             Some(c.finding.chain.iter().any(|hop| {
                 hop.what
@@ -125,7 +125,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Bounce],
-        r"{a} sent the client to {b}, though {o} had owned slot {n} since {t}( under epoch {e})?: it had not heard of that\.",
+        r"{a} sent the client to {b}, though {o} had owned slot {n} since {t}( under epoch {e})?: its slot map was out of date\.",
         |c| {
             let since = c.time("t")?;
             let hop =
@@ -137,12 +137,12 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Bounce],
-        r"None of them was wrong when it was given: {a} took slot {n} at {t}\.",
+        r"Each redirect was correct when it was sent: {a} took slot {n} at {t}\.",
         |c| Some(c.took_slots("a")),
     ),
     (
         &[CheckId::Bounce],
-        r"None of them was wrong when it was given\.",
+        r"Each redirect was correct when it was sent\.",
         |_| Some(true),
     ),
     (&[CheckId::Bounce], r"The command is unfinished\.", |c| {
@@ -179,7 +179,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} became a primary at {t} without it(: {b} had handed over by FORCE)?\.",
+        r"{a} became a primary at {t} without it(: {b} had forced the failover)?\.",
         |c| {
             let since = c.reigns("a")?;
             let by_force = match c.words.name("b") {
@@ -224,7 +224,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} deleted it at {t}, since the slot was another shard's\.",
+        r"{a} deleted it at {t}, because the slot belonged to another shard\.",
         |c| {
             let a = c.node("a")?;
             let lost = |what: &ClusterEvent| {
@@ -253,12 +253,12 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::LostWrite],
-        r"{a} had it when it died at {t}, and is not back\.",
+        r"{a} had it when it died at {t}, and is still down\.",
         |c| c.died("a"),
     ),
     (
         &[CheckId::TwoPrimaries],
-        r"{*all} were primaries(?: at the same time|, \d+ at a time,) for {d}, until (?:{x} (?P<how>became a replica|was down|accepted no more)|the end of the run)\.",
+        r"{*all} were primaries(?: at the same time|, \d+ at a time,) for {d}, until (?:{x} (?P<how>became a replica|was down|stopped accepting writes)|the end of the run)\.",
         |c| {
             let since = Time(c.finding.at_ns);
             let until = c.ends("d", since);
@@ -309,7 +309,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::TwoPrimaries],
-        r"Writes that clients had acknowledged in that time: {*counts}\.",
+        r"Writes acknowledged to clients in that time: {*counts}\.",
         |c| {
             let together = c.together()?;
             let parts = c.text("counts").replace(" and ", ", ");
@@ -394,7 +394,7 @@ const SENTENCES: &[Sentence] = &[
     }),
     (
         &[CheckId::NoPrimary],
-        r"{a} may not stand for election \(cluster-replica-no-failover\)\.",
+        r"{a} is not allowed to fail over \(cluster-replica-no-failover\)\.",
         |c| {
             Some(
                 c.seen.plan.nodes[usize::from(c.node("a")?.0)]
@@ -405,7 +405,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::NoPrimary],
-        r"{a} was to stand for election at {t}\.",
+        r"{a} had scheduled an election for {t}\.",
         |c| {
             Some(
                 c.elections("a")?
@@ -416,7 +416,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::NoPrimary],
-        r"{a} did not stand for election: {*why}\.",
+        r"{a} did not start an election: {*why}\.",
         |c| {
             let said = |what: &ClusterEvent| matches!(what, ClusterEvent::CannotFailOver { why } if why.in_words() == c.text("why"));
             Some(c.elections("a")?.iter().any(said))
@@ -424,7 +424,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::NoPrimary],
-        r"{a} did not stand for election\.",
+        r"{a} did not start an election\.",
         |c| {
             Some(
                 !c.elections("a")?
@@ -501,7 +501,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::EarlyUnblock],
-        r"{a} unblocked the client's blocked command with an error at {t}, when no other node was a primary: there was nowhere to block again\.",
+        r"{a} unblocked the client's blocked command with an error at {t}, when no other node was a primary: the client had no primary to retry on\.",
         |c| {
             let at = c.time("t").unwrap_or(Time(c.finding.at_ns));
             let nodes = (0..c.seen.plan.nodes.len() as u16).map(NodeId);
@@ -511,7 +511,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::StaleRead],
-        r"{a}(?: \({*belief}\))? answered with (?:no value|what {*old} had written) to key {k}, although {*new} had overwritten it: that was acknowledged at {t}, {d} before this read was issued\.",
+        r"{a}(?: \({*belief}\))? returned (?:no value|the value of {*old}) for key {k}, although {*new} had overwritten it\. That write was acknowledged at {t}, {d} before this read was issued\.",
         |c| {
             let (issued, _) = c.command()?;
             let at = c.operation(c.text("new"))?.1?;
@@ -520,7 +520,7 @@ const SENTENCES: &[Sentence] = &[
     ),
     (
         &[CheckId::Linearizability],
-        r"No order of the operations on key {k} explains the replies: the {n} before this one have an order, but with this one there is none\. (?:One of them shows it|{m} of them show it): {*told}\.$",
+        r"The operations on key {k} are not linearizable: the {n} before this one can be ordered, but not together with this one\. (?:One of them shows it|{m} of them show it): {*told}\.$",
         |c| {
             static OPERATION: LazyLock<Regex> = LazyLock::new(|| {
                 Regex::new(

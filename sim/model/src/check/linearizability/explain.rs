@@ -88,8 +88,7 @@ pub(super) fn describe<'a>(
         count => format!("{count} of them show it"),
     };
     let why = format!(
-        "No order of the operations on key {key} explains the replies: the {before} before this \
-         one have an order, but with this one there is none. {few}: {told}{remark}{more}.",
+        "The operations on key {key} are not linearizable: the {before} before this one can be ordered, but not together with this one. {few}: {told}{remark}{more}.",
         key = plan.names().key(history[last].key),
         told = told.join("; "),
     );
