@@ -1,5 +1,5 @@
-//! How fast the engine's parts are: the queue, and draws on many streams. Compare ratios within one
-//! sitting; machines are noisy.
+//! Benchmarks of the event queue and of draws on many streams. Compare only results from one
+//! sitting, since machines are noisy.
 
 use std::hint::black_box;
 
@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use rebound_engine::{Chooser, Distribution, Duration, EventQueue, StreamId, Time};
 
-/// Pop one, push one, with a run's mixture of near and far.
+/// Pops one event and pushes one, with a run's mixture of near and far times.
 fn queue(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("queue");
     group.throughput(Throughput::Elements(1_000));
@@ -48,8 +48,7 @@ fn chooser(streams: u32) -> (Chooser, Vec<StreamId>) {
     (chooser, streams)
 }
 
-/// One draw on each stream in turn, as clients take turns: what counts is how much memory a draw
-/// touches.
+/// Draws on each stream in turn, as clients do. The cost depends on how much memory a draw touches.
 fn draws(criterion: &mut Criterion) {
     let delay = Distribution::log_normal(Duration::micros(100), Duration::millis(1));
     let delay = delay.expect("a median below its percentile");

@@ -151,7 +151,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn lists_keep_apart_in_no_more_links_than_they_held_at_once(
+        fn lists_are_independent_and_nodes_are_reused(
             steps in prop::collection::vec((0_usize..4, any::<Option<u16>>()), 0..200)
         ) {
             let mut arena = ListArena::default();

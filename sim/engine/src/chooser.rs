@@ -502,7 +502,7 @@ mod tests {
 
         /// Whatever is asked, in whichever order: what was recorded answers as the seed did.
         #[test]
-        fn a_recorded_run_is_answered_alike(seed in any::<u64>(), odds in 0u32..1_000_000) {
+        fn a_recorded_run_replays_identically(seed in any::<u64>(), odds in 0u32..1_000_000) {
             let latency = Distribution::log_normal(Duration(5), Duration(500)).expect("valid");
             let ask = |chooser: &mut Chooser, streams: &[StreamId]| -> Vec<u64> {
                 (0..60).flat_map(|i| {
@@ -546,7 +546,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_schedule_answers_calmly() {
+    fn an_empty_schedule_gives_the_defaults() {
         let (mut chooser, streams) = seeded(1, &["a"]);
         let a = streams[0];
         chooser.follow(&Schedule::default(), Fallback::Calm);
@@ -565,7 +565,7 @@ mod tests {
 
     /// Choices keep their names when something else is asked as well.
     #[test]
-    fn a_choice_is_what_it_decides_and_not_its_place() {
+    fn a_choice_is_named_by_purpose_not_position() {
         let mut chooser = Chooser::default();
         let stream = chooser.stream(StreamName::new("net", "a>b", "forward"));
         let other = chooser.stream(StreamName::new("net", "a>b", "forward/loss"));
@@ -603,7 +603,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_schedule_does_not_name_can_be_the_seeds() {
+    fn omitted_choices_can_fall_back_to_the_seed() {
         let (mut chooser, streams) = seeded(7, &["a"]);
         let drawn = [(); 3].map(|()| chooser.below(streams[0], "who", 1_000));
         chooser.reset(7);
@@ -647,7 +647,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_future_leaves_the_past() {
+    fn reseeding_keeps_earlier_draws() {
         let (mut chooser, streams) = seeded(9, &["a"]);
         let old: Vec<u64> = (0..20).map(|_| raw(&mut chooser, streams[0])).collect();
         let with_future = |chooser: &mut Chooser, number| -> Vec<u64> {

@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn no_values_bytes_begin_anothers() {
+    fn the_encoding_is_prefix_free() {
         let mut chooser = Chooser::default();
         let stream = chooser.stream("samples");
         chooser.reset(1);

@@ -448,7 +448,7 @@ mod tests {
 
     /// Each would be put at the head of an ever longer line.
     #[test]
-    fn ever_earlier_events_do_not_lengthen_the_line() {
+    fn ever_earlier_events_do_not_grow_the_lookahead() {
         let mut queue = EventQueue::default();
         for event in (0..1_000).rev() {
             queue.push(Time(event), 0, event);

@@ -1,11 +1,13 @@
-//! How many instructions whole runs take, held against a limit: `cargo bench -p rebound-sim --bench
-//! instructions` fails when a change makes runs dearer, on a busy machine too. It needs Valgrind
-//! and `gungraun-runner`, of the release that `Cargo.lock` has of `gungraun`.
+//! Instruction budgets for whole runs.
 //!
-//! Each limit is some 5 % above what was counted when it was set. If a change is worth more than
-//! that, set its limit to what is counted now and 5 %, and give the reason in the commit. If runs
-//! have become much cheaper, lower it in the same way. The compiler and the processor's vector
-//! instructions play a part in the count, so set limits where they are checked.
+//! `cargo bench -p rebound-sim --bench instructions` fails when a change makes runs more expensive,
+//! even on a busy machine. It needs Valgrind, and the `gungraun-runner` release that matches
+//! `gungraun` in `Cargo.lock`.
+//!
+//! Each limit is about 5% above the count at which it was set. If a change is worth more than that,
+//! set the limit to the new count plus 5%, and give the reason in the commit. Lower it in the same
+//! way when runs become much cheaper. The count depends on the compiler and on the CPU's vector
+//! instructions, so set limits on the machine that checks them.
 
 // What the macros make has no documentation.
 #![allow(missing_docs)]
@@ -21,7 +23,7 @@ use rebound_sim::scenario;
 use rebound_sim::trace::NoTrace;
 use serde_json::{Value, json};
 
-/// The load by which speed is measured, for half as long: under Valgrind all takes long.
+/// The standard benchmark load, at half its length because Valgrind is slow.
 fn two_hundred_clients() -> Value {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/two-hundred-clients.json");
     let text = std::fs::read_to_string(file).expect("a file beside this one");
@@ -30,8 +32,8 @@ fn two_hundred_clients() -> Value {
     scenario
 }
 
-/// Clients that two replicas of each other send back and forth, while the old primary cannot reach
-/// the new one. They only read: who writes waits at the old primary.
+/// Clients that bounce between two mutual replicas while the old primary cannot reach the new one.
+/// They only read, because a writer would wait at the old primary.
 fn bouncing() -> Value {
     let failover = json!({"node": "old", "run": ["FAILOVER TO new 6379 TIMEOUT 10000"]});
     let handing_over = json!({"node": "old", "failover_state": "failover-in-progress"});
@@ -72,8 +74,8 @@ fn cluster() -> Value {
     })
 }
 
-/// The world of a scenario after a first run, so that it has all the memory that it needs. Some
-/// client must be redirected `chain` times in a row: otherwise the load is not what it should be.
+/// Returns a runner that has run once, so that its memory is allocated. Asserts that some command
+/// is redirected `chain` times in a row, which confirms the intended load.
 fn warmed(scenario: Value, chain: u64) -> Runner {
     let plan = scenario::parse(&scenario.to_string(), "scenario.json");
     let plan = plan.unwrap_or_else(|error| panic!("{error}"));
@@ -88,7 +90,7 @@ fn warmed(scenario: Value, chain: u64) -> Runner {
     runner
 }
 
-/// Fails above this many instructions. The processor's caches are not imitated, which is faster.
+/// Fails above this many instructions. Cache simulation is off, which is faster.
 fn at_most(instructions: u64) -> LibraryBenchmarkConfig {
     let mut callgrind = Callgrind::with_args(["--cache-sim=no"]);
     callgrind.hard_limits([(EventKind::Ir, instructions)]);

@@ -1,5 +1,5 @@
-//! How fast runs are, of few clients and of many, and how fast a server and a client are alone.
-//! Compare ratios within one sitting; machines are noisy.
+//! Benchmarks of whole runs, and of a server and a client in isolation. Compare only results from
+//! one sitting, since machines are noisy.
 
 mod machine;
 
@@ -66,8 +66,7 @@ fn records(criterion: &mut Criterion, plan: Plan) {
     group.finish();
 }
 
-/// The same with 10,000 clients, which think for a second: fewer commands, but far more memory
-/// that they touch.
+/// 10,000 clients with a think time of one second: fewer commands, but a far larger working set.
 fn ten_thousand_clients(criterion: &mut Criterion) {
     let config = json!({"maxclients": 100_000});
     let failover = json!({"node": "old", "run": ["FAILOVER TO new 6379 TIMEOUT 10000"]});
@@ -113,7 +112,7 @@ struct Served {
     addresses: AddressBook,
     topologies: Topologies,
     now: Time,
-    /// When it wants to be woken, the next time last: it asks only for earlier ones.
+    /// Its requested wake-ups, earliest last. It only ever asks for earlier ones.
     wakes: Vec<Time>,
     effects: Vec<client::Effect>,
 }
@@ -156,7 +155,8 @@ impl Served {
         self.client.handle(&self.spec, input, &mut context);
     }
 
-    /// Hands it an input, and what follows from that. Returns how many requests it has sent.
+    /// Hands the client an input and answers its effects. Returns the number of requests that it
+    /// sent.
     fn input(&mut self, input: client::Input) -> u32 {
         self.handle(input);
         let (mut place, mut sent) = (0, 0);
@@ -176,7 +176,7 @@ impl Served {
         sent
     }
 
-    /// Wakes it until it has issued a command: some wake-ups are for time-outs that are over.
+    /// Wakes the client until it issues a command. Some wake-ups are for stale timeouts.
     fn command(&mut self) {
         loop {
             self.now = self.wakes.pop().expect("a client that goes on");

@@ -1,5 +1,4 @@
-//! A world that has run before allocates nothing while events happen: what a run allocates, it does
-//! for its report.
+//! Tests that a reused world allocates only for its report, and not per event.
 
 use std::sync::Arc;
 
@@ -9,8 +8,8 @@ use rebound_sim::scenario;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 
-/// Makes a run twice in one world, with `load` seconds of load. Returns the allocations and the events
-/// of the second time.
+/// Runs a seed twice in one world with `load` seconds of load. Returns the allocations and events
+/// of the second run.
 fn again(clients: &str, load: u64) -> (u64, u64) {
     let text = format!(
         r#"{{"name": "steady",

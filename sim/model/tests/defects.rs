@@ -1,4 +1,4 @@
-//! Each deliberate defect matters: some run comes to the rule, and goes another way without it.
+//! Tests that each injected defect changes at least one run.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -1,5 +1,4 @@
-//! Determinism is the product: the same scenario, behaviour and seed give the same trace, however
-//! and wherever they are run.
+//! Tests that a scenario, behaviour and seed give the same trace, however and wherever they run.
 
 use rebound_engine::Schedule;
 use std::sync::Arc;
@@ -122,9 +121,8 @@ fn a_recorded_schedule_gives_the_same_run_without_a_seed() {
     }
 }
 
-/// Common random numbers: what chance decides on a stream does not depend on what happens
-/// elsewhere. Losing more, or adding clients, leaves every answer on every stream that both runs
-/// have as it was.
+/// Common random numbers: more loss or more clients leave every value unchanged on every stream
+/// that both runs have.
 #[test]
 fn streams_are_independent_of_rates_and_of_each_other() {
     let record = |plan: Arc<Plan>| -> Schedule {

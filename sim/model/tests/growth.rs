@@ -1,5 +1,5 @@
-//! The work for an event does not grow with the number of clients, nor that for a command with how many
-//! one client has open. It is counted in instructions, by valgrind: a test must not depend on time.
+//! Scaling tests: the cost of an event grows neither with the number of clients nor with a client's
+//! open commands. Valgrind counts instructions, so that the tests do not depend on timing.
 
 #[path = "../benches/machine/mod.rs"]
 mod machine;
@@ -15,21 +15,21 @@ use rebound_sim::valkey::{self, WriteId};
 
 use machine::{Machine, behaviour};
 
-/// Where the run to be counted is named: a shape's name and a number of clients.
+/// The environment variable that names the run to count: a shape and a number of clients.
 const ASKED: &str = "REBOUND_COUNTED_RUN";
 
-/// How many clients there are. From each number to the next, the instructions for each further event
-/// are counted: what a run costs once does not matter then.
+/// The client counts. The marginal instructions per event are measured between neighbours, which
+/// cancels the fixed cost of a run.
 const CLIENTS: [u64; 3] = [50, 500, 5_000];
 
-/// By how much that may grow while clients become ten times as many: queues are trees, and more
-/// events lie close together. A step that looks at all clients makes it several times as much.
+/// The allowed cost per event with ten times the clients. Queues are trees and events are denser,
+/// so some growth is normal. A scan of all clients multiplies the cost.
 const GROWTH_PERCENT: u64 = 130;
 
-/// Something that many clients do at the same time.
+/// A workload of many concurrent clients.
 struct Shape {
     name: &'static str,
-    /// When they start.
+    /// The period in which the clients start.
     arrive: &'static str,
     workload: &'static str,
     timeline: &'static str,
@@ -97,7 +97,7 @@ const SHAPES: [Shape; 9] = [
     },
 ];
 
-/// Something that one client has many of at the same time.
+/// A workload of one client with many open commands.
 struct Crowd {
     name: &'static str,
     policy: &'static str,
@@ -185,7 +185,8 @@ fn crowd(crowd: &Crowd, open: u64) -> u64 {
         .issued
 }
 
-/// All ask a Sentinel and listen to it, and then are cut off from it. Returns the number of events.
+/// All clients query and subscribe to a Sentinel, and are then cut off from it. Returns the number
+/// of events.
 fn listeners(clients: u64) -> u64 {
     let group = format!(
         r#""count": {clients}, "policy": "go-redis-sentinel", "workload": {{"commands": 1}}"#
@@ -194,8 +195,8 @@ fn listeners(clients: u64) -> u64 {
     run("listeners", &[group], &reset, r#""sentinel": {},"#).events
 }
 
-/// All watch one key, and then all write it. No client of a scenario says `WATCH`. Returns the number of
-/// commands.
+/// All clients `WATCH` one key and then write it, which scenario clients never do. Returns the
+/// number of commands.
 fn watchers(clients: u64) -> u64 {
     let (mut machine, mut server, all) = Machine::with_primary(clients as u32);
     let watching = machine.answers(&mut server, &all, |_| valkey::Command::Watch(0));
@@ -203,8 +204,8 @@ fn watchers(clients: u64) -> u64 {
     (watching + writing) as u64
 }
 
-/// All wait for a replica that there is not, each from a turn of its own. No client of a scenario says
-/// `WAIT`. Returns the number of those that wait.
+/// All clients `WAIT` for a missing replica, each in its own turn, which scenario clients never do.
+/// Returns the number of blocked clients.
 fn waiters(clients: u64) -> u64 {
     let (mut machine, mut server, all) = Machine::with_primary(clients as u32);
     let wait = |_| valkey::Command::Wait {
@@ -278,7 +279,7 @@ fn counted(name: &str, clients: u64) -> (u64, u64) {
     (number(&said[1], "refs:"), number(&said[0], "events:"))
 }
 
-/// Not a test: what the tests below run under valgrind.
+/// The entry point that the tests below run under Valgrind.
 #[test]
 #[ignore = "it is run by the other tests here"]
 #[expect(

@@ -1,5 +1,5 @@
-//! The scenario library: every file is in order, runs the same twice, and the claims that matter
-//! most hold. (`rebound check` tries everything that the files expect, over more seeds.)
+//! Tests of the scenario library: every file is valid and deterministic, and the main claims hold.
+//! `rebound check` verifies all expectations of the files, over more seeds.
 
 use rebound_sim::valkey::{
     BEHAVIOURS, Behaviour, CommandKind, ErrorKind, FailoverState, GateVerdict, NodeId,
@@ -55,7 +55,7 @@ fn runs(scenario: &str, behaviour_name: &str) -> Vec<RunReport> {
     SEEDS.map(|seed| runner.run(seed, &mut NoTrace)).collect()
 }
 
-/// A run and all that happened in it.
+/// Returns the report and the trace of a run.
 fn traced(scenario: &str, behaviour_name: &str, seed: u64) -> (RunReport, Vec<Record>) {
     let mut records = Vec::new();
     let mut runner = Runner::new(plan(scenario), behaviour(behaviour_name));
@@ -244,8 +244,8 @@ fn state_check_surfaces_readonly() {
     }
 }
 
-/// Nothing in any version protects against a lost reply to PSYNC FAILOVER: one node has promoted
-/// itself, and the other takes the silence for a refusal.
+/// No version protects against a lost reply to PSYNC FAILOVER: the target has promoted itself, and
+/// the old primary treats the silence as a refusal.
 #[test]
 fn a_lost_reply_makes_two_primaries_under_every_behaviour() {
     for behaviour in BEHAVIOURS {
@@ -300,8 +300,8 @@ fn a_redirected_pop_waits_at_the_new_primary() {
     assert!(redirected == 5 && waiting >= 5, "{redirected}, {waiting}");
 }
 
-/// Three rules for blocked clients, three outcomes: an error for nothing, an error where there
-/// is somewhere to go, none.
+/// The three rules for blocked clients give a premature error, an error once there is a new
+/// primary, and no error.
 #[test]
 fn the_rules_for_blocked_clients_differ() {
     for (behaviour, aborted, succeeded) in [
@@ -321,9 +321,8 @@ fn the_rules_for_blocked_clients_differ() {
     }
 }
 
-/// The comparison that began it all: a standalone failover of release candidate 1 has a state in
-/// which two nodes send a client to each other, and a cluster's failover has none, however slow
-/// its bus is.
+/// A standalone failover in 8.0.0-rc1 has a state in which two nodes redirect to each other. A
+/// cluster failover has none, however slow its bus is.
 #[test]
 fn a_cluster_s_failover_does_not_bounce_where_a_standalone_one_does() {
     for report in runs("handover-slow", "8.0.0-rc1") {
@@ -356,8 +355,8 @@ fn a_cluster_s_failover_does_not_bounce_where_a_standalone_one_does() {
     }
 }
 
-/// The replica is a primary before the old one gives way: the order that a standalone failover
-/// turns round.
+/// The replica is promoted before the old primary is demoted. A standalone failover does the
+/// reverse.
 #[test]
 fn a_cluster_s_replica_promotes_itself_first() {
     let (_, records) = traced("cluster-failover", "8.0.1", 0);
@@ -372,7 +371,7 @@ fn a_cluster_s_replica_promotes_itself_first() {
     assert!(becomes(3, Role::Primary) < becomes(0, Role::Replica));
 }
 
-/// What `CLUSTER FAILOVER` costs in writes depends on how it is asked for.
+/// The writes that `CLUSTER FAILOVER` loses depend on its option.
 #[test]
 fn only_an_agreed_failover_keeps_every_write() {
     for (scenario, loses) in [
@@ -405,9 +404,10 @@ fn a_failover_without_a_quorum_holds_writes_for_five_seconds() {
     );
 }
 
-/// Who stays on its connection asks the old primary for ever; who connects again is led on.
+/// A client that keeps its connection asks the old primary forever. One that reconnects reaches the
+/// new one.
 #[test]
-fn a_node_that_names_its_own_address_keeps_whoever_stays() {
+fn a_redirect_to_its_own_name_traps_connected_clients() {
     for report in runs("cluster-shard-names", "8.1") {
         let errors = |name: &str| {
             let group = report.groups.iter().find(|group| group.group == name);
@@ -436,7 +436,7 @@ fn a_mistake_in_a_saved_hop_is_told_with_its_place_and_the_fields() {
     assert!(error.to_string().contains("`node`"), "{error}");
 }
 
-/// A finding in a cluster says by which reply and for which slot a client was sent on.
+/// A finding in a cluster gives the kind and the slot of each redirect.
 #[test]
 fn a_chain_in_a_cluster_names_its_slots() {
     let reports = runs("cluster-setslot-wrong-order", "8.0.1");
@@ -461,8 +461,8 @@ fn a_chain_in_a_cluster_names_its_slots() {
     }
 }
 
-/// A slot on the move is served at both ends of the way, by ASK and TRYAGAIN. What the old owner still
-/// has when it hears of the new one is deleted.
+/// Both nodes serve a migrating slot, through ASK and TRYAGAIN. The old owner deletes its remaining
+/// keys when it learns of the new one.
 #[test]
 fn resharding_asks_and_loses_what_is_left_behind() {
     let (report, records) = traced("cluster-resharding", "8.0.1", 0);

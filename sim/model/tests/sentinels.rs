@@ -1,4 +1,4 @@
-//! Sentinels, nodes, clients and faults together.
+//! Tests of whole runs with Sentinels.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ fn run(fields: &str) -> (RunReport, Vec<Record>) {
     (report, trace)
 }
 
-/// Who has said this, and about whom, in order.
+/// Returns the reporter and the subject of each such Sentinel event, in order.
 fn said(trace: &[Record], wanted: Note) -> Vec<(SentinelId, Party)> {
     let mut heard = Vec::new();
     for record in trace {
@@ -40,7 +40,7 @@ fn said(trace: &[Record], wanted: Note) -> Vec<(SentinelId, Party)> {
 }
 
 #[test]
-fn who_is_killed_when_elected_is_followed_by_another() {
+fn a_killed_leader_is_replaced() {
     let (_, trace) = run(r#""timeline": [
             {"at": "2s", "do": {"crash": {"node": "a"}}},
             {"when": {"node": "sentinel", "says": "+elected-leader"}, "do": {"crash": {"node": "sentinel/leader"}}}],
@@ -70,7 +70,7 @@ fn two_stopped_sentinels_hold_up_the_third() {
     assert!(at.nanos() > 11_900_000_000, "{at}");
 }
 
-/// What Sentinels make of a network that is cut in two: each half goes by its own.
+/// In a partition, the Sentinels on each side keep their own view.
 #[test]
 fn clients_believe_the_sentinel_that_they_ask() {
     let (report, trace) = run(r#""clients": [

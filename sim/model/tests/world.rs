@@ -1,4 +1,4 @@
-//! Servers, clients, network and faults together: what no part of them shows alone.
+//! Tests of whole runs: the interplay of servers, clients, network and faults.
 
 use std::sync::Arc;
 
@@ -66,7 +66,7 @@ fn a_stopped_process_that_is_killed_starts_anew_unstopped() {
     assert_eq!(report.commands.unfinished, 0);
 }
 
-/// Whoever has been silent for too long is dropped before it is heard that it has asked something.
+/// A peer that has timed out is dropped before its pending request is read.
 #[test]
 fn a_stopped_process_that_goes_on_looks_at_its_timers_first() {
     let closed = |config: &str| {
@@ -90,10 +90,10 @@ fn a_stopped_process_that_goes_on_looks_at_its_timers_first() {
     assert_eq!(closed(r#""timeout": "4s""#), 0);
 }
 
-/// The cluster is older than the run. Measured on 8.0.1 with this time-out, in 60 runs: each node
-/// takes a stopped one for failing after 2.0 to 3.0 s, evenly spread.
+/// The cluster is older than the run. Measured on 8.0.1 with this timeout, in 60 runs: each node
+/// marks a stopped one `PFAIL` after 2.0 to 3.0 s, uniformly distributed.
 #[test]
-fn when_a_node_was_last_pinged_is_chance() {
+fn the_initial_ping_times_are_random() {
     let text = r#"{"name": "silent", "cluster": {}, "config": {"cluster-node-timeout": "2s"},
         "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}],
         "timeline": [{"at": "1s", "do": {"pause": {"node": "a", "lasts": "4s"}}}],
@@ -147,7 +147,7 @@ fn an_idle_failover_takes_milliseconds_from_the_beginning_on() {
     }
 }
 
-/// A signal reaches who is there.
+/// A signal reaches only the process that is running.
 #[test]
 fn a_fault_of_a_dead_process_leaves_the_next_one_alone() {
     for fault in [
@@ -254,7 +254,7 @@ fn groups_of_any_size_share_keys_by_their_kind() {
     assert_eq!(report.verdict, Verdict::Clean);
 }
 
-/// The hand-over is held for good, so that nothing that bounces ever ends.
+/// The hand-over is blocked forever, so no bouncing command ever ends.
 const FOR_GOOD: &str = r#""timeline": [
     {"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}}},
     {"when": {"node": "old", "failover_state": "failover-in-progress"},
@@ -357,8 +357,8 @@ fn independent_primaries_do_not_share_a_history() {
     assert!(synchronized, "a full resynchronization, not a partial one");
 }
 
-/// Found by a search: a replica that is behind has the same history as one that is ahead, and gives it
-/// an older snapshot (`readSyncBulkPayload`, 8.0.1, replication.c).
+/// A replica that is behind has the same replication ID as one that is ahead, and sends it an older
+/// snapshot (`readSyncBulkPayload`, 8.0.1, replication.c).
 #[test]
 fn a_replica_of_one_that_is_behind_goes_back() {
     let text = r#"{"name": "behind",
@@ -470,8 +470,8 @@ fn an_empty_stream_begins_with_a_ping_in_9_1() {
     assert_eq!(offset("9.1"), Some(14));
 }
 
-/// Of the clients of a group, by reads and writes: the longest outage in milliseconds, and how many
-/// had one.
+/// Returns a group's longest outage in milliseconds and its number of affected clients, for reads
+/// and for writes.
 fn outages(report: &RunReport, group: usize) -> [(u64, u64); 2] {
     let group = &report.groups[group];
     [&group.reads, &group.writes].map(|service| {
@@ -481,7 +481,7 @@ fn outages(report: &RunReport, group: usize) -> [(u64, u64); 2] {
 }
 
 #[test]
-fn an_outage_is_felt_by_whom_it_concerns() {
+fn an_outage_counts_only_for_affected_clients() {
     let clients = r#""clients": [
         {"name": "writers", "count": 3, "policy": "warm", "workload": {"mix": {"set": 1}}},
         {"name": "readers", "count": 2, "start": "new", "policy": "no-capa", "readonly": true, "workload": {"mix": {"get": 1}}}
@@ -517,9 +517,9 @@ fn a_pop_that_waits_for_an_element_is_served() {
     assert!((1_200..1_500).contains(&longest), "{longest} ms");
 }
 
-/// While the server stands still, one command waits for it and all others for that one.
+/// While the server is stopped, one command waits for it, and all others queue behind that one.
 #[test]
-fn what_waits_in_the_application_has_waited() {
+fn queueing_in_the_application_counts_as_latency() {
     let (report, _) = run(r#""clients": [{"name": "app", "count": 1,
             "workload": {"pace": {"open": {"every": "10ms", "max_open": 1}}}}],
             "timeline": [{"at": "200ms", "do": {"pause": {"node": "old", "lasts": "1500ms"}}}],
@@ -529,7 +529,7 @@ fn what_waits_in_the_application_has_waited() {
     assert!(waited.iter().all(|ns| *ns > 100_000_000), "{waited:?}");
 }
 
-/// A client that finds nobody there asks the same node again: no redirect has led it back.
+/// A client whose redirect target is down retries the same node, which is no bounce.
 #[test]
 fn a_redirect_to_nobody_leads_nowhere() {
     let (report, _) = run(

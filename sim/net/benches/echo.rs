@@ -1,5 +1,5 @@
-//! The least that a model on this network can cost: clients that think and send, and a server that
-//! sends back what it gets. Nobody has any state or rule, and nothing is recorded.
+//! An echo benchmark: the lower bound for any model on this network. Clients think and send, a
+//! server echoes, and nothing is recorded.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_engine::prefetch::{self, Stage};
@@ -44,7 +44,7 @@ impl From<NetEvent> for Event {
 }
 
 impl Event {
-    /// No connection ends, so each is the first in its place.
+    /// No connection ends, so every generation is zero.
     fn conn(self) -> ConnId {
         ConnId {
             index: self.1 as u32,
@@ -89,7 +89,7 @@ impl Echo {
         scheduler.schedule(scheduler.now() + pause, Event(What::Thought, event.1));
     }
 
-    /// Lets [`EVENTS`] events happen.
+    /// Runs [`EVENTS`] events.
     fn go_on(&mut self, scheduler: &mut Scheduler<Event>) {
         let limits = Limits {
             heal_at: Time::NEVER,

@@ -1,4 +1,4 @@
-//! How fast messages pass through the network. Compare ratios within one sitting; machines are
+//! A benchmark of message throughput. Compare only results from one sitting, since machines are
 //! noisy.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
@@ -28,7 +28,7 @@ struct Hosts {
 }
 
 impl Hosts {
-    /// Takes what has arrived at an end; the server sends it back.
+    /// Receives the arrivals at an end. The server echoes them.
     fn take(&mut self, scheduler: &mut Scheduler<Event>, conn: ConnId, side: Side) {
         while let Some((arrival, more)) = self.network.receive(scheduler, conn, side) {
             match (arrival, side) {

@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_black_hole_is_left_at_the_next_retransmission() {
+    fn a_cut_heals_at_the_next_retransmission() {
         let timers = TcpTimers::default();
         for (lasted, recovered) in [
             (500, 840),

@@ -202,7 +202,7 @@ pub struct TcpTimers {
     pub syn_retries: u32,
     /// SYN timeouts before they begin to double (`tcp_syn_linear_timeouts`): 4.
     pub syn_linear_timeouts: u32,
-    /// How long unacknowledged data is retransmitted before the connection is aborted
+    /// The time for which unacknowledged data is retransmitted before the connection is aborted
     /// (`tcp_retries2` 15): 924.6 s.
     pub retries_limit: Duration,
     /// The longest time that the ACK of a small segment waits to be piggybacked (`TCP_DELACK_MIN`).

@@ -326,7 +326,7 @@ mod tests {
         left: u32,
         log: Vec<(Time, &'static str)>,
         forever: bool,
-        /// What each event does.
+        /// The action that each event performs.
         work: u64,
         taken: u64,
     }

@@ -123,7 +123,7 @@ mod tests {
         }
     }
 
-    /// How many of a thousand events, which are `apart` nanoseconds apart, had passed just `stages`.
+    /// Returns how many of a thousand events, `apart` nanoseconds apart, passed exactly `stages`.
     fn prepared(is_large: bool, apart: u64, stages: &[Stage]) -> usize {
         let mut scheduler = Scheduler::new(TieBreak::Fifo);
         for event in 0..1_000 {
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_small_world_is_told_of_nothing() {
+    fn a_small_world_does_not_prefetch() {
         assert_eq!(prepared(false, 20, &[]), 1_000);
     }
 
@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn events_pass_all_stages_once_their_crowd_is_noticed() {
+    fn events_in_a_burst_pass_all_stages() {
         for apart in [0, 20, 1_000] {
             let prepared = prepared(true, apart, &[First, Second, Third, Fourth, Fifth]);
             assert!(prepared > 900, "{apart} ns apart: {prepared}");

@@ -13,7 +13,7 @@ pub fn behaviour() -> &'static Behaviour {
     Behaviour::named("8.0.1").expect("a known behaviour")
 }
 
-/// Chance that always gives the first answer.
+/// A source of randomness that always returns zero.
 struct First;
 
 impl Chance for First {
@@ -22,7 +22,7 @@ impl Chance for First {
     }
 }
 
-/// What a server needs around it.
+/// The environment of a single server.
 #[derive(Default)]
 pub struct Machine {
     config: Config,
@@ -52,7 +52,7 @@ impl Machine {
         (machine, server, clients)
     }
 
-    /// One turn with a command from each connection, by its place. Returns how many are answered.
+    /// Runs one turn with a command from each connection, and returns the number of replies.
     pub fn answers(
         &mut self,
         server: &mut Server,
@@ -74,7 +74,7 @@ impl Machine {
         self.effects.iter().filter(sent).count()
     }
 
-    /// Lets a server do something with all of it, always at the same instant.
+    /// Calls `act` with a [`Turn`] at time zero.
     fn with_turn(&mut self, act: impl FnOnce(&mut Turn<'_>)) {
         act(&mut self.payloads.turn(
             Time::ZERO,

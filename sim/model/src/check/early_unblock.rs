@@ -157,7 +157,7 @@ mod tests {
         checks
     }
 
-    /// What the check says of a reply of `old`, sent then and received 5 ms later.
+    /// Returns the findings for a reply that `old` sends at this time and that arrives 5 ms later.
     fn said(checks: &mut Checks, sent: u64, reply: Reply) -> Vec<RawFinding> {
         let delivered = TcpEvent::Delivered {
             conn: ConnId {
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn thrown_out_before_there_is_a_new_primary() {
+    fn unblocking_before_a_promotion_is_reported() {
         let mut checks = after(&[(0, OLD, Role::Primary), (10, OLD, Role::Replica)]);
         let found = said(&mut checks, 10, UNBLOCKED);
         assert_eq!(found.len(), 1);
@@ -189,13 +189,13 @@ mod tests {
     }
 
     #[test]
-    fn the_node_itself_is_no_other() {
+    fn the_unblocking_node_does_not_count_as_a_new_primary() {
         let mut checks = after(&[(0, OLD, Role::Primary)]);
         assert_eq!(said(&mut checks, 1, UNBLOCKED).len(), 1);
     }
 
     #[test]
-    fn thrown_out_when_there_is_one_is_in_order() {
+    fn unblocking_after_a_promotion_is_clean() {
         let mut checks = after(&[
             (0, OLD, Role::Primary),
             (10, NEW, Role::Primary),
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn other_replies_are_no_concern() {
+    fn other_replies_are_ignored() {
         let mut checks = after(&[]);
         assert_eq!(said(&mut checks, 1, Reply::Error(ErrorKind::ReadOnly)), []);
     }

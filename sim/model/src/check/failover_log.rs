@@ -20,7 +20,7 @@ use rebound_server::valkey::{
 /// The most events that one finding names.
 const MAX_EVENTS: usize = 7;
 
-/// How long after a completed failover a finding without a node is still attributed to it.
+/// The time after a completed failover during which a finding without a node is attributed to it.
 const AFTERMATH: Duration = Duration::secs(10);
 
 struct Episode {

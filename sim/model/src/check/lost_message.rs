@@ -288,7 +288,7 @@ mod tests {
         (at(millis), Event::Client(ClientId(0), note))
     }
 
-    /// What is found in a run of ten seconds.
+    /// Returns the findings of a ten-second run.
     fn found(records: &[(Time, Event)]) -> Vec<RawFinding> {
         let text = r#"{"name": "test", "nodes": [{"name": "old"}], "clients": [{"name": "app", "workload": {"mix": {"subscribe": 1}}}]}"#;
         let plan = rebound_scenario::scenario::parse(text, "test.json").expect("right");

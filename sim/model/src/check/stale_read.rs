@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_node_believed_is_not_said() {
+    fn the_status_of_another_node_is_omitted() {
         let found = found(r#"{"stale-read": {"enabled": true}}"#, 1);
         assert!(found[0].why.starts_with("old answered"), "{}", found[0].why);
     }

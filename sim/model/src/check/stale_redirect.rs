@@ -133,7 +133,7 @@ mod tests {
         }
     }
 
-    /// What the check says of a hop to an address after these records.
+    /// Returns the findings for a redirect to an address after these records.
     fn said(most: u64, before: &[Record], hops: &[Addr]) -> (u64, Vec<RawFinding>) {
         let plan = plan(&format!(
             r#"{{"stale-redirect": {{"enabled": true, "most": {most}}}}}"#
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_primary_is_none() {
+    fn a_redirect_to_a_dead_primary_is_stale() {
         let records = [role(0, Role::Primary), role(1, Role::Primary), crashed(1)];
         let (total, found) = said(0, &records, &[Addr(1)]);
         assert_eq!(total, 1);

@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_under_way_when_the_write_was_acknowledged_may_be_told_either() {
+    fn a_read_that_overlaps_a_write_may_return_either_value() {
         let mut freshness = freshness();
         set(&mut freshness, 0, 0, Some(10));
         set(&mut freshness, 1, 20, Some(30));
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn writes_under_way_at_one_time_have_no_order() {
+    fn overlapping_writes_are_unordered() {
         let mut freshness = freshness();
         for number in [0, 1] {
             let begin = &write(CommandKind::Set, number, 5, at(10), Some(at(20)))[0];

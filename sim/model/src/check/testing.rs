@@ -1,4 +1,4 @@
-//! What the tests of single checks begin with: a plan of two nodes, and records of them.
+//! Plans and trace events for the unit tests of checks.
 
 use std::sync::Arc;
 
@@ -42,12 +42,12 @@ pub(super) fn shards(timeline: &str) -> Arc<Plan> {
     Arc::new(parse(&text, "test.json").expect("right"))
 }
 
-/// Something happens to a node of a cluster.
+/// Builds a cluster event of `node`.
 pub(super) fn happens(node: u16, what: ClusterEvent) -> Event {
     Event::Node(NodeId(node), NodeNote::Cluster(what))
 }
 
-/// A node's role.
+/// Builds a role event of `node`.
 pub(super) fn role(node: u16, role: Role) -> Record {
     Record {
         at: Time::ZERO,
@@ -65,7 +65,7 @@ pub(super) fn role(node: u16, role: Role) -> Record {
     }
 }
 
-/// A node, in the middle of a failover, looks at a GET of the client.
+/// Builds the gate event for the client's GET, at a node in the middle of a failover.
 pub(super) fn gate(node: u16, verdict: GateVerdict) -> Event {
     Event::Node(
         NodeId(node),
@@ -83,7 +83,7 @@ pub(super) fn gate(node: u16, verdict: GateVerdict) -> Event {
     )
 }
 
-/// A node's process dies.
+/// Builds the event for a crash of `node`.
 pub(super) fn crashed(node: u16) -> Record {
     let host = HostId(u32::from(node));
     Record {
@@ -97,8 +97,8 @@ pub(super) fn crashed(node: u16) -> Record {
     }
 }
 
-/// The client's command that writes the run's write `number`, as its number `number`: its issue,
-/// and its end, served by `old`, if it has one.
+/// Builds the events of a write whose command and write IDs are both `number`: its issue and, if it
+/// has one, its acknowledgement by `old`.
 pub(super) fn write(
     kind: CommandKind,
     number: u32,

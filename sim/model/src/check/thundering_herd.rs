@@ -74,7 +74,7 @@ mod tests {
     use crate::check::testing::{gate, plan};
     use rebound_server::valkey::GateVerdict;
 
-    /// What the check finds if requests reach nodes at these times, in microseconds.
+    /// Returns the findings if requests reach nodes at these times, in microseconds.
     fn found(requests: &[(u64, u16)]) -> Vec<RawFinding> {
         found_by(
             r#"{"thundering-herd": {"enabled": true, "max_requests": 3, "within": "10us"}}"#,
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn one_more_within_the_interval_is() {
+    fn one_request_over_the_limit_is_a_herd() {
         let found = found(&[(0, 0), (4, 0), (5, 0), (9, 0)]);
         assert_eq!(found.len(), 1);
         assert_eq!(found[0].at, Time::ZERO + Duration::micros(9));
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn all_at_once_is_said_so() {
+    fn simultaneous_requests_are_described_as_one_instant() {
         let found = found(&[(5, 0); 4]);
         assert!(
             found[0]

@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn each_epoch_is_one_nodes() {
+    fn distinct_epochs_are_clean() {
         let won = |epoch| ClusterEvent::ElectionWon { epoch };
         assert_eq!(found(&[(A2, won(8)), (B2, won(9)), (A2, won(9))]).len(), 1);
         assert_eq!(found(&[(A2, won(8)), (B2, won(9))]), [""; 0]);

@@ -119,7 +119,7 @@ mod tests {
     use rebound_server::valkey::HashSlot;
 
     #[test]
-    fn slots_that_go_back_are_told_with_who_had_them() {
+    fn an_undone_migration_names_the_previous_owner() {
         let plan = shards(
             r#"[{"at": "1s", "do": {"command": {"node": "a", "run": ["CLUSTER MIGRATESLOTS SLOTSRANGE 0 9 NODE b"]}}}]"#,
         );

@@ -106,7 +106,7 @@ mod tests {
 
     const A2: u16 = 3;
 
-    /// What is found when `a2` wins epoch 9 after these votes for it: by whom, and in which epoch.
+    /// Returns the findings when `a2` wins epoch 9 after these votes, given as voter and epoch.
     fn found(votes: &[(u16, u64)], timeline: &str) -> Vec<String> {
         let only = |check| check == CheckId::UnvotedElection;
         let mut checks = Checks::new(&shards(timeline), only);
@@ -125,12 +125,12 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_of_the_epoch_is_in_order() {
+    fn a_majority_in_the_same_epoch_is_clean() {
         assert_eq!(found(&[(1, 9), (2, 9)], "[]"), [""; 0]);
     }
 
     #[test]
-    fn votes_of_an_earlier_epoch_are_none() {
+    fn votes_of_an_earlier_epoch_do_not_count() {
         assert_eq!(
             found(&[(1, 8), (2, 8), (2, 9)], "[]"),
             [

@@ -192,7 +192,7 @@ pub enum Effect {
         from: HostId,
         /// The host that accepts it.
         to: Destination,
-        /// Whether Nagle's algorithm delays the initiator's segments.
+        /// `true` if Nagle's algorithm delays the initiator's segments.
         nagle: bool,
     },
     /// Send a message, this long after the end of the turn.
@@ -207,7 +207,7 @@ pub enum Effect {
     Log {
         /// The line, without its prefix.
         text: String,
-        /// Whether it counts for the trace hash. A crash report contains raw memory and does not.
+        /// `true` if it is part of the trace hash. A crash report contains raw memory and is not.
         hashed: bool,
     },
     /// Run the steps that wait for this trigger.
@@ -226,7 +226,7 @@ pub struct FinalState {
     pub data: Data,
     /// The writes that it has discarded.
     pub dropped: Vec<Dropped>,
-    /// Whether it is a primary.
+    /// `true` if it is a primary.
     pub is_primary: bool,
 }
 

@@ -385,7 +385,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_short_path_changes_nothing(
+        fn the_fast_path_changes_nothing(
             commands in prop::collection::vec((0_usize..3, 0..8, 0_u64..20), 0..12)
         ) {
             let text = r#"{"name": "one", "nodes": [{"name": "a"}],

@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_packed_is_unpacked() {
+    fn events_survive_packing() {
         let conn = ConnId {
             index: 0x8000_0001,
             generation: u32::MAX,

@@ -1,4 +1,4 @@
-//! Sentences about what applications wait for, are told, hear, and have carried out.
+//! Oracles for the sentences about stuck commands, errors, lost messages and duplicate writes.
 
 use rebound_engine::Time;
 use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
@@ -129,8 +129,8 @@ pub const SENTENCES: &[Sentence] = &[
 ];
 
 impl Claim<'_> {
-    /// When which node carried out which write of the command again, and whether that changed
-    /// anything.
+    /// Returns the command's repeated executions: time, node, write, and whether the dataset
+    /// changed.
     fn repetitions(&self) -> Option<Vec<(Time, NodeId, WriteId, bool)>> {
         let client = self.seen.client(self.finding.client.as_ref()?)?;
         let host = self.seen.plan.client_host(client);
@@ -163,7 +163,7 @@ impl Claim<'_> {
         self.seen.client(self.finding.client.as_ref()?)
     }
 
-    /// Messages that the subscriber should have heard: which, and whether it has.
+    /// Returns the messages that the subscriber was owed, and whether it received each.
     fn messages(&self) -> Option<Vec<(MessageId, bool)>> {
         let listener = self.listener()?;
         let of_channel = self.number("c")?;

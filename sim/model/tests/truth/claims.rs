@@ -1,4 +1,4 @@
-//! What a sentence names, looked up in the trace.
+//! Lookups of a sentence's nodes, times and commands in the trace.
 
 use rebound_engine::Time;
 use rebound_sim::results::Finding;
@@ -8,7 +8,7 @@ use regex::Captures;
 
 use crate::truth::seen::{Life, Seen};
 
-/// What a sentence claims, with the finding that it is part of.
+/// One matched sentence, with its finding and its trace.
 pub struct Claim<'a> {
     pub seen: &'a Seen,
     pub finding: &'a Finding,
@@ -54,7 +54,7 @@ impl Claim<'_> {
         address.split_once(':').map_or(address, |(host, _)| host)
     }
 
-    /// Whether one node redirected to another, believing that of itself.
+    /// Returns whether `from` redirected to `to` with a matching replication status.
     pub fn sent(&self, from: &str, to: &str, belief: impl Fn(&str) -> bool) -> bool {
         let mut chain = self.finding.chain.iter();
         chain.any(|hop| {
@@ -62,14 +62,14 @@ impl Claim<'_> {
         })
     }
 
-    /// When a command was issued, and how it ended.
+    /// Returns the issue and the end of the finding's command.
     pub fn command(&self) -> Option<Life<'_>> {
         let client = self.seen.client(self.finding.client.as_ref()?)?;
         let (_, number) = self.finding.command.as_ref()?.split_once('#')?;
         Some(self.seen.command(client, number.parse().ok()?))
     }
 
-    /// When `SET #3 of app/0` was issued and ended.
+    /// Returns the issue and end times of a command such as `SET #3 of app/0`.
     pub fn operation(&self, text: &str) -> Option<(Time, Option<Time>)> {
         let (command, client) = text.split_once(" of ")?;
         let (_, number) = command.split_once('#')?;
@@ -98,7 +98,7 @@ impl Claim<'_> {
         Some(role.is_none() && self.is_printed("t", at))
     }
 
-    /// Whether a node took slots at the time `t`; at the run's beginning, it had them.
+    /// Returns whether a node gained slots at time `t`, or `t` is the start of the run.
     pub fn took_slots(&self, name: &str) -> bool {
         let Some(node) = self.node(name) else {
             return false;
@@ -109,7 +109,7 @@ impl Claim<'_> {
             })
     }
 
-    /// What happened to a node in elections.
+    /// Returns the cluster events of a node.
     pub fn elections(&self, name: &str) -> Option<Vec<ClusterEvent>> {
         self.elections_since(name, Time::ZERO)
     }
@@ -128,12 +128,12 @@ impl Claim<'_> {
         Some(own.collect())
     }
 
-    /// Whether a time is printed so.
+    /// Returns whether the named capture is the printed form of `at`.
     pub fn is_printed(&self, name: &str, at: Time) -> bool {
         at.to_string() == self.text(name)
     }
 
-    /// Since when a node has been the primary that it is at the end.
+    /// Returns the time at which a final primary was last promoted.
     pub fn reigns(&self, name: &str) -> Option<Time> {
         match self.seen.since(self.node(name)?, self.seen.end)? {
             (since, Some(Role::Primary)) => Some(since),
@@ -141,14 +141,12 @@ impl Claim<'_> {
         }
     }
 
-    /// The times at which something may have ended that began at a time and is said to have lasted so
-    /// long: durations are printed with three decimals.
+    /// Returns the possible end times of a printed duration, which has only three decimals.
     pub fn ends(&self, name: &str, since: Time) -> Vec<Time> {
         self.seen.after(since, self.text(name))
     }
 
-    /// When there were several primaries, by the finding's first sentence: its beginning, and its
-    /// possible ends.
+    /// Returns the start and the possible ends of the overlap in the finding's first sentence.
     pub fn together(&self) -> Option<(Time, Vec<Time>)> {
         let since = Time(self.finding.at_ns);
         let (_, lasted) = self.finding.why.split_once(" for ")?;
@@ -157,7 +155,7 @@ impl Claim<'_> {
         (!ends.is_empty()).then_some((since, ends))
     }
 
-    /// Whether no primary served anybody in between: of the shard that is named, if one is.
+    /// Returns whether no primary, of the named shard if there is one, served during the period.
     pub fn nobody_served(&self, since: Time, until: Time) -> bool {
         let root = self.node("s");
         let nodes = (0..self.seen.plan.nodes.len() as u16).map(NodeId);
@@ -172,7 +170,8 @@ impl Claim<'_> {
         })
     }
 
-    /// Whether nodes were primaries and up, and took the cluster for failed at some time.
+    /// Returns whether each of the nodes considered the cluster down at some time while it was a
+    /// primary.
     pub fn idle(&self, name: &str) -> Option<bool> {
         let down = |node: &NodeId| {
             self.seen.events().any(|(at, event)| {

@@ -1,4 +1,4 @@
-//! What may be said of votes and epochs, and what must be so in the trace for it to be true.
+//! Oracles for the sentences about votes and epochs.
 
 use rebound_engine::Time;
 use rebound_sim::results::CheckId;
@@ -9,7 +9,7 @@ use crate::truth::claims::Claim;
 use crate::truth::sentences::Sentence;
 
 impl Claim<'_> {
-    /// Whether this happened to a node just when the finding says so.
+    /// Returns whether `node` has a matching cluster event at exactly `at`.
     fn then(&self, node: NodeId, at: Time, what: impl Fn(&ClusterEvent) -> bool) -> bool {
         self.seen.events().any(|(when, event)| {
             *when == at
@@ -17,7 +17,8 @@ impl Claim<'_> {
         })
     }
 
-    /// Whether so many voted for a node in an epoch, until the time of the finding.
+    /// Returns whether the stated number of nodes had voted for `to` in `epoch` by the finding's
+    /// time.
     fn votes(&self, to: NodeId, epoch: u64, told: &str) -> bool {
         let until = Time(self.finding.at_ns);
         let vote = ClusterEvent::Voted { to, epoch };
@@ -31,8 +32,8 @@ impl Claim<'_> {
         told == Some(votes.count())
     }
 
-    /// Whether who is named before each such sentence stood so many more times than three while there
-    /// was no primary.
+    /// Returns whether the replica named before each such sentence started `more` + 3 elections
+    /// during the outage.
     fn tried(&self, more: u64) -> Option<bool> {
         let why = &self.finding.why;
         let since = Time(self.finding.at_ns - self.seen.plan.checks.no_primary.allowed_for.0);

@@ -1,7 +1,7 @@
-//! A finding says only what the run shows: each sentence is held against the trace, by an oracle that
-//! shares nothing with the checks.
+//! Tests that findings are true: an oracle that shares no code with the checks compares each
+//! sentence with the trace.
 //!
-//! `REBOUND_TRUTH_SEEDS=A..B` says which seeds are tried instead of the usual few.
+//! `REBOUND_TRUTH_SEEDS=A..B` replaces the default seeds.
 
 mod applications;
 mod claims;
@@ -24,14 +24,14 @@ use rebound_sim::valkey::BEHAVIOURS;
 use seen::Seen;
 use sentences::examine;
 
-/// Scenarios with more clients say nothing that smaller ones do not, and take long.
+/// Larger scenarios are slow, and produce no additional sentences.
 const MOST_CLIENTS: u32 = 300;
 
-/// How many seeds each scenario is run with, each under one behaviour, which take turns. The first is
-/// run under all.
+/// The number of seeds per scenario. The first runs under every behaviour, and the others rotate
+/// through them.
 const IN_TURN: u64 = 50;
 
-/// The seeds that are run under every behaviour, if somebody wants others than the first.
+/// Returns the seeds that run under every behaviour, if the environment overrides them.
 #[expect(
     clippy::disallowed_methods,
     reason = "what is tried, not what it gives"
@@ -73,8 +73,8 @@ const RARE: &[(&str, u64)] = &[
     ("cluster-migration-source-fails-over", 2_921),
 ];
 
-/// Runs everything, and gives each finding with its trace to `look`. What that says is in the order
-/// of the scenarios.
+/// Runs all scenarios, and passes each finding with its trace to `look`. The results are in
+/// scenario order.
 fn every_finding<T: Send + Sync>(
     wanted: Option<std::ops::Range<u64>>,
     look: impl Fn(&Seen, &Finding, &str) -> T + Sync,
@@ -119,12 +119,12 @@ fn every_finding<T: Send + Sync>(
         .collect()
 }
 
-/// What came of all findings.
+/// The oracle's results for all findings.
 struct Examined {
     findings: BTreeMap<CheckId, u64>,
-    /// Refuted ones by check and kind: how many, and the first.
+    /// The refuted findings by check and kind: their number, and the first.
     wrong: BTreeMap<(CheckId, String), (u64, String)>,
-    /// Mutants that no finding has given away.
+    /// The mutants that the oracle never detected.
     alive: Vec<&'static str>,
 }
 
@@ -200,7 +200,7 @@ fn the_oracle_refutes_what_is_not_so() {
     assert_eq!(EXAMINED.alive, [""; 0], "of {} mutants", MUTANTS.len());
 }
 
-/// Another's name for each of two nodes.
+/// Swaps two node names in a text.
 fn swapped(text: &str, one: &str, other: &str) -> String {
     let held = text.replace(one, "\u{1}").replace(other, one);
     held.replace('\u{1}', other)
@@ -208,7 +208,7 @@ fn swapped(text: &str, one: &str, other: &str) -> String {
 
 type Break = fn(&str) -> String;
 
-/// Broken explanations: what a check would say if it were wrong in one thing.
+/// Mutations that each make one statement of a finding false.
 const MUTANTS: &[(&str, CheckId, Break)] = &[
     (
         "counts another number of redirects",

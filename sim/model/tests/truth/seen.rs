@@ -1,4 +1,4 @@
-//! What a trace shows of nodes, writes and redirects, gathered without the checks' own code.
+//! The oracle's view of a trace, which shares no code with the checks.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -12,11 +12,11 @@ use rebound_sim::valkey::{
     ClusterEvent, ClusterHealth, FailoverEnd, Message, NodeId, Note as NodeNote, Role,
 };
 
-/// The records of a run that findings speak of.
+/// The records of a run that findings refer to.
 pub struct Seen {
     pub plan: Arc<Plan>,
     records: Vec<(Time, Event)>,
-    /// When the run ended.
+    /// The time at which the run ended.
     pub end: Time,
 }
 
@@ -40,15 +40,15 @@ impl Sink for Seen {
     }
 }
 
-/// When a command was issued, and when and how it ended.
+/// The issue time of a command, and the time and event of its end.
 pub type Life<'a> = (Option<Time>, Option<(Time, &'a ClientNote)>);
 
-/// What a node is after its last record.
+/// The state of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Standing {
     pub role: Option<Role>,
     pub is_up: bool,
-    /// In a cluster: it takes the cluster for failed.
+    /// In a cluster: it considers the cluster down.
     pub is_down: bool,
     /// In a cluster: writes are paused for a manual failover.
     pub is_paused: bool,
@@ -74,7 +74,7 @@ impl Seen {
         nodes.find(|node| self.plan.node_name(*node) == name)
     }
 
-    /// Whether an event comes at the time that is written so.
+    /// Returns whether a matching event occurs at the printed `time`.
     pub fn at(&self, time: &str, is: impl Fn(&Event) -> bool) -> bool {
         self.printed(time).iter().any(|(_, event)| is(event))
     }
@@ -83,7 +83,7 @@ impl Seen {
         self.records.iter()
     }
 
-    /// What a node became, if the event says so: a primary, a replica, or none of both.
+    /// Returns the node and the role that an event reports. A dead node has no role.
     pub fn becomes(event: &Event) -> Option<(NodeId, Option<Role>)> {
         match *event {
             Event::Node(node, NodeNote::Role { role, .. }) => Some((node, Some(role))),
@@ -100,8 +100,7 @@ impl Seen {
         }
     }
 
-    /// What a node is when everything up to a time has happened, or, without `after`, only what came
-    /// before it.
+    /// Returns the state of a node just after `at` or, without `after`, just before it.
     pub fn standing(&self, node: NodeId, time: Time, after: bool) -> Standing {
         let mut now = Standing {
             role: None,
@@ -143,7 +142,7 @@ impl Seen {
         now
     }
 
-    /// When a node became what it is at a time, by its last change.
+    /// Returns the time and the role of a node's last change up to the given time.
     pub fn since(&self, node: NodeId, until: Time) -> Option<(Time, Option<Role>)> {
         let mut last = None;
         for (at, event) in self.records.iter().take_while(|(at, _)| *at <= until) {
@@ -157,7 +156,7 @@ impl Seen {
         last
     }
 
-    /// The times of records, and the run's end, that are printed so many seconds after a time.
+    /// Returns the record times, and the run's end, whose distance from `since` prints as given.
     pub fn after(&self, since: Time, lasted: &str) -> Vec<Time> {
         let times = self.records.iter().map(|(at, _)| *at).chain([self.end]);
         let mut ends: Vec<Time> = times
@@ -167,8 +166,8 @@ impl Seen {
         ends
     }
 
-    /// How many writes clients had acknowledged by a node from a time to one of these; what happened
-    /// at its very ends may count or not.
+    /// Returns the range for the number of writes that a node acknowledged in a period. Writes at
+    /// its very ends may or may not count.
     pub fn acknowledged(
         &self,
         by: NodeId,
@@ -200,7 +199,7 @@ impl Seen {
         least..=most
     }
 
-    /// Whether a node's process was started again at the time that is printed so.
+    /// Returns whether a node restarted at the printed time.
     pub fn restarted(&self, node: NodeId, time: &str) -> bool {
         let host = self.plan.node_host(node);
         self.at(time, |event| {
@@ -208,7 +207,7 @@ impl Seen {
         })
     }
 
-    /// Whether a node handed over by FORCE between these times.
+    /// Returns whether a node forced a failover between these times.
     pub fn forced(&self, node: NodeId, since: Time, until: Time) -> bool {
         self.records.iter().any(|(at, event)| {
             let forced = matches!(event, Event::Node(of, NodeNote::Failover { how: FailoverEnd::Forced, .. }) if *of == node);
@@ -216,7 +215,8 @@ impl Seen {
         })
     }
 
-    /// Whether the last snapshot that a node got up to the time that is printed so was another's.
+    /// Returns whether the last snapshot that a node received by the printed time came `from` that
+    /// node.
     pub fn snapshot(&self, from: NodeId, to: NodeId, until: &str) -> bool {
         let hosts = (self.plan.node_host(from), self.plan.node_host(to));
         let Some((until, _)) = self.printed(until).last() else {
@@ -234,8 +234,8 @@ impl Seen {
         to_it.last() == Some(hosts.0)
     }
 
-    /// The time that is printed so, if anything happened then: the last, since what is said of a
-    /// microsecond is so at its end.
+    /// Returns the last event time that prints as given, since a sentence describes the end of its
+    /// microsecond.
     pub fn time(&self, printed: &str) -> Option<Time> {
         if printed == Time::ZERO.to_string() {
             return Some(Time::ZERO);
@@ -243,7 +243,7 @@ impl Seen {
         self.printed(printed).last().map(|(at, _)| *at)
     }
 
-    /// The shard that a node belongs to at a time, by the primary with which that was formed.
+    /// Returns the shard of a node at a time, as the shard's first primary.
     pub fn shard(&self, node: NodeId, until: Time) -> NodeId {
         let before = self.records.iter().take_while(|(at, _)| *at < until);
         let joined = before.filter_map(|(_, event)| match event {
@@ -259,7 +259,7 @@ impl Seen {
         joined.last().unwrap_or_else(|| self.plan.root_of(node))
     }
 
-    /// The records from the time that is printed so on.
+    /// Returns the records from the printed time on.
     pub fn later(&self, printed: &str) -> &[(Time, Event)] {
         match self.printed(printed).first() {
             Some((from, _)) => &self.records[self.records.partition_point(|(at, _)| at < from)..],
@@ -267,7 +267,7 @@ impl Seen {
         }
     }
 
-    /// The records of the microsecond that is printed so; all are in the order of their times.
+    /// Returns the records of the printed microsecond.
     fn printed(&self, time: &str) -> &[(Time, Event)] {
         let digits: Option<u64> = (time.strip_suffix('s'))
             .and_then(|seconds| seconds.split_once('.'))

@@ -1,5 +1,4 @@
-//! Every sentence that a finding may have, and what must be so in the trace for it to be true. What
-//! is written here knows nothing of how the checks come to say it.
+//! Every sentence that a finding may contain, with the condition on the trace that makes it true.
 
 use std::sync::LazyLock;
 
@@ -19,8 +18,8 @@ use crate::truth::elections;
 use crate::truth::failovers;
 use crate::truth::seen::{Seen, Standing};
 
-/// A sentence of some checks: a pattern with words in braces, and whether it holds. None means that
-/// something it names is not there at all.
+/// The checks that use a sentence, its pattern, and its oracle. The oracle returns `None` if the
+/// sentence names something that does not exist.
 pub type Sentence = (
     &'static [CheckId],
     &'static str,
@@ -561,10 +560,10 @@ static PATTERNS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
     made.collect()
 });
 
-/// Holds every sentence of a finding against the trace.
+/// Compares every sentence of a finding with the trace.
 ///
 /// # Errors
-/// The first sentence that nobody knows, or that is not so.
+/// Returns the first sentence that is unknown or false.
 pub fn examine(seen: &Seen, finding: &Finding) -> Result<(), String> {
     let mut rest = finding.why.as_str();
     while !rest.is_empty() {

@@ -1,9 +1,9 @@
-//! What faults do to connections.
+//! Tests of network faults.
 
 use super::*;
 
 #[test]
-fn a_black_hole_is_left_at_the_next_retransmission() {
+fn a_cut_heals_at_the_next_retransmission() {
     // Measured: 0.5 → 0.84, 1 → 1.67, 2 → 3.33, 5 → 6.72, 10 → 13.47 s.
     for (lasts, recovered) in [
         (500, 840),
@@ -100,7 +100,7 @@ fn a_reset_in_the_middle_is_told_to_both_and_loses_what_is_under_way() {
 }
 
 #[test]
-fn a_dying_process_resets_its_connections_and_its_unsent_words_are_lost() {
+fn a_dying_process_resets_its_connections_and_loses_unsent_data() {
     let (mut bench, conn) = Bench::connected();
     bench.send_at(198, conn, Acceptor, 1);
     bench.at(200, move |wire, scheduler| {

@@ -1,4 +1,4 @@
-//! Tests of the network as its world sees it, against what Linux 6.18 was measured to do.
+//! Tests of the network's interface against measurements of Linux 6.18.
 
 mod faults;
 mod nagle;
@@ -28,7 +28,7 @@ impl From<NetEvent> for Event {
     }
 }
 
-/// What the world was told.
+/// A notice or an arrival that the world received.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Seen {
     Accepted,
@@ -48,7 +48,7 @@ struct Wire {
     network: Network<u32>,
     script: Vec<Option<Step>>,
     log: Vec<(Time, ConnId, Seen)>,
-    /// Whether random acts go by the short paths, of [`Network::send`] and [`Network::receive_single`].
+    /// `true` to use the fast paths of [`Network::send`] and [`Network::receive_single`].
     fast_paths: bool,
 }
 
@@ -142,7 +142,7 @@ impl Bench {
         wire.network.connect(scheduler, now, CLIENT, SERVER, 7)
     }
 
-    /// Lets something happen, this many milliseconds after the start.
+    /// Schedules a step at `ms` milliseconds.
     fn at(&mut self, ms: u64, step: impl FnOnce(&mut Wire, &mut Scheduler<Event>) + 'static) {
         let place = self.wire.script.len();
         self.wire.script.push(Some(Box::new(step)));
@@ -267,8 +267,7 @@ fn a_lost_segment_comes_after_r_and_what_is_behind_it_with_it() {
     assert_eq!(bench.run(), expected);
 }
 
-/// A network on which segments of the client's are lost so many times, by their place among
-/// what it sends (the SYN is the first).
+/// A network that loses the client's n-th segment `losses[n]` times. The SYN is the first.
 fn losing(losses: &[u64]) -> Bench {
     let probability = Probability::per_million(1_000);
     let mut bench = Bench::with(Distribution::Constant(ONE_WAY), probability);
@@ -305,7 +304,7 @@ fn a_lost_syn_costs_a_second_each() {
 }
 
 #[test]
-fn three_later_segments_hasten_a_lost_one() {
+fn three_later_segments_trigger_a_fast_retransmit() {
     for later in 0..5 {
         let mut bench = losing(&[0, 1]);
         let conn = bench.connect();
@@ -416,7 +415,7 @@ fn an_initiator_may_close_during_the_handshake() {
 }
 
 #[test]
-fn places_are_used_again_without_stale_deliveries() {
+fn slots_are_reused_without_stale_deliveries() {
     let (mut bench, first) = Bench::connected();
     bench.send_at(200, first, Initiator, 1);
     bench.at(201, move |wire, scheduler| {

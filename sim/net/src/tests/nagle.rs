@@ -18,7 +18,7 @@ fn without_nodelay(delayed_ack: Duration, proxied: bool) -> (Bench, ConnId) {
     (bench, conn)
 }
 
-/// When messages have come, in milliseconds.
+/// Returns the arrival times of messages, in milliseconds.
 fn arrivals(bench: &Bench) -> Vec<(u64, u32)> {
     let arrived = bench
         .wire
@@ -84,9 +84,9 @@ fn an_answer_to_something_else_acknowledges_nothing() {
     assert_eq!(arrivals(&bench), [(105, 1), (109, 3), (155, 2)]);
 }
 
-/// Once one has gone by itself, others are not delayed, until the acceptor answers again.
+/// After one delayed ACK has timed out, ACKs are immediate until the acceptor replies again.
 #[test]
-fn who_does_not_answer_acknowledges_at_once() {
+fn a_silent_receiver_acknowledges_at_once() {
     let (mut bench, conn) = without_nodelay(TcpTimers::DELAYED_ACK, false);
     bench.send_at(100, conn, Initiator, 1);
     for (ms, message) in [(200, 2), (201, 3), (300, 4)] {
@@ -109,7 +109,7 @@ fn who_does_not_answer_acknowledges_at_once() {
     assert_eq!(arrivals(&bench), expected);
 }
 
-/// Answers of a far receiver come too late to be ones for the kernel beside the sender.
+/// The replies of a distant receiver come too late for the proxy's kernel to enter ping-pong mode.
 #[test]
 fn a_proxy_acknowledges_however_far_the_receiver_is() {
     let (mut bench, conn) = without_nodelay(TcpTimers::DELAYED_ACK, true);

@@ -1,12 +1,12 @@
-//! Properties that hold whatever happens on the network.
+//! Property tests of the network under random faults.
 
 use proptest::prelude::*;
 
 use super::*;
 use crate::connection::Content;
 
-/// What was seen when these messages (gap before each in microseconds) were sent over a path
-/// with these odds of loss. Odd seeds have a sender that waits for acknowledgements.
+/// Returns the log of messages that are sent with these gaps, in microseconds, over a lossy path.
+/// Odd seeds enable Nagle's algorithm.
 fn seen_under(seed: u64, gaps: &[u64], loss: u32, bench: &mut Bench) -> Vec<(Time, Seen)> {
     bench.scheduler.reset(seed);
     bench.wire.network.reset();
@@ -56,9 +56,9 @@ fn jittery() -> Bench {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Whatever is lost, everything arrives once and in order, unless all of a segment's
-    /// transmissions are lost: then what was before it has arrived and its sender is told that it
-    /// timed out. A run again is the same run, and a reset network is as good as a new one.
+    /// Everything arrives once and in order, unless all transmissions of a segment are lost. Then
+    /// all earlier data has arrived, and the sender times out. Runs are reproducible, also after a
+    /// reset.
     #[test]
     fn everything_arrives_once_in_order_and_reproducibly(
         seed in any::<u64>(),
@@ -84,8 +84,8 @@ proptest! {
         prop_assert_eq!(&seen_under(seed, &gaps, loss, &mut jittery()), &seen);
     }
 
-    /// Losses only delay: with them on, no message is earlier than without, and those that no
-    /// loss touches are exactly when they were.
+    /// Losses only delay: no message is earlier than without them, and unaffected ones keep their
+    /// times.
     #[test]
     fn losses_leave_other_draws_as_they_were(seed in any::<u64>(), count in 1usize..40) {
         // Far apart, so that all losses of one are over before the next message.
@@ -101,7 +101,7 @@ proptest! {
     }
 }
 
-/// Something that goes on on a network.
+/// A random action on the network.
 #[derive(Copy, Clone, Debug)]
 enum Act {
     Connect(u32, u32),
@@ -142,7 +142,7 @@ fn side_of(initiator: bool) -> Side {
     if initiator { Initiator } else { Acceptor }
 }
 
-/// Whether this end of `conn` has it, as far as its process knows.
+/// Returns whether the process at this end considers `conn` open.
 fn has(wire: &Wire, conn: ConnId, side: Side) -> bool {
     let begun = match side {
         Initiator => Connected,
@@ -291,7 +291,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(256))]
 
     #[test]
-    fn the_short_paths_change_nothing(
+    fn the_fast_paths_change_nothing(
         seed in any::<u64>(),
         acts in prop::collection::vec((prop_oneof![0u64..2, 0u64..300], acts()), 1..120),
     ) {
@@ -301,9 +301,8 @@ proptest! {
         prop_assert_eq!(with.scheduler.events(), without.scheduler.events());
     }
 
-    /// Whatever happens: what an end gets is in order and once, it is told of the end at most
-    /// once and of nothing after it, and when everything has healed and all processes have died
-    /// nothing is left.
+    /// An end receives each message once and in order, and at most one close with nothing after it.
+    /// Once all faults have healed and all processes have died, no state is left.
     #[test]
     fn no_end_is_told_anything_twice_and_nothing_is_left(
         seed in any::<u64>(),

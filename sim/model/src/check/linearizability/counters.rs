@@ -75,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn two_increments_cannot_be_told_the_same() {
+    fn two_increments_cannot_return_the_same_value() {
         let history = [incr(1, 0, 9), incr(2, 1, 5), incr(2, 2, 6)];
         assert_eq!(
             contradiction(&history, 2),
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_counts_back() {
+    fn a_counter_cannot_decrease() {
         let read = one(Action::Read(Value::Number(1)), 20, 21);
         let history = [incr(1, 0, 1), incr(2, 5, 6), read];
         assert_eq!(

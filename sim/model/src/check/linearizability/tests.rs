@@ -1,4 +1,4 @@
-//! What the check says of histories with and without an order.
+//! Tests of the `linearizability` check.
 
 use super::operation::Action;
 use super::operations::OperationOrigin;
@@ -24,7 +24,7 @@ fn operation(from: u64, until: u64, action: Action) -> Operation {
     }
 }
 
-/// What the check finds of SETs of key 5 and of GETs, which are told what a SET wrote.
+/// Returns the findings for SETs of key 5, and GETs that each return the value of one SET.
 fn found(checks: &str, sets: &[(u64, u64)], gets: &[(u32, u64, u64)]) -> Vec<RawFinding> {
     let mut checks = Checks::new(&plan(checks), |check| check == CheckId::Linearizability);
     let mut events = Vec::new();
@@ -67,7 +67,7 @@ fn a_finding_names_the_few_operations_that_show_it() {
 }
 
 #[test]
-fn removals_long_written_over_are_not_told() {
+fn overwritten_deletions_are_omitted() {
     let mut all: Vec<Operation> = (0..10)
         .map(|n| operation(n * 10, n * 10 + 5, Action::Remove))
         .collect();
@@ -87,7 +87,7 @@ fn removals_long_written_over_are_not_told() {
 }
 
 #[test]
-fn a_history_with_an_order_is_no_finding() {
+fn a_linearizable_history_is_clean() {
     assert_eq!(
         found(ON, &[(0, 10), (20, 30)], &[(0, 25, 26), (1, 27, 40)]),
         []
