@@ -224,9 +224,9 @@ impl<'de> Deserialize<'de> for Schedule {
                 let mut choices = BTreeMap::new();
                 while let Some(name) = map.next_key::<String>()? {
                     let name: ChoiceName = name.parse().map_err(serde::de::Error::custom)?;
-                    let told = name.to_string();
+                    let text = name.to_string();
                     if choices.insert(name, map.next_value()?).is_some() {
-                        let why = format!("the choice \"{told}\" is there twice");
+                        let why = format!("the choice \"{text}\" is there twice");
                         return Err(serde::de::Error::custom(why));
                     }
                 }

@@ -171,12 +171,12 @@ const LAST_SEGMENT: usize = (SEGMENTS - 1) << 8;
 /// 2³². They are computed at compile time, because a batch loads thousands of plans.
 const EXPONENTIAL: [i128; 2 * SEGMENTS] = {
     let mut quantiles = [0; 2 * SEGMENTS];
-    let mut place = 0;
-    while place < quantiles.len() {
-        let p = if place < SEGMENTS {
-            place << 8
+    let mut index = 0;
+    while index < quantiles.len() {
+        let p = if index < SEGMENTS {
+            index << 8
         } else {
-            LAST_SEGMENT + place + 1 - SEGMENTS
+            LAST_SEGMENT + index + 1 - SEGMENTS
         };
         let rest = if p == 1 << 16 {
             1
@@ -185,8 +185,8 @@ const EXPONENTIAL: [i128; 2 * SEGMENTS] = {
         };
         // −log2 of the remaining probability, then natural: × ln 2 (in 2⁻³²).
         let bits = (17_i128 << 32) - log2_q32(rest);
-        quantiles[place] = (bits * 2_977_044_472) >> 32;
-        place += 1;
+        quantiles[index] = (bits * 2_977_044_472) >> 32;
+        index += 1;
     }
     quantiles
 };
@@ -214,15 +214,15 @@ const fn log2_q32(value: u64) -> i128 {
 /// 2^(1/2), 2^(1/4), 2^(1/8) …, scaled by 2⁶².
 const ROOTS: [u128; 32] = {
     let mut roots = [2_u128 << 62; 32];
-    let mut place = 0;
-    while place < 32 {
-        let square = if place == 0 {
+    let mut index = 0;
+    while index < 32 {
+        let square = if index == 0 {
             2_u128 << 62
         } else {
-            roots[place - 1]
+            roots[index - 1]
         };
-        roots[place] = (square << 62).isqrt();
-        place += 1;
+        roots[index] = (square << 62).isqrt();
+        index += 1;
     }
     roots
 };

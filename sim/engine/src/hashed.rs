@@ -93,8 +93,7 @@ impl<T: Hashed> Hashed for Option<T> {
     }
 }
 
-/// Implements [`Hashed`] for a type, which is named with all of its variants and fields, in the order
-/// in which they are written:
+/// Implements [`Hashed`] for a type. List all variants and fields in the order of their encoding:
 ///
 /// ```
 /// # struct Key(u32);
@@ -109,9 +108,8 @@ impl<T: Hashed> Hashed for Option<T> {
 ///
 /// `list` is for an enum without fields that has all of its variants in `ALL`, in their order.
 ///
-/// Fields after `not` are left out, and have the value there when a test makes one. Whatever is
-/// named twice, forgotten or added later is an error of the compiler. The order of an enum's variants
-/// here gives their numbers.
+/// Fields after `not` are not hashed, and [`Hashed::any`] gives them the stated value. A duplicate
+/// or missing name is a compile error. The order of the variants here determines their numbers.
 #[macro_export]
 macro_rules! hashed {
     (struct $Type:ident($($at:ident),*)) => {

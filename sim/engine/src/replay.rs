@@ -77,12 +77,12 @@ struct SubjectCounts {
 
 impl DrawCounts {
     /// Counts a draw and returns its key.
-    fn place(&mut self, subject: Subject, topic: ChoiceTopic) -> ChoiceKey {
-        let place = subject.0 as usize;
-        if self.0.len() <= place {
-            self.0.resize(place + 1, SubjectCounts::default());
+    fn next_key(&mut self, subject: Subject, topic: ChoiceTopic) -> ChoiceKey {
+        let index = subject.0 as usize;
+        if self.0.len() <= index {
+            self.0.resize(index + 1, SubjectCounts::default());
         }
-        let count = &mut self.0[place];
+        let count = &mut self.0[index];
         let part = topic.part_of.map(|whole| {
             let next = count.parts.len() as u32 + 1;
             *count.parts.entry(whole).or_insert(next)
@@ -117,12 +117,12 @@ impl SubjectTable {
         subject
     }
 
-    fn choice(&self, place: ChoiceKey, what: &str) -> ChoiceName {
+    fn choice(&self, key: ChoiceKey, what: &str) -> ChoiceName {
         ChoiceName {
-            subject: self.names[place.subject.0 as usize].clone(),
+            subject: self.names[key.subject.0 as usize].clone(),
             what: what.to_owned(),
-            part: place.part,
-            number: place.number,
+            part: key.part,
+            number: key.number,
         }
     }
 }
@@ -130,7 +130,7 @@ impl SubjectTable {
 #[derive(Debug)]
 struct RecordEntry {
     at: Time,
-    place: ChoiceKey,
+    key: ChoiceKey,
     what: &'static str,
     answer: ChoiceValue,
     calm: ChoiceValue,
@@ -151,13 +151,13 @@ impl ChoiceLog {
         spec: ChoiceSpec,
         value: u64,
     ) {
-        let place = self.counts.place(subject, topic);
-        let calm = spec.default_at(place.number);
+        let key = self.counts.next_key(subject, topic);
+        let calm = spec.default_at(key.number);
         if value != calm {
             let [answer, calm] = [value, calm].map(|value| spec.unit.answer(value));
             self.entries.push(RecordEntry {
                 at,
-                place,
+                key,
                 what: topic.what,
                 answer,
                 calm,
@@ -172,13 +172,13 @@ impl ChoiceLog {
         topic: ChoiceTopic,
         spec: ChoiceSpec,
     ) -> u64 {
-        spec.default_at(self.counts.place(subject, topic).number)
+        spec.default_at(self.counts.next_key(subject, topic).number)
     }
 
     pub fn choices(self, subjects: &SubjectTable) -> Vec<RecordedChoice> {
         let choice = |entry: RecordEntry| RecordedChoice {
             at: entry.at,
-            name: subjects.choice(entry.place, entry.what),
+            name: subjects.choice(entry.key, entry.what),
             answer: entry.answer,
             calm: entry.calm,
         };
@@ -221,15 +221,15 @@ impl Replay {
         let mut with_any = Vec::new();
         for (name, answer) in &schedule.choices {
             let subject = subjects.number(&name.subject);
-            let place = subject.0 as usize;
-            with_any.resize(with_any.len().max(place + 1), false);
-            with_any[place] = true;
-            let place = ChoiceKey {
+            let index = subject.0 as usize;
+            with_any.resize(with_any.len().max(index + 1), false);
+            with_any[index] = true;
+            let key = ChoiceKey {
                 subject,
                 part: name.part,
                 number: name.number,
             };
-            given.entry(place).or_default().push(ReplayEntry {
+            given.entry(key).or_default().push(ReplayEntry {
                 what: name.what.clone(),
                 answer: *answer,
                 used: false,
@@ -256,15 +256,15 @@ impl Replay {
             // Most subjects are not in the schedule, so their draws need no counting.
             (false, DefaultChoice::Always(value)) => return self.fallback(topic, drawn, value),
             (true, _) | (false, DefaultChoice::InTurn) => {
-                let place = self.counts.place(subject, topic);
-                let given = self.given.get_mut(&place).into_iter().flatten();
+                let key = self.counts.next_key(subject, topic);
+                let given = self.given.get_mut(&key).into_iter().flatten();
                 for given in given.filter(|given| given.what == topic.what) {
                     if let Some(value) = spec.unit.value(given.answer) {
                         given.used = true;
                         return value.clamp(spec.range.0, spec.range.1);
                     }
                 }
-                place.number
+                key.number
             }
         };
         self.fallback(topic, drawn, spec.default_at(number))
@@ -280,9 +280,9 @@ impl Replay {
 
     /// Returns the choices that the run has not used, sorted.
     pub fn unmet(&self, subjects: &SubjectTable) -> Vec<ChoiceName> {
-        let unmet = self.given.iter().flat_map(|(place, given)| {
+        let unmet = self.given.iter().flat_map(|(key, given)| {
             let given = given.iter().filter(|given| !given.used);
-            given.map(|given| subjects.choice(*place, &given.what))
+            given.map(|given| subjects.choice(*key, &given.what))
         });
         let mut unmet: Vec<_> = unmet.collect();
         unmet.sort();

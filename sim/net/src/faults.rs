@@ -26,7 +26,7 @@ impl<M: Copy> Network<M> {
     /// connections are reported too.
     pub fn abort_all<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         host: HostId,
         mut gone: impl FnMut(ConnId, Side),
     ) {
@@ -41,7 +41,7 @@ impl<M: Copy> Network<M> {
                 return;
             }
             let conn = network.id(index);
-            network.abort(scheduler, scheduler.now(), conn, side);
+            network.abort(sched, sched.now(), conn, side);
             gone(conn, side);
         });
     }
@@ -56,7 +56,7 @@ impl<M: Copy> Network<M> {
     /// [`abort_all`](Self::abort_all), or when the host comes back.
     pub fn set_host_up<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         host: HostId,
         up: bool,
     ) {
@@ -73,17 +73,17 @@ impl<M: Copy> Network<M> {
             });
             self.each_path_of_host(host, |network, from, to| {
                 for direction in Direction::BOTH {
-                    network.uncut(scheduler, from, to, direction);
+                    network.uncut(sched, from, to, direction);
                 }
             });
         } else {
             self.each_path_of_host(host, |network, from, to| {
                 for direction in Direction::BOTH {
-                    network.cut(scheduler, from, to, direction);
+                    network.cut(sched, from, to, direction);
                 }
             });
             self.each_connection_of_host(host, |network, index, side| {
-                network.forget(scheduler, index, side);
+                network.forget(sched, index, side);
             });
         }
     }
@@ -92,7 +92,7 @@ impl<M: Copy> Network<M> {
     /// flight do. The senders' kernels go on retransmitting.
     pub fn cut<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         from: HostId,
         to: HostId,
         direction: Direction,
@@ -105,14 +105,14 @@ impl<M: Copy> Network<M> {
         }
         self.each_connection(path, |network, index| {
             network.connections[index].pipes[direction.index()].cut = true;
-            network.block(scheduler, index, direction.sender(), false);
+            network.block(sched, index, direction.sender(), false);
             let connection = &network.connections[index];
             let handshake = &connection.handshake;
             if connection.phase == TcpState::Connecting
                 && handshake.wait == HandshakeWait::Arrival
-                && handshake.transmitted_at > scheduler.now()
+                && handshake.transmitted_at > sched.now()
             {
-                network.await_syn(scheduler, index as u32, HandshakeWait::Cut);
+                network.await_syn(sched, index as u32, HandshakeWait::Cut);
             }
         });
     }
@@ -126,7 +126,7 @@ impl<M: Copy> Network<M> {
     /// If that direction is not cut.
     pub fn uncut<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         from: HostId,
         to: HostId,
         direction: Direction,
@@ -145,11 +145,11 @@ impl<M: Copy> Network<M> {
             let connection = &mut network.connections[index];
             let pipe = &mut connection.pipes[direction.index()];
             pipe.cut = false;
-            pipe.unblock(&mut network.items, scheduler.now(), &timers);
+            pipe.unblock(&mut network.items, sched.now(), &timers);
             connection.pipes[direction.other().index()].unacknowledged_since = Time::NEVER;
-            network.arm(scheduler, index, direction.sender().other());
+            network.arm(sched, index, direction.sender().other());
             if whole {
-                network.resume_syn(scheduler, index);
+                network.resume_syn(sched, index);
             }
         });
     }
@@ -172,7 +172,7 @@ impl<M: Copy> Network<M> {
     /// If that direction is not clogged.
     pub fn unclog<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         from: HostId,
         to: HostId,
         direction: Direction,
@@ -198,14 +198,14 @@ impl<M: Copy> Network<M> {
                 connection.handshake.wait = HandshakeWait::Arrival;
                 let event = match direction {
                     Direction::Forward => {
-                        connection.handshake.arrives_at = scheduler.now();
+                        connection.handshake.arrives_at = sched.now();
                         NetEvent::SynArrives(id)
                     }
                     Direction::Backward => NetEvent::SynAnswered(id),
                 };
-                scheduler.schedule(scheduler.now(), event.into());
+                sched.schedule(sched.now(), event.into());
             }
-            network.arm(scheduler, index, direction.sender().other());
+            network.arm(sched, index, direction.sender().other());
         });
     }
 
@@ -236,21 +236,21 @@ impl<M: Copy> Network<M> {
     /// Resets every established connection of the path, as a middlebox would.
     pub fn reset_path<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         from: HostId,
         to: HostId,
     ) {
         let path = self.paths.index(from, to);
         self.each_connection(path, |network, index| {
             let conn = network.id(index);
-            network.cut_connection(scheduler, scheduler.now(), conn);
+            network.cut_connection(sched, sched.now(), conn);
         });
     }
 
     /// Drops the kernel state at `side` as its host goes down. The path must be cut already.
     fn forget<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         index: usize,
         side: Side,
     ) {
@@ -269,39 +269,39 @@ impl<M: Copy> Network<M> {
         connection.ends[side.index()].forgotten = true;
         connection.ends[side.index()].timed_out = false;
         let pipe = &mut connection.pipes[side.sends().index()];
-        self.in_flight -= pipe.lose_unsent(&mut self.items, scheduler.now()) as u64;
-        self.arm(scheduler, index, side.other());
-        self.block(scheduler, index, side.other(), true);
+        self.in_flight -= pipe.lose_unsent(&mut self.items, sched.now()) as u64;
+        self.arm(sched, index, side.other());
+        self.block(sched, index, side.other(), true);
         self.free_if_gone(index);
     }
 
     /// Blocks the future transmissions of `sender` or, with `all`, also those in flight.
     fn block<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         index: usize,
         sender: Side,
         all: bool,
     ) {
         let pipe = &mut self.connections[index].pipes[sender.sends().index()];
-        pipe.block(&mut self.items, scheduler.now(), all);
+        pipe.block(&mut self.items, sched.now(), all);
         let oldest = pipe.oldest_unacknowledged(&self.items);
         if pipe.may_time_out(&self.items, self.timers.retries_limit) {
-            self.arm_retries(scheduler, index, sender, oldest);
+            self.arm_retries(sched, index, sender, oldest);
         }
-        self.arm(scheduler, index, sender.other());
+        self.arm(sched, index, sender.other());
     }
 
     /// Lets the next SYN through, once neither direction is cut.
-    fn resume_syn<E: Copy + From<NetEvent>>(&mut self, scheduler: &mut Scheduler<E>, index: usize) {
+    fn resume_syn<E: Copy + From<NetEvent>>(&mut self, sched: &mut Scheduler<E>, index: usize) {
         let id = self.id(index);
         let connection = &mut self.connections[index];
         let handshake = &mut connection.handshake;
         if connection.phase != TcpState::Connecting || handshake.wait != HandshakeWait::Cut {
             return;
         }
-        if handshake.transmitted_at < scheduler.now() {
-            let elapsed = scheduler.now().since(handshake.opened_at);
+        if handshake.transmitted_at < sched.now() {
+            let elapsed = sched.now().since(handshake.opened_at);
             let Some(after) = self.timers.syn_retransmission_after(elapsed) else {
                 handshake.wait = HandshakeWait::Nothing;
                 return;
@@ -311,7 +311,7 @@ impl<M: Copy> Network<M> {
         handshake.wait = HandshakeWait::Arrival;
         handshake.arrives_at =
             handshake.transmitted_at + handshake.latencies[Direction::Forward.index()];
-        scheduler.schedule(handshake.arrives_at, NetEvent::SynArrives(id).into());
+        sched.schedule(handshake.arrives_at, NetEvent::SynArrives(id).into());
     }
 
     /// Calls `act` with each connection of a path, oldest first. It may free that connection,

@@ -16,21 +16,21 @@ impl<M: Copy> Network<M> {
     /// If `to` is not a server.
     pub fn connect<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         at: Time,
         from: HostId,
         to: HostId,
         cookie: u32,
     ) -> ConnId {
-        let at = at.max(scheduler.now());
+        let at = at.max(sched.now());
         let path = self.paths.index(from, to);
         let index = self.occupy(path);
         let id = self.id(index as usize);
         let [syn, answer] = Direction::BOTH.map(|direction| {
-            let route = self.paths.route(path, direction, &mut scheduler.chooser);
+            let route = self.paths.route(path, direction, &mut sched.chooser);
             self.connections[index as usize].pipes[direction.index()].route = Some(route);
             self.paths
-                .draw((path, id), direction, route, &mut scheduler.chooser)
+                .draw((path, id), direction, route, &mut sched.chooser)
         });
         let faults = *self.paths.faults(path);
         let connection = &mut self.connections[index as usize];
@@ -57,12 +57,12 @@ impl<M: Copy> Network<M> {
             armed: false,
         };
         if retransmission.is_none() {
-            self.await_syn(scheduler, index, HandshakeWait::Nothing);
+            self.await_syn(sched, index, HandshakeWait::Nothing);
         } else if faults.is_cut(Direction::Forward) || faults.is_cut(Direction::Backward) {
-            self.await_syn(scheduler, index, HandshakeWait::Cut);
+            self.await_syn(sched, index, HandshakeWait::Cut);
         } else {
             let arrives_at = connection.handshake.arrives_at;
-            scheduler.schedule(arrives_at, NetEvent::SynArrives(id).into());
+            sched.schedule(arrives_at, NetEvent::SynArrives(id).into());
         }
         id
     }
@@ -84,7 +84,7 @@ impl<M: Copy> Network<M> {
     /// Suspends the handshake, and schedules its timeout.
     pub(super) fn await_syn<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         index: u32,
         wait: HandshakeWait,
     ) {
@@ -94,13 +94,13 @@ impl<M: Copy> Network<M> {
         if !handshake.armed {
             handshake.armed = true;
             let at = handshake.opened_at + self.timers.syn_timed_out();
-            scheduler.schedule(at, NetEvent::SynGivenUp(id).into());
+            sched.schedule(at, NetEvent::SynGivenUp(id).into());
         }
     }
 
     pub(super) fn syn_arrives<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         conn: ConnId,
     ) -> Option<Notice> {
         let index = self.live(conn)?;
@@ -108,21 +108,21 @@ impl<M: Copy> Network<M> {
         let handshake = &connection.handshake;
         if connection.phase != TcpState::Connecting
             || handshake.wait != HandshakeWait::Arrival
-            || handshake.arrives_at != scheduler.now()
+            || handshake.arrives_at != sched.now()
         {
             return None;
         }
         let [forward, backward] = &connection.pipes;
         if forward.clogged {
-            self.await_syn(scheduler, conn.index, HandshakeWait::Clog);
+            self.await_syn(sched, conn.index, HandshakeWait::Clog);
             return None;
         }
         if backward.cut {
-            self.await_syn(scheduler, conn.index, HandshakeWait::Cut);
+            self.await_syn(sched, conn.index, HandshakeWait::Cut);
             return None;
         }
-        let answered_at = scheduler.now() + handshake.latencies[Direction::Backward.index()];
-        scheduler.schedule(answered_at, NetEvent::SynAnswered(conn).into());
+        let answered_at = sched.now() + handshake.latencies[Direction::Backward.index()];
+        sched.schedule(answered_at, NetEvent::SynAnswered(conn).into());
         let listening = self.listening[connection.hosts[Side::Acceptor.index()].0 as usize];
         connection.phase = if listening {
             TcpState::Accepted
@@ -134,7 +134,7 @@ impl<M: Copy> Network<M> {
 
     pub(super) fn syn_answered<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         conn: ConnId,
     ) -> Option<Notice> {
         let index = self.live(conn)?;
@@ -144,7 +144,7 @@ impl<M: Copy> Network<M> {
             TcpState::Refusing | TcpState::Accepted => {}
         }
         if connection.pipes[Direction::Backward.index()].clogged {
-            self.await_syn(scheduler, conn.index, HandshakeWait::Clog);
+            self.await_syn(sched, conn.index, HandshakeWait::Clog);
             return None;
         }
         if connection.phase == TcpState::Refusing {
@@ -154,7 +154,7 @@ impl<M: Copy> Network<M> {
         connection.phase = TcpState::Established;
         connection.handshake.wait = HandshakeWait::Nothing;
         let there = !connection.ends[Side::Initiator.index()].is_gone();
-        self.arm(scheduler, index, Side::Initiator);
+        self.arm(sched, index, Side::Initiator);
         there.then_some(Notice::Connected(conn))
     }
 

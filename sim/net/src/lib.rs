@@ -1,13 +1,13 @@
 //! A deterministic network on [`rebound_engine`]: TCP connections with delay, loss, retransmission,
 //! resets and silence.
 //!
-//! It knows hosts, paths and bytes-in-order; it does not know about Valkey (messages are a type
-//! parameter). A *path* is an ordered pair of hosts: all connections that the first opens to the
-//! second, in both of their directions. So the hand-over connection (old → new) and the replication
-//! link (new → old) of a failover can be slowed, lossy or cut independently of each other.
+//! The network knows hosts, paths and ordered delivery. Messages are a type parameter, so it knows
+//! nothing about Valkey. A *path* is an ordered pair of hosts, and covers both directions of every
+//! connection that the first opens to the second. So the hand-over connection (old → new) and the
+//! replication link (new → old) of a failover can be slow, lossy or cut independently.
 //!
-//! A world keeps a [`Network`], hands it every [`NetEvent`] that falls due, and acts on the [`Notice`]
-//! that comes back: a connection is there, or failed, or something can be taken at one of its ends.
+//! A world owns a [`Network`], passes it every [`NetEvent`] that is due, and acts on the returned
+//! [`Notice`]: a connection was established or failed, or one of its ends has data to receive.
 //!
 //! # Example
 //! `cargo run -p rebound-net --example ping_with_loss`:

@@ -213,7 +213,7 @@ impl<M: Copy> Network<M> {
     /// `side`. During the handshake this aborts.
     pub fn close<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
         side: Side,
@@ -225,10 +225,10 @@ impl<M: Copy> Network<M> {
         let end = &connection.ends[side.index()];
         let early = side == Side::Initiator && connection.phase != TcpState::Established;
         if end.done || end.forgotten || early {
-            self.abort(scheduler, at, conn, side);
+            self.abort(sched, at, conn, side);
             return;
         }
-        self.transmit(scheduler, at, index, side, Content::Fin);
+        self.transmit(sched, at, index, side, Content::Fin);
         self.finish(index, side, false);
     }
 
@@ -236,7 +236,7 @@ impl<M: Copy> Network<M> {
     /// Nothing more is delivered to `side`.
     pub fn abort<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
         side: Side,
@@ -259,10 +259,10 @@ impl<M: Copy> Network<M> {
             TcpState::Accepted | TcpState::Established => {}
         }
         if !end.forgotten {
-            let at = at.max(scheduler.now());
+            let at = at.max(sched.now());
             let pipe = &mut connection.pipes[side.sends().index()];
             self.in_flight -= pipe.lose_unsent(&mut self.items, at) as u64;
-            self.transmit(scheduler, at, index, side, Content::Rst);
+            self.transmit(sched, at, index, side, Content::Rst);
         }
         self.finish(index, side, true);
     }
@@ -271,7 +271,7 @@ impl<M: Copy> Network<M> {
     /// each end gets a reset after its one-way delay. A handshake is not affected.
     pub(crate) fn cut_connection<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
     ) {
@@ -285,7 +285,7 @@ impl<M: Copy> Network<M> {
         for direction in Direction::BOTH {
             let pipe = &mut self.connections[index].pipes[direction.index()];
             self.in_flight -= pipe.drop_all(&mut self.items) as u64;
-            self.transmit(scheduler, at, index, direction.sender(), Content::Rst);
+            self.transmit(sched, at, index, direction.sender(), Content::Rst);
         }
     }
 
@@ -294,7 +294,7 @@ impl<M: Copy> Network<M> {
     #[inline]
     pub fn handle<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         event: NetEvent,
     ) -> Option<Notice> {
         match event {
@@ -302,27 +302,27 @@ impl<M: Copy> Network<M> {
                 let index = self.live(conn)?;
                 let connection = &mut self.connections[index];
                 let pipe = &mut connection.pipes[side.other().sends().index()];
-                if pipe.armed_at != scheduler.now() {
+                if pipe.armed_at != sched.now() {
                     return None;
                 }
                 pipe.armed_at = Time::NEVER;
-                if pipe.due(&self.items) > scheduler.now() {
-                    self.arm(scheduler, index, side);
+                if pipe.due(&self.items) > sched.now() {
+                    self.arm(sched, index, side);
                     return None;
                 }
                 if connection.phase != TcpState::Established && side == Side::Initiator {
                     return None; // The handshake's end lets it in.
                 }
                 if connection.ends[side.index()].forgotten {
-                    self.answer_with_reset(scheduler, index, side);
+                    self.answer_with_reset(sched, index, side);
                     return None;
                 }
                 Some(Notice::Arrivals(conn, side))
             }
-            NetEvent::SynArrives(conn) => self.syn_arrives(scheduler, conn),
-            NetEvent::SynAnswered(conn) => self.syn_answered(scheduler, conn),
+            NetEvent::SynArrives(conn) => self.syn_arrives(sched, conn),
+            NetEvent::SynAnswered(conn) => self.syn_answered(sched, conn),
             NetEvent::SynGivenUp(conn) => self.syn_timed_out(conn),
-            NetEvent::RetriesOver(conn, side) => self.retries_over(scheduler, conn, side),
+            NetEvent::RetriesOver(conn, side) => self.retries_over(sched, conn, side),
         }
     }
 
@@ -334,11 +334,11 @@ impl<M: Copy> Network<M> {
     #[inline(always)]
     pub fn receive_single<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         conn: ConnId,
         side: Side,
     ) -> Option<(Time, M)> {
-        let now = scheduler.now();
+        let now = sched.now();
         let index = self.live(conn)?;
         let connection = &mut self.connections[index];
         let end = &connection.ends[side.index()];
@@ -353,7 +353,7 @@ impl<M: Copy> Network<M> {
         pipe.armed_at = next_at;
         self.in_flight -= 1;
         if next_at != Time::NEVER {
-            scheduler.schedule(next_at, NetEvent::Arrives(conn, side).into());
+            sched.schedule(next_at, NetEvent::Arrives(conn, side).into());
         }
         let Content::Message(message) = head.content else {
             unreachable!("the head was just seen to be a message");
@@ -368,7 +368,7 @@ impl<M: Copy> Network<M> {
     #[inline]
     pub fn receive<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         conn: ConnId,
         side: Side,
     ) -> Option<(Received<M>, More)> {
@@ -384,23 +384,23 @@ impl<M: Copy> Network<M> {
             return None;
         }
         let pipe = &mut connection.pipes[side.other().sends().index()];
-        if pipe.due(&self.items) > scheduler.now() {
-            self.arm(scheduler, index, side);
+        if pipe.due(&self.items) > sched.now() {
+            self.arm(sched, index, side);
             return None;
         }
         let head = pipe.pop(&mut self.items);
         let (sent_at, content) = (head.timing.sent_at, head.content);
         let more = if pipe.is_empty() {
             More::No
-        } else if pipe.due(&self.items) <= scheduler.now() {
+        } else if pipe.due(&self.items) <= sched.now() {
             More::Perhaps
         } else {
-            self.arm(scheduler, index, side);
+            self.arm(sched, index, side);
             More::No
         };
         self.in_flight -= 1;
         if self.connections[index].pipes[side.sends().index()].cut {
-            self.lose_acknowledgement(scheduler, index, side, sent_at);
+            self.lose_acknowledgement(sched, index, side, sent_at);
         }
         let how = match content {
             Content::Message(message) => return Some((Ok((sent_at, message)), more)),
@@ -433,7 +433,7 @@ impl<M: Copy> Network<M> {
     #[inline(never)]
     pub(super) fn arm<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         index: usize,
         side: Side,
     ) {
@@ -444,10 +444,10 @@ impl<M: Copy> Network<M> {
             pipe.armed_at = Time::NEVER;
             return;
         }
-        let due = due.max(scheduler.now());
+        let due = due.max(sched.now());
         if due != pipe.armed_at {
             pipe.armed_at = due;
-            scheduler.schedule(due, NetEvent::Arrives(id, side).into());
+            sched.schedule(due, NetEvent::Arrives(id, side).into());
         }
     }
 

@@ -11,7 +11,7 @@ impl<M: Copy> Network<M> {
     #[cold]
     pub(super) fn arm_retries<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         index: usize,
         side: Side,
         sent_at: Time,
@@ -21,7 +21,7 @@ impl<M: Copy> Network<M> {
         if !pipe.retries_armed {
             pipe.retries_armed = true;
             let over = sent_at + self.timers.retries_limit;
-            scheduler.schedule(over, NetEvent::RetriesOver(id, side).into());
+            sched.schedule(over, NetEvent::RetriesOver(id, side).into());
         }
     }
 
@@ -29,7 +29,7 @@ impl<M: Copy> Network<M> {
     #[cold]
     pub(super) fn lose_acknowledgement<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         index: usize,
         side: Side,
         sent_at: Time,
@@ -37,14 +37,14 @@ impl<M: Copy> Network<M> {
         let sender = side.other();
         let pipe = &mut self.connections[index].pipes[sender.sends().index()];
         pipe.unacknowledged_since = pipe.unacknowledged_since.min(sent_at);
-        self.arm_retries(scheduler, index, sender, sent_at);
+        self.arm_retries(sched, index, sender, sent_at);
     }
 
     /// Answers a segment for a forgotten connection with a reset. A reset gets no answer.
     #[cold]
     pub(super) fn answer_with_reset<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         index: usize,
         side: Side,
     ) {
@@ -54,14 +54,14 @@ impl<M: Copy> Network<M> {
             .is_some_and(|item| !matches!(item.content, Content::Rst));
         self.in_flight -= pipe.drop_all(&mut self.items) as u64;
         if answered {
-            self.transmit(scheduler, scheduler.now(), index, side, Content::Rst);
+            self.transmit(sched, sched.now(), index, side, Content::Rst);
         }
     }
 
     #[cold]
     pub(super) fn retries_over<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         conn: ConnId,
         side: Side,
     ) -> Option<Notice> {
@@ -74,9 +74,9 @@ impl<M: Copy> Network<M> {
         if oldest == Time::NEVER {
             return None;
         }
-        if oldest + limit > scheduler.now() {
+        if oldest + limit > sched.now() {
             if pipe.may_time_out(&self.items, limit) {
-                self.arm_retries(scheduler, index, side, oldest);
+                self.arm_retries(sched, index, side, oldest);
             }
             return None;
         }

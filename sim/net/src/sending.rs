@@ -11,7 +11,7 @@ impl<M: Copy> Network<M> {
     #[inline(always)]
     pub fn send<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         at: Time,
         conn: ConnId,
         side: Side,
@@ -32,23 +32,23 @@ impl<M: Copy> Network<M> {
         );
         let peer = &connection.ends[side.other().index()];
         let pipe = &mut connection.pipes[side.sends().index()];
-        let at = at.max(scheduler.now()).max(pipe.last_sent_at);
+        let at = at.max(sched.now()).max(pipe.last_sent_at);
         let alone = pipe.is_empty() || (at > pipe.last_sent_at && !pipe.may_fast_retransmit(at));
         if !alone || pipe.cut || pipe.ended || peer.done || connection.nagle.is_some() {
-            return self.transmit(scheduler, at, index, side, Content::Message(*message));
+            return self.transmit(sched, at, index, side, Content::Message(*message));
         }
         // The fast path: no segment to join, no ACK to wait for, and no fast retransmit to trigger.
         let path = (connection.path, conn);
         let drawn = self
             .paths
-            .draw(path, side.sends(), pipe.route(), &mut scheduler.chooser);
+            .draw(path, side.sends(), pipe.route(), &mut sched.chooser);
         let timing = SegmentTiming::new(at, drawn, &self.timers);
         self.in_flight += 1;
         if let Some(due) = pipe.push(&mut self.items, timing, || Content::Message(*message)) {
-            scheduler.schedule(due, NetEvent::Arrives(conn, side.other()).into());
+            sched.schedule(due, NetEvent::Arrives(conn, side.other()).into());
         }
         if timing.is_late(self.timers.retries_limit) {
-            self.arm_retries(scheduler, index, side, at);
+            self.arm_retries(sched, index, side, at);
         }
     }
 
@@ -56,7 +56,7 @@ impl<M: Copy> Network<M> {
     #[inline(never)]
     pub(super) fn transmit<E: Copy + From<NetEvent>>(
         &mut self,
-        scheduler: &mut Scheduler<E>,
+        sched: &mut Scheduler<E>,
         at: Time,
         index: usize,
         side: Side,
@@ -70,7 +70,7 @@ impl<M: Copy> Network<M> {
         if pipe.ended || (peer.done && !peer.forgotten) {
             return;
         }
-        let at = at.max(scheduler.now()).max(pipe.last_sent_at);
+        let at = at.max(sched.now()).max(pipe.last_sent_at);
         let mut placement = match pipe.back(&self.items) {
             Some(last) if last.timing.sent_at == at => Placement::With(last.timing),
             Some(_) | None => Placement::At(at),
@@ -89,7 +89,7 @@ impl<M: Copy> Network<M> {
                 let path = (connection.path, id);
                 let drawn = self
                     .paths
-                    .draw(path, direction, pipe.route(), &mut scheduler.chooser);
+                    .draw(path, direction, pipe.route(), &mut sched.chooser);
                 let mut timing = SegmentTiming::new(first_at, drawn, &self.timers);
                 timing.sent_at = at;
                 if pipe.cut {
@@ -104,21 +104,21 @@ impl<M: Copy> Network<M> {
         }
         self.in_flight += 1;
         if let Some(due) = pipe.push(&mut self.items, timing, || content) {
-            scheduler.schedule(due, NetEvent::Arrives(id, side.other()).into());
+            sched.schedule(due, NetEvent::Arrives(id, side.other()).into());
         }
         let connection = &mut self.connections[index];
         let new = connection.nagle.is_some() && !joined;
         if new && connection.update_acks(&mut self.items, side, timing, &self.timers) {
-            self.arm(scheduler, index, Side::Acceptor);
+            self.arm(sched, index, Side::Acceptor);
         }
         if timing.is_late(self.timers.retries_limit) {
-            self.arm_retries(scheduler, index, side, at);
+            self.arm_retries(sched, index, side, at);
         } else if !joined && timing.is_first_try() {
             let pipe = &mut self.connections[index].pipes[direction.index()];
             if pipe.may_fast_retransmit(timing.first_at)
                 && pipe.fast_retransmit(&mut self.items, timing.first_at)
             {
-                self.arm(scheduler, index, side.other());
+                self.arm(sched, index, side.other());
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Sentences that explain why the elections of a shard produced no primary.
 
 use super::SharedCheckState;
-use super::prose::join_with_and;
+use super::prose::{count_votes, join_with_and};
 use super::role_log::Transition;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -84,11 +84,7 @@ impl Elections<'_> {
                 refused.push(format!("{} ({})", self.plan.node_name(*by), why.in_words()));
             }
         }
-        let votes = match votes {
-            0 => "no vote".to_owned(),
-            1 => "1 vote".to_owned(),
-            votes => format!("{votes} votes"),
-        };
+        let votes = count_votes(votes);
         let refused = if refused.is_empty() {
             String::new()
         } else {

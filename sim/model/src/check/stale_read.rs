@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn the_status_of_another_node_is_omitted() {
         let found = found(r#"{"stale-read": {"enabled": true}}"#, 1);
-        assert!(found[0].why.starts_with("old answered"), "{}", found[0].why);
+        assert!(found[0].why.starts_with("old returned"), "{}", found[0].why);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
+use super::prose::count_votes;
 use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
 use crate::trace::Event;
 use rebound_engine::Time;
@@ -73,22 +74,14 @@ impl UnvotedElection {
             let mut why = format!(
                 "{} won the election of epoch {epoch} with {} of that epoch{majority}.",
                 self.plan.node_name(node),
-                counted(votes)
+                count_votes(votes)
             );
             if let Some(before) = before {
-                let votes = counted(shared.role_log.votes(node, before));
+                let votes = count_votes(shared.role_log.votes(node, before));
                 why += &format!(" In epoch {before} it had received {votes}.");
             }
             RawFinding::of_nodes(cause, now, why).about(node)
         });
-    }
-}
-
-fn counted(votes: usize) -> String {
-    match votes {
-        0 => "no vote".to_owned(),
-        1 => "1 vote".to_owned(),
-        votes => format!("{votes} votes"),
     }
 }
 

@@ -5,7 +5,6 @@
 
 use super::nodes::NodeProcess;
 use super::{ActiveRun, Scheduler};
-use crate::trace::Event as TraceEvent;
 use rebound_engine::{Chooser, DefaultChoice, StreamId, Time};
 use rebound_net::{ConnId, HostId, Side, TcpEvent};
 use rebound_server::valkey::{BusInput, BusMessage, Chance, Input, Message, NodeId, Way};
@@ -60,8 +59,8 @@ impl<'a> NodeRandom<'a> {
 }
 
 impl Chance for NodeRandom<'_> {
-    fn below(&mut self, topic: &'static str, n: u64, calm: DefaultChoice) -> u64 {
-        self.chooser.one_of(self.stream, topic, n, calm)
+    fn below(&mut self, topic: &'static str, n: u64, default: DefaultChoice) -> u64 {
+        self.chooser.one_of(self.stream, topic, n, default)
     }
 }
 
@@ -109,32 +108,25 @@ impl ActiveRun<'_> {
 
     /// Opens a bus connection. Only the accepting end sets `TCP_NODELAY` (`clusterAcceptHandler`;
     /// `anetTcpGenericConnect` does not, up to 9.1).
-    pub(super) fn bus_dials(
-        &mut self,
-        id: NodeId,
-        peer: NodeId,
-        at: Time,
-        scheduler: &mut Scheduler,
-    ) {
+    pub(super) fn bus_dials(&mut self, id: NodeId, peer: NodeId, at: Time, sched: &mut Scheduler) {
         let from = self.state.plan.bus_host(id);
         let to = self.state.plan.bus_host(peer);
-        let conn = self.state.net.connect(scheduler, at, from, to, 0);
+        let conn = self.state.net.connect(sched, at, from, to, 0);
         self.state.net.clear_nodelay(conn);
         if let Some(bus) = self.bus(id) {
             *bus.link_mut(peer, Way::Out) = Some(conn);
         }
-        let now = scheduler.now();
-        self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
+        self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 
     /// Accepts a bus connection, which replaces an older inbound link from the same peer
     /// (`setClusterNodeToInboundClusterLink`).
-    pub(super) fn bus_accepts(&mut self, id: NodeId, conn: ConnId, scheduler: &mut Scheduler) {
+    pub(super) fn bus_accepts(&mut self, id: NodeId, conn: ConnId, sched: &mut Scheduler) {
         let peer = self.bus_peer(conn, Side::Acceptor);
         let Some(bus) = self.bus(id) else { return };
         if let Some(old) = bus.link_mut(peer, Way::In).replace(conn) {
-            let now = scheduler.now();
-            self.state.net.close(scheduler, now, old, Side::Acceptor);
+            let now = sched.now();
+            self.state.net.close(sched, now, old, Side::Acceptor);
         }
     }
 
@@ -144,13 +136,13 @@ impl ActiveRun<'_> {
         (peer, way): (NodeId, Way),
         message: BusMessage,
         at: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let Some(conn) = self.bus(id).and_then(|bus| *bus.link_mut(peer, way)) else {
             return;
         };
         let message = Message::Bus(message);
-        self.transmit(at, (conn, side_of(way)), message, scheduler);
+        self.transmit(at, (conn, side_of(way)), message, sched);
     }
 
     pub(super) fn bus_closes(
@@ -158,10 +150,10 @@ impl ActiveRun<'_> {
         id: NodeId,
         (peer, way): (NodeId, Way),
         at: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         if let Some(conn) = self.bus(id).and_then(|bus| bus.link_mut(peer, way).take()) {
-            self.state.net.close(scheduler, at, conn, side_of(way));
+            self.state.net.close(sched, at, conn, side_of(way));
         }
     }
 
@@ -203,10 +195,10 @@ impl ActiveRun<'_> {
         conn: ConnId,
         side: Side,
         event: BusEvent,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         self.queue_bus_event(id, conn, side, event);
-        self.node_ready(id, scheduler);
+        self.node_ready(id, sched);
     }
 
     /// Returns the network hosts of a node: its client port and, in a cluster, its bus port.

@@ -19,7 +19,7 @@ use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Pending};
 use rebound_engine::Duration;
 use rebound_net::{HostId, TcpEvent};
 use rebound_scenario::results::{GroupTally, ServiceKind};
-use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::{ClientGroup, Plan};
 use rebound_server::valkey::{CommandKind, GateVerdict, Message, NodeId, Note as NodeNote};
 
 /// The round trips of a healthy client's first command: TCP handshake, client handshake, discovery
@@ -61,12 +61,12 @@ pub(super) struct ClientHistory {
 
 impl ClientMetrics {
     pub(super) fn new(plan: &Arc<Plan>) -> ClientMetrics {
-        let tally = |group: &rebound_scenario::scenario::ClientGroup| GroupTally {
+        let tally = |group: &ClientGroup| GroupTally {
             name: group.name.clone(),
             clients: u64::from(group.count),
             ..GroupTally::default()
         };
-        let group_of = |(group, plan): (u16, &rebound_scenario::scenario::ClientGroup)| {
+        let group_of = |(group, plan): (u16, &ClientGroup)| {
             (0..plan.count).map(move |_| ClientSummary {
                 group,
                 is_healthy: true,
@@ -301,8 +301,8 @@ impl ClientMetrics {
         let client = &mut self.clients[client.0 as usize];
         if kind.is_blocking_pop() {
             client.pops.trouble(number, now);
-        } else if let Err(place) = client.postponed.binary_search(&number) {
-            client.postponed.insert(place, number);
+        } else if let Err(index) = client.postponed.binary_search(&number) {
+            client.postponed.insert(index, number);
             summary.is_healthy = false;
         }
     }
@@ -354,18 +354,18 @@ impl ClientHistory {
     /// Removes a finished command from `queued`, and returns its waiting time.
     #[inline]
     fn forget_queued(&mut self, number: u32) -> Duration {
-        let place = self
+        let index = self
             .queued
             .binary_search_by_key(&number, |(queued, _)| *queued);
-        let queued = place.ok().and_then(|place| self.queued.remove(place));
+        let queued = index.ok().and_then(|index| self.queued.remove(index));
         queued.map_or(Duration::ZERO, |(_, waited)| waited)
     }
 
     /// Removes a finished command from `postponed`, and returns whether it was there.
     #[inline]
     fn forget_postponed(&mut self, number: u32) -> bool {
-        let place = self.postponed.binary_search(&number);
-        place.map(|place| self.postponed.remove(place)).is_ok()
+        let index = self.postponed.binary_search(&number);
+        index.map(|index| self.postponed.remove(index)).is_ok()
     }
 
     fn popped(&mut self, number: u32, target: OutageScope, now: Time, served: bool) {

@@ -1,7 +1,6 @@
 //! Simulated clients in the world: their wake-ups, and the execution of their effects.
 
-use super::{ActiveRun, Event, Scheduler, transmit};
-use crate::trace::Event as TraceEvent;
+use super::{ActiveRun, Event, Scheduler, set_slot, transmit};
 use rebound_client::{Client, ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
 use rebound_engine::Time;
 use rebound_net::{ConnId, HostId, Side, TcpEvent};
@@ -39,8 +38,8 @@ impl ClientPort {
 
 impl ActiveRun<'_> {
     #[inline(never)]
-    pub(super) fn client_wake(&mut self, id: ClientId, scheduler: &mut Scheduler) {
-        self.client_input_inline(id, Input::Wake, scheduler);
+    pub(super) fn client_wake(&mut self, id: ClientId, sched: &mut Scheduler) {
+        self.client_input_inline(id, Input::Wake, sched);
     }
 
     #[inline(never)]
@@ -50,28 +49,28 @@ impl ActiveRun<'_> {
         slot: ConnSlot,
         tag: Tag,
         reply: &Reply,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
-        self.client_input_inline(id, Input::Reply(slot, tag, *reply), scheduler);
+        self.client_input_inline(id, Input::Reply(slot, tag, *reply), sched);
     }
 
     /// Hands a client an input and applies its effects.
     #[inline(never)]
-    pub(super) fn client_input(&mut self, id: ClientId, input: Input, scheduler: &mut Scheduler) {
-        self.client_input_inline(id, input, scheduler);
+    pub(super) fn client_input(&mut self, id: ClientId, input: Input, sched: &mut Scheduler) {
+        self.client_input_inline(id, input, sched);
     }
 
     /// The body of `client_input`. Inlining specializes it for the caller's kind of input.
     #[inline(always)]
-    fn client_input_inline(&mut self, id: ClientId, input: Input, scheduler: &mut Scheduler) {
-        let now = scheduler.now();
+    fn client_input_inline(&mut self, id: ClientId, input: Input, sched: &mut Scheduler) {
+        let now = sched.now();
         let state = &mut *self.state;
         let Some(port) = state.clients.get_mut(id.0 as usize) else {
-            return self.external_turn(Some(input), scheduler);
+            return self.external_turn(Some(input), sched);
         };
         let mut context = Context {
             now,
-            chooser: &mut scheduler.chooser,
+            chooser: &mut sched.chooser,
             workload_stream: port.streams.workload,
             policy_stream: port.streams.policy,
             next_write: &mut state.next_write,
@@ -83,16 +82,16 @@ impl ActiveRun<'_> {
             .client
             .step(&state.specs[port.group], input, &mut context)
         else {
-            return self.apply_client_effects(id, scheduler);
+            return self.apply_client_effects(id, sched);
         };
         let (recorder, sink) = (&mut state.recorder, &mut self.sink);
         recorder.record_elements(sink, now, (id, &step.note), &state.payloads.elements);
         recorder.record_client(sink, now, id, &step.note);
         if let Some((slot, request)) = step.send {
-            self.client_sends(id, slot, request, scheduler);
+            self.client_sends(id, slot, request, sched);
         }
         if let Some(at) = step.wake_at {
-            scheduler.schedule(at, Event::ClientWake(id).into());
+            sched.schedule(at, Event::ClientWake(id).into());
         }
     }
 
@@ -102,66 +101,52 @@ impl ActiveRun<'_> {
         id: ClientId,
         slot: ConnSlot,
         request: Request,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let state = &mut *self.state;
         let port = &mut state.clients[id.0 as usize];
         port.latest = slot;
         if let Some(conn) = port.slots[slot.0 as usize] {
             let (end, message) = ((conn, Side::Initiator), Message::Request(request));
-            let now = scheduler.now();
-            transmit(
-                &mut state.net,
-                &mut self.sink,
-                now,
-                end,
-                &message,
-                scheduler,
-            );
+            let now = sched.now();
+            transmit(&mut state.net, &mut self.sink, now, end, &message, sched);
         }
     }
 
     #[inline(never)]
-    fn apply_client_effects(&mut self, id: ClientId, scheduler: &mut Scheduler) {
-        let now = scheduler.now();
+    fn apply_client_effects(&mut self, id: ClientId, sched: &mut Scheduler) {
+        let now = sched.now();
         // No effect gives a client another input, so this vector needs no stack discipline.
         for index in 0..self.state.client_effects.len() {
             let state = &mut *self.state;
             match &state.client_effects[index] {
-                &Effect::Dial(slot, address) => {
-                    self.client_dials(id, slot, address, now, scheduler)
-                }
-                &Effect::Send(slot, request) => self.client_sends(id, slot, request, scheduler),
+                &Effect::Dial(slot, address) => self.client_dials(id, slot, address, now, sched),
+                &Effect::Send(slot, request) => self.client_sends(id, slot, request, sched),
                 &Effect::Close(slot) => {
                     if let Some(conn) = state.clients[id.0 as usize].slots[slot.0 as usize].take() {
-                        state.net.close(scheduler, now, conn, Side::Initiator);
+                        state.net.close(sched, now, conn, Side::Initiator);
                     }
                 }
-                &Effect::WakeAt(at) => scheduler.schedule(at, Event::ClientWake(id).into()),
+                &Effect::WakeAt(at) => sched.schedule(at, Event::ClientWake(id).into()),
                 Effect::Note(note) => {
-                    let recorder = &mut state.recorder;
-                    recorder.record_elements(
-                        &mut self.sink,
-                        now,
-                        (id, note),
-                        &state.payloads.elements,
-                    );
-                    recorder.record_client(&mut self.sink, now, id, note);
+                    let (recorder, sink) = (&mut state.recorder, &mut self.sink);
+                    recorder.record_elements(sink, now, (id, note), &state.payloads.elements);
+                    recorder.record_client(sink, now, id, note);
                 }
             }
         }
         self.state.client_effects.clear();
         if !self.state.unresolved.is_empty() {
-            self.report_unresolved(id, scheduler);
+            self.report_unresolved(id, sched);
         }
     }
 
     /// Tells a client which addresses failed to resolve.
     #[cold]
-    fn report_unresolved(&mut self, id: ClientId, scheduler: &mut Scheduler) {
+    fn report_unresolved(&mut self, id: ClientId, sched: &mut Scheduler) {
         for slot in std::mem::take(&mut self.state.unresolved) {
             let why = rebound_net::ConnectFailure::TimedOut;
-            self.client_input(id, Input::ConnectFailed(slot, why), scheduler);
+            self.client_input(id, Input::ConnectFailed(slot, why), sched);
         }
     }
 
@@ -174,25 +159,21 @@ impl ActiveRun<'_> {
         slot: ConnSlot,
         address: Addr,
         now: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let from = self.state.plan.client_host(id);
         let Some(to) = self.resolve_host(address) else {
             self.state.unresolved.push(slot);
             return;
         };
-        let conn = self.state.net.connect(scheduler, now, from, to, slot.0);
+        let conn = self.state.net.connect(sched, now, from, to, slot.0);
         let slots = &mut self.state.clients[id.0 as usize].slots;
-        let index = slot.0 as usize;
-        if index >= slots.len() {
-            slots.resize(index + 1, None);
-        }
-        slots[index] = Some(conn);
+        set_slot(slots, slot.0, conn);
         if let Some(node) = self.state.plan.node_at(to) {
             let client = &mut self.state.clients[id.0 as usize].client;
             client.leads_to(slot, node);
         }
-        self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
+        self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 
     /// Resolves `address` to the host of a node or Sentinel, for a new connection.

@@ -33,11 +33,11 @@ impl ActiveRun<'_> {
     /// Hands the external clients an input, or lets them take their next step if there is none.
     /// Then applies their effects.
     #[cold]
-    pub(super) fn external_turn(&mut self, input: Option<Input>, scheduler: &mut Scheduler) {
+    pub(super) fn external_turn(&mut self, input: Option<Input>, sched: &mut Scheduler) {
         let Some(mut port) = self.guests.take() else {
             return;
         };
-        let (now, mut effects) = (scheduler.now(), Effects::new());
+        let (now, mut effects) = (sched.now(), Effects::new());
         match input {
             Some(input) => port.guests.handle(now, input, &mut effects),
             None => port.guests.step(now, &mut effects),
@@ -47,7 +47,7 @@ impl ActiveRun<'_> {
             done += 1;
             match effect {
                 Effect::Dial(slot, address) => {
-                    let conn = self.external_dials(client, slot, address, scheduler);
+                    let conn = self.external_dials(client, slot, address, sched);
                     port.slots.push(conn);
                     if conn.is_none() {
                         let refused = Input::ConnectFailed(slot, ConnectFailure::Refused);
@@ -57,12 +57,12 @@ impl ActiveRun<'_> {
                 Effect::Send(slot, request) => {
                     if let Some(conn) = port.slots[slot.0 as usize] {
                         let message = Message::Request(request);
-                        self.transmit(now, (conn, Side::Initiator), message, scheduler);
+                        self.transmit(now, (conn, Side::Initiator), message, sched);
                     }
                 }
                 Effect::Close(slot) => {
                     if let Some(conn) = port.slots[slot.0 as usize].take() {
-                        self.state.net.close(scheduler, now, conn, Side::Initiator);
+                        self.state.net.close(sched, now, conn, Side::Initiator);
                     }
                 }
                 Effect::Note(note) => self.emit(now, &TraceEvent::Client(client, note)),
@@ -78,13 +78,13 @@ impl ActiveRun<'_> {
         client: ClientId,
         slot: ConnSlot,
         address: Addr,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) -> Option<ConnId> {
-        let (now, to) = (scheduler.now(), self.resolve_host(address)?);
+        let (now, to) = (sched.now(), self.resolve_host(address)?);
         let [machine, from] = [ClientId(0), client].map(|id| self.state.plan.client_host(id));
-        let conn = self.state.net.connect(scheduler, now, machine, to, slot.0);
+        let conn = self.state.net.connect(sched, now, machine, to, slot.0);
         self.state.net.attribute(conn, from);
-        self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
+        self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
         Some(conn)
     }
 }

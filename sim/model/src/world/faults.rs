@@ -99,29 +99,29 @@ pub fn random_faults(plan: &Plan, seed: u64) -> Vec<RandomFault> {
 
 impl ActiveRun<'_> {
     /// Draws this seed's faults and schedules those that occur.
-    pub(super) fn plan_faults(&mut self, scheduler: &mut Scheduler) {
+    pub(super) fn plan_faults(&mut self, sched: &mut Scheduler) {
         let state = &mut *self.state;
         draw(
             &state.plan,
-            &mut scheduler.chooser,
+            &mut sched.chooser,
             &state.fault_streams,
             &mut state.drawn,
         );
         for (index, drawn) in state.drawn.iter().enumerate() {
             if drawn.happens {
-                scheduler.schedule(drawn.begins, Event::Fault(index as u16).into());
+                sched.schedule(drawn.begins, Event::Fault(index as u16).into());
             }
         }
     }
 
     /// Begins the random fault at `index`.
-    pub(super) fn begin_random_fault(&mut self, index: u16, scheduler: &mut Scheduler) {
+    pub(super) fn begin_random_fault(&mut self, index: u16, sched: &mut Scheduler) {
         let plan = self.state.plan.clone();
         let lasts = self.state.drawn[usize::from(index)].lasts;
         self.begin_fault(
             &plan.faults.specs[usize::from(index)].action,
             Some(lasts),
-            scheduler,
+            sched,
         );
     }
 
@@ -131,33 +131,23 @@ impl ActiveRun<'_> {
         kind: FaultKind,
         of: FaultKind,
         paths: &[(HostId, HostId)],
-        scheduler: &Scheduler,
+        sched: &Scheduler,
     ) {
         self.state.paths_changed += paths.len() as u64;
-        for (from, to) in paths {
-            self.emit(
-                scheduler.now(),
-                &TraceEvent::Fault {
-                    kind,
-                    of,
-                    from: *from,
-                    to: *to,
-                },
-            );
+        for &(from, to) in paths {
+            self.emit(sched.now(), &TraceEvent::Fault { kind, of, from, to });
         }
     }
 
-    fn trace_node(&mut self, kind: FaultKind, of: FaultKind, node: NodeId, scheduler: &Scheduler) {
-        let host = HostId(u32::from(node.0));
-        self.emit(
-            scheduler.now(),
-            &TraceEvent::Fault {
-                kind,
-                of,
-                from: host,
-                to: host,
-            },
-        );
+    pub(super) fn trace_node(
+        &mut self,
+        kind: FaultKind,
+        of: FaultKind,
+        node: NodeId,
+        sched: &Scheduler,
+    ) {
+        let [from, to] = [HostId(u32::from(node.0)); 2];
+        self.emit(sched.now(), &TraceEvent::Fault { kind, of, from, to });
     }
 
     /// Begins a fault, unless the run has healed. `lasts` overrides the action's own duration.
@@ -165,7 +155,7 @@ impl ActiveRun<'_> {
         &mut self,
         action: &Action,
         lasts: Option<Duration>,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         if self.state.healed {
             return;
@@ -173,82 +163,82 @@ impl ActiveRun<'_> {
         match *action {
             Action::Operator(node, ref commands) => {
                 for command in commands {
-                    self.operator(node, *command, scheduler);
+                    self.operator(node, *command, sched);
                 }
             }
-            Action::Point(name, ref nodes) => self.point(name, nodes, scheduler),
-            Action::Sentinel(id, ref done) => self.on_sentinel(id, done, lasts, scheduler),
+            Action::Point(name, ref nodes) => self.point(name, nodes, sched),
+            Action::Sentinel(id, ref done) => self.on_sentinel(id, done, lasts, sched),
             Action::Paths(ref paths, fault, own) => {
                 let pairs = self.state.plan.pairs(paths);
-                self.trace_paths(kind_of(fault), kind_of(fault), &pairs, scheduler);
+                self.trace_paths(kind_of(fault), kind_of(fault), &pairs, sched);
                 self.schedule_undo(
                     FaultUndo::Paths(paths.clone(), fault),
                     lasts.unwrap_or(own),
-                    scheduler,
+                    sched,
                 );
                 for (from, to) in pairs {
-                    self.impair_path(from, to, fault, scheduler);
+                    self.impair_path(from, to, fault, sched);
                 }
             }
             Action::Reset(ref paths) => {
                 let paths = self.state.plan.pairs(paths);
-                self.trace_paths(FaultKind::Reset, FaultKind::Reset, &paths, scheduler);
+                self.trace_paths(FaultKind::Reset, FaultKind::Reset, &paths, sched);
                 for (from, to) in paths {
-                    self.state.net.reset_path(scheduler, from, to);
+                    self.state.net.reset_path(sched, from, to);
                 }
             }
             // These faults hit a running process, and do not carry over to the next one.
             Action::Pause(id, _) | Action::Slow(id, ..)
-                if !self.node(id).has_process(scheduler.now()) => {}
+                if !self.node(id).has_process(sched.now()) => {}
             Action::Pause(id, own) => {
-                self.trace_node(FaultKind::Pause, FaultKind::Pause, id, scheduler);
-                let now = scheduler.now();
+                self.trace_node(FaultKind::Pause, FaultKind::Pause, id, sched);
+                let now = sched.now();
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.stopped += 1;
                 node.interrupted |= node.alive && node.busy_until <= now;
                 let undo = FaultUndo::Continue(id, node.process);
-                self.schedule_undo(undo, lasts.unwrap_or(own), scheduler);
+                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
             Action::Refuse(id, own) => {
-                self.trace_node(FaultKind::Refuse, FaultKind::Refuse, id, scheduler);
+                self.trace_node(FaultKind::Refuse, FaultKind::Refuse, id, sched);
                 self.state.nodes[usize::from(id.0)].refusing += 1;
                 self.state.net.listen(HostId(u32::from(id.0)), false);
-                self.schedule_undo(FaultUndo::Listen(id), lasts.unwrap_or(own), scheduler);
+                self.schedule_undo(FaultUndo::Listen(id), lasts.unwrap_or(own), sched);
             }
             Action::Slow(id, factor, own) => {
-                self.trace_node(FaultKind::Slow, FaultKind::Slow, id, scheduler);
+                self.trace_node(FaultKind::Slow, FaultKind::Slow, id, sched);
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.slowed.push(factor);
                 let undo = FaultUndo::RestoreSpeed(id, node.process, factor);
-                self.schedule_undo(undo, lasts.unwrap_or(own), scheduler);
+                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
             Action::Crash(node, restart) => {
-                self.trace_node(FaultKind::Crash, FaultKind::Crash, node, scheduler);
-                self.kill(node, scheduler);
+                self.trace_node(FaultKind::Crash, FaultKind::Crash, node, sched);
+                self.kill(node, sched);
                 if let Some(after) = restart {
-                    self.start_later(node, lasts.unwrap_or(after), scheduler);
+                    self.start_later(node, lasts.unwrap_or(after), sched);
                 }
             }
             Action::HostDown(id, own) => {
-                self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, scheduler);
+                self.trace_node(FaultKind::HostDown, FaultKind::HostDown, id, sched);
                 self.state.nodes[usize::from(id.0)].down += 1;
                 for host in self.hosts_of(id) {
-                    self.state.net.set_host_up(scheduler, host, false);
-                    self.state.net.abort_all(scheduler, host, |_, _: Side| {});
+                    self.state.net.set_host_up(sched, host, false);
+                    self.state.net.abort_all(sched, host, |_, _: Side| {});
                 }
                 self.forget_process(id);
-                self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), scheduler);
+                self.schedule_undo(FaultUndo::HostUp(id), lasts.unwrap_or(own), sched);
             }
-            Action::Restart(node) => self.restart(node, scheduler),
-            Action::JumpClock(process, nanos) => self.jump_clock(process, nanos, scheduler),
+            Action::Restart(node) => self.restart(node, sched),
+            Action::JumpClock(process, nanos) => self.jump_clock(process, nanos, sched),
         }
     }
 
     /// Starts a dead process, which accepts connections after its `boot` time.
-    pub(super) fn restart(&mut self, id: NodeId, scheduler: &mut Scheduler) {
+    pub(super) fn restart(&mut self, id: NodeId, sched: &mut Scheduler) {
         let node = self.node(id);
-        if !node.has_process(scheduler.now()) && node.down == 0 {
-            self.start_later(id, Duration::ZERO, scheduler);
+        if !node.has_process(sched.now()) && node.down == 0 {
+            self.start_later(id, Duration::ZERO, sched);
         }
     }
 
@@ -257,17 +247,11 @@ impl ActiveRun<'_> {
         self.state.active.iter().any(|active| !active.over)
     }
 
-    fn impair_path(
-        &mut self,
-        from: HostId,
-        to: HostId,
-        fault: PathFault,
-        scheduler: &mut Scheduler,
-    ) {
+    fn impair_path(&mut self, from: HostId, to: HostId, fault: PathFault, sched: &mut Scheduler) {
         let net = &mut self.state.net;
         match fault {
             PathFault::Cut(only) => {
-                directions(only).for_each(|direction| net.cut(scheduler, from, to, direction));
+                directions(only).for_each(|direction| net.cut(sched, from, to, direction));
             }
             PathFault::Clog(only) => {
                 directions(only).for_each(|direction| net.clog(from, to, direction));
@@ -277,20 +261,14 @@ impl ActiveRun<'_> {
         }
     }
 
-    fn restore_path(
-        &mut self,
-        from: HostId,
-        to: HostId,
-        fault: PathFault,
-        scheduler: &mut Scheduler,
-    ) {
+    fn restore_path(&mut self, from: HostId, to: HostId, fault: PathFault, sched: &mut Scheduler) {
         let net = &mut self.state.net;
         match fault {
             PathFault::Cut(only) => {
-                directions(only).for_each(|direction| net.uncut(scheduler, from, to, direction));
+                directions(only).for_each(|direction| net.uncut(sched, from, to, direction));
             }
             PathFault::Clog(only) => {
-                directions(only).for_each(|direction| net.unclog(scheduler, from, to, direction));
+                directions(only).for_each(|direction| net.unclog(sched, from, to, direction));
             }
             PathFault::Spike(extra) => net.unspike(from, to, extra),
             PathFault::Loss(_) => self.update_loss(from, to),
@@ -321,46 +299,46 @@ impl ActiveRun<'_> {
         &mut self,
         undo: FaultUndo,
         lasts: Duration,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let index = self.state.active.len() as u16;
         self.state.active.push(ActiveFault { undo, over: false });
-        scheduler.schedule(scheduler.now() + lasts, Event::FaultOver(index).into());
+        sched.schedule(sched.now() + lasts, Event::FaultOver(index).into());
     }
 
     /// Kills a process. Its kernel survives and resets its connections.
-    fn kill(&mut self, id: NodeId, scheduler: &mut Scheduler) {
+    fn kill(&mut self, id: NodeId, sched: &mut Scheduler) {
         for host in self.hosts_of(id) {
             self.state.net.listen(host, false);
-            self.state.net.abort_all(scheduler, host, |_, _: Side| {});
+            self.state.net.abort_all(sched, host, |_, _: Side| {});
         }
         self.forget_process(id);
     }
 
     /// Handles a server's panic. The process is not restarted.
-    pub(super) fn panicked(&mut self, id: NodeId, scheduler: &mut Scheduler) {
-        self.kill(id, scheduler);
-        self.trace_node(FaultKind::Crash, FaultKind::Crash, id, scheduler);
+    pub(super) fn panicked(&mut self, id: NodeId, sched: &mut Scheduler) {
+        self.kill(id, sched);
+        self.trace_node(FaultKind::Crash, FaultKind::Crash, id, sched);
     }
 
     /// Handles an orderly exit at the end of a turn. Sent data still arrives, followed by FINs. The
     /// process is not restarted.
-    pub(super) fn exits(&mut self, id: NodeId, at: Time, scheduler: &mut Scheduler) {
+    pub(super) fn exits(&mut self, id: NodeId, at: Time, sched: &mut Scheduler) {
         let node = self.node(id);
         let accepted = std::mem::take(&mut node.slots).into_iter().flatten();
         let accepted = accepted.map(|conn| (conn, Side::Acceptor));
         let opened = std::mem::take(&mut node.links).into_iter();
         let opened = opened.map(|(_, conn)| (conn, Side::Initiator));
         for (conn, side) in accepted.chain(opened) {
-            self.state.net.close(scheduler, at, conn, side);
+            self.state.net.close(sched, at, conn, side);
         }
         for peer in (0..self.state.nodes.len() as u16).map(NodeId) {
             for way in [Way::In, Way::Out] {
-                self.bus_closes(id, (peer, way), at, scheduler);
+                self.bus_closes(id, (peer, way), at, sched);
             }
         }
-        self.kill(id, scheduler);
-        self.trace_node(FaultKind::Crash, FaultKind::Shutdown, id, scheduler);
+        self.kill(id, sched);
+        self.trace_node(FaultKind::Crash, FaultKind::Shutdown, id, sched);
     }
 
     fn forget_process(&mut self, id: NodeId) {
@@ -387,15 +365,15 @@ impl ActiveRun<'_> {
         node.handover = None;
     }
 
-    fn start_later(&mut self, id: NodeId, after: Duration, scheduler: &mut Scheduler) {
+    fn start_later(&mut self, id: NodeId, after: Duration, sched: &mut Scheduler) {
         let node = self.node(id);
-        let begins = scheduler.now() + after;
+        let begins = sched.now() + after;
         node.begun = node.begun.min(begins);
-        scheduler.schedule(begins + node.config.boot, Event::Boot(id).into());
+        sched.schedule(begins + node.config.boot, Event::Boot(id).into());
     }
 
     /// Ends an active fault, unless healing has ended it already.
-    pub(super) fn end_fault(&mut self, index: u16, scheduler: &mut Scheduler) {
+    pub(super) fn end_fault(&mut self, index: u16, sched: &mut Scheduler) {
         let active = &mut self.state.active[usize::from(index)];
         if std::mem::replace(&mut active.over, true) {
             return;
@@ -405,19 +383,19 @@ impl ActiveRun<'_> {
             FaultUndo::Paths(paths, fault) => {
                 let pairs = self.state.plan.pairs(&paths);
                 for (from, to) in &pairs {
-                    self.restore_path(*from, *to, fault, scheduler);
+                    self.restore_path(*from, *to, fault, sched);
                 }
-                self.trace_paths(FaultKind::Healed, kind_of(fault), &pairs, scheduler);
+                self.trace_paths(FaultKind::Healed, kind_of(fault), &pairs, sched);
             }
             FaultUndo::Continue(id, process) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 if node.process == process {
                     node.stopped -= 1;
-                    self.trace_node(FaultKind::Healed, FaultKind::Pause, id, scheduler);
+                    self.trace_node(FaultKind::Healed, FaultKind::Pause, id, sched);
                     if self.is_real() {
-                        self.real_input(Party::Node(id), real::Input::Continue, scheduler);
+                        self.real_input(Party::Node(id), real::Input::Continue, sched);
                     } else {
-                        self.node_ready(id, scheduler);
+                        self.node_ready(id, sched);
                     }
                 }
             }
@@ -426,7 +404,7 @@ impl ActiveRun<'_> {
                 node.refusing -= 1;
                 let listens = node.alive && node.refusing == 0;
                 self.state.net.listen(HostId(u32::from(id.0)), listens);
-                self.trace_node(FaultKind::Healed, FaultKind::Refuse, id, scheduler);
+                self.trace_node(FaultKind::Healed, FaultKind::Refuse, id, sched);
             }
             FaultUndo::RestoreSpeed(id, process, factor) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
@@ -434,33 +412,31 @@ impl ActiveRun<'_> {
                     if let Some(index) = node.slowed.iter().position(|each| *each == factor) {
                         node.slowed.swap_remove(index);
                     }
-                    self.trace_node(FaultKind::Healed, FaultKind::Slow, id, scheduler);
+                    self.trace_node(FaultKind::Healed, FaultKind::Slow, id, sched);
                 }
             }
             FaultUndo::HostUp(id) => {
                 let node = &mut self.state.nodes[usize::from(id.0)];
                 node.down -= 1;
                 if node.down == 0 {
-                    self.trace_node(FaultKind::HostUp, FaultKind::HostDown, id, scheduler);
+                    self.trace_node(FaultKind::HostUp, FaultKind::HostDown, id, sched);
                     for host in self.hosts_of(id) {
                         self.state.net.listen(host, false);
-                        self.state.net.set_host_up(scheduler, host, true);
+                        self.state.net.set_host_up(sched, host, true);
                     }
-                    self.start_later(id, Duration::ZERO, scheduler);
+                    self.start_later(id, Duration::ZERO, sched);
                 }
             }
-            FaultUndo::ContinueSentinel(id, process) => {
-                self.continue_sentinel(id, process, scheduler)
-            }
-            FaultUndo::SentinelHostUp(id) => self.sentinel_host_up(id, scheduler),
+            FaultUndo::ContinueSentinel(id, process) => self.continue_sentinel(id, process, sched),
+            FaultUndo::SentinelHostUp(id) => self.sentinel_host_up(id, sched),
         }
     }
 
     /// Ends all active faults and blocks new ones. A process that was killed without a restart
     /// stays dead.
-    pub(super) fn heal(&mut self, scheduler: &mut Scheduler) {
+    pub(super) fn heal(&mut self, sched: &mut Scheduler) {
         for index in 0..self.state.active.len() as u16 {
-            self.end_fault(index, scheduler);
+            self.end_fault(index, sched);
         }
         self.state.healed = true;
     }

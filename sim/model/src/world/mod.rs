@@ -47,7 +47,7 @@ use crate::trace::{ActiveSink, Event as TraceEvent, Sending};
 use rebound_client::{self as client, ClientId, ClientSpec};
 use rebound_engine::prefetch::Stage;
 use rebound_engine::{Chooser, Phase, StreamId, Time};
-use rebound_net::{ConnId, HostId, NetEvent, Network, Side};
+use rebound_net::{ConnId, HostId, NetEvent, Network, Side, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::sentinel::{self as sentinel_model, Hellos, SentinelId};
 use rebound_server::valkey::{self, Behaviour, Message, NodeId, Payloads, WriteId};
@@ -107,19 +107,26 @@ fn transmit(
     at: Time,
     (conn, side): (ConnId, Side),
     message: &Message,
-    scheduler: &mut Scheduler,
+    sched: &mut Scheduler,
 ) {
     if sink.wants_sendings() && net.can_send(conn, side) {
         let (from, to, _) = net.receiver(conn, side.other());
         sink.sent(&Sending {
-            at: at.max(scheduler.now()),
+            at: at.max(sched.now()),
             conn,
             from,
             to,
             message: *message,
         });
     }
-    net.send(scheduler, at, conn, side, message);
+    net.send(sched, at, conn, side, message);
+}
+
+/// Stores `conn` at `index` of a slot table, which grows as needed.
+fn set_slot(slots: &mut Vec<Option<ConnId>>, index: u32, conn: ConnId) {
+    let index = index as usize;
+    slots.resize(slots.len().max(index + 1), None);
+    slots[index] = Some(conn);
 }
 
 impl ActiveRun<'_> {
@@ -128,17 +135,16 @@ impl ActiveRun<'_> {
         self.state.recorder.record(&mut self.sink, now, event);
     }
 
+    /// Records a network event at the current time.
+    fn emit_tcp(&mut self, event: TcpEvent<Message>, sched: &Scheduler) {
+        self.emit(sched.now(), &TraceEvent::Net(event));
+    }
+
     /// Sends a message from one end of a connection, and reports it to a sink that wants sends.
     #[inline(never)]
-    fn transmit(
-        &mut self,
-        at: Time,
-        end: (ConnId, Side),
-        message: Message,
-        scheduler: &mut Scheduler,
-    ) {
+    fn transmit(&mut self, at: Time, end: (ConnId, Side), message: Message, sched: &mut Scheduler) {
         let (net, sink) = (&mut self.state.net, &mut self.sink);
-        transmit(net, sink, at, end, &message, scheduler);
+        transmit(net, sink, at, end, &message, sched);
     }
 
     #[inline(always)]
@@ -181,40 +187,38 @@ impl rebound_engine::World for ActiveRun<'_> {
     type Event = PackedEvent;
 
     #[inline]
-    fn handle(&mut self, event: PackedEvent, scheduler: &mut Scheduler) {
+    fn handle(&mut self, event: PackedEvent, sched: &mut Scheduler) {
         match event.unpack() {
-            Event::Net(event) if self.is_real() => self.real_net_event(event, scheduler),
+            Event::Net(event) if self.is_real() => self.real_net_event(event, sched),
             Event::Net(NetEvent::Arrives(conn, Side::Acceptor)) => {
-                self.arrives::<true>(conn, scheduler)
+                self.arrives::<true>(conn, sched)
             }
             Event::Net(NetEvent::Arrives(conn, Side::Initiator)) => {
-                self.arrives::<false>(conn, scheduler)
+                self.arrives::<false>(conn, sched)
             }
-            Event::Net(event) => self.net_event(event, scheduler),
-            Event::NodeWake(node) => self.node_wake(node, scheduler),
-            Event::ClientWake(client) => self.client_wake(client, scheduler),
-            Event::ClientStart(client) => self.start_client(client, scheduler),
-            Event::SentinelWake(sentinel, process) => {
-                self.sentinel_wake(sentinel, process, scheduler)
-            }
+            Event::Net(event) => self.net_event(event, sched),
+            Event::NodeWake(node) => self.node_wake(node, sched),
+            Event::ClientWake(client) => self.client_wake(client, sched),
+            Event::ClientStart(client) => self.start_client(client, sched),
+            Event::SentinelWake(sentinel, process) => self.sentinel_wake(sentinel, process, sched),
             Event::SentinelReady(sentinel, process) => {
-                self.sentinel_ready(sentinel, process, scheduler)
+                self.sentinel_ready(sentinel, process, sched)
             }
-            Event::SentinelBoot(sentinel) => self.restart_sentinel(sentinel, scheduler),
-            Event::Timeline(item) => self.timeline_item(item, scheduler),
-            Event::Fault(fault) => self.begin_random_fault(fault, scheduler),
-            Event::FaultOver(index) => self.end_fault(index, scheduler),
-            Event::RealWake(host) => self.real_wake(host, scheduler),
-            Event::Boot(node) => self.boot(node, true, scheduler),
+            Event::SentinelBoot(sentinel) => self.restart_sentinel(sentinel, sched),
+            Event::Timeline(item) => self.timeline_item(item, sched),
+            Event::Fault(fault) => self.begin_random_fault(fault, sched),
+            Event::FaultOver(index) => self.end_fault(index, sched),
+            Event::RealWake(host) => self.real_wake(host, sched),
+            Event::Boot(node) => self.boot(node, true, sched),
         }
     }
 
-    fn enter(&mut self, phase: Phase, scheduler: &mut Scheduler) {
+    fn enter(&mut self, phase: Phase, sched: &mut Scheduler) {
         match phase {
-            Phase::Healing => self.heal(scheduler),
+            Phase::Healing => self.heal(sched),
             Phase::Draining => {
                 for client in 0..self.state.clients.len() as u32 {
-                    self.client_input(ClientId(client), client::Input::Drain, scheduler);
+                    self.client_input(ClientId(client), client::Input::Drain, sched);
                 }
             }
         }
@@ -245,8 +249,8 @@ impl rebound_engine::World for ActiveRun<'_> {
         (port.guests).next_step(now, until, self.state.net.listening())
     }
 
-    fn take_input(&mut self, scheduler: &mut Scheduler) {
-        self.external_turn(None, scheduler);
+    fn take_input(&mut self, sched: &mut Scheduler) {
+        self.external_turn(None, sched);
     }
 
     fn backlog(&self) -> u64 {

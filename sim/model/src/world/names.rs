@@ -37,12 +37,12 @@ impl ActiveRun<'_> {
     }
 
     /// Repoints the name at `index` to `nodes`.
-    pub(super) fn point(&mut self, index: usize, nodes: &[NodeId], scheduler: &Scheduler) {
+    pub(super) fn point(&mut self, index: usize, nodes: &[NodeId], sched: &Scheduler) {
         self.state.names[index] = NameTargets::to(nodes);
         let name = Addr((self.state.nodes.len() + index) as u16);
         for node in nodes {
             let reached = Note::Process(ProcessEvent::ReachedBy { name });
-            self.emit(scheduler.now(), &TraceEvent::Node(*node, reached));
+            self.emit(sched.now(), &TraceEvent::Node(*node, reached));
         }
     }
 }

@@ -21,8 +21,9 @@ use rebound_net::{ConnId, ConnectFailure, HostId, Side, TcpEvent};
 use rebound_scenario::scenario::{Trigger, TriggerMessage};
 use rebound_server::sentinel::Party;
 use rebound_server::valkey::{
-    Behaviour, Clock, Command, CommandKind, Config, ConnSlot, Effect, FailoverState, Input, LinkNo,
-    Message, NodeId, Note as NodeNote, Reply, Request, Role, Server, Start, Tag, Turn,
+    Addr, AddressBook, Behaviour, Clock, Command, CommandKind, Config, ConnSlot, Effect,
+    FailoverState, Input, LinkNo, Message, NodeId, Note as NodeNote, Reply, Request, Role, Server,
+    Start, Tag, Turn,
 };
 
 /// A simulated server, with the state of its process and its host.
@@ -187,34 +188,26 @@ impl ActiveRun<'_> {
     }
 
     /// Starts a node's process.
-    pub(super) fn boot(&mut self, id: NodeId, restarted: bool, scheduler: &mut Scheduler) {
+    pub(super) fn boot(&mut self, id: NodeId, restarted: bool, sched: &mut Scheduler) {
         if self.node(id).alive || self.node(id).down > 0 {
             return;
         }
         let start = if restarted || self.is_real() {
             Start::Now
         } else {
-            self.random_start(id, scheduler)
+            self.random_start(id, sched)
         };
         let primary = self.state.plan.nodes[usize::from(id.0)]
             .replica_of
-            .map(rebound_server::valkey::AddressBook::of);
-        let now = scheduler.now();
+            .map(AddressBook::of);
+        let now = sched.now();
         let host = HostId(u32::from(id.0));
         if restarted {
-            self.emit(
-                now,
-                &TraceEvent::Fault {
-                    kind: FaultKind::Restart,
-                    of: FaultKind::Restart,
-                    from: host,
-                    to: host,
-                },
-            );
+            self.trace_node(FaultKind::Restart, FaultKind::Restart, id, sched);
         }
         if self.is_real() {
             self.node(id).alive = true;
-            return self.start_real(Party::Node(id), scheduler);
+            return self.start_real(Party::Node(id), sched);
         }
         let listens = self.node(id).refusing == 0;
         self.state.net.listen(host, listens);
@@ -227,19 +220,17 @@ impl ActiveRun<'_> {
         node.slots.clear();
         node.slots.push(None);
         let before = self.state.node_effects.len();
-        self.with_turn(id, scheduler, |server, turn| {
-            server.boot(primary, start, turn)
-        });
-        self.apply_effects(id, before, now, scheduler);
-        self.arm(id, scheduler);
+        self.with_turn(id, sched, |server, turn| server.boot(primary, start, turn));
+        self.apply_effects(id, before, now, sched);
+        self.arm(id, sched);
     }
 
     /// Randomizes a process that is already running at time zero: its cron phase, its clock offset
     /// and its cron drift. On idle machines, ten cron ticks were measured to take 1.004 to 1.006 s.
-    fn random_start(&mut self, id: NodeId, scheduler: &mut Scheduler) -> Start {
+    fn random_start(&mut self, id: NodeId, sched: &mut Scheduler) -> Start {
         let NodeProcess { phase, clock, .. } = *self.node(id);
         let mut below = |stream, topic, bound: Duration| {
-            (scheduler.chooser).between(stream, topic, Duration::ZERO, bound - Duration(1))
+            (sched.chooser).between(stream, topic, Duration::ZERO, bound - Duration(1))
         };
         Start::Earlier {
             phase: below(phase, "cron", Duration::secs(1)),
@@ -253,23 +244,23 @@ impl ActiveRun<'_> {
 
     /// Runs a turn for newly queued input, or schedules one if the server is busy.
     #[inline(always)]
-    pub(super) fn node_ready(&mut self, id: NodeId, scheduler: &mut Scheduler) {
-        let now = scheduler.now();
+    pub(super) fn node_ready(&mut self, id: NodeId, sched: &mut Scheduler) {
+        let now = sched.now();
         let node = self.node(id);
         if !node.alive || node.stopped > 0 {
             return;
         }
         if now < node.busy_until {
             let until = node.busy_until;
-            self.arm_at(id, until, scheduler);
+            self.arm_at(id, until, sched);
         } else {
-            self.run_turn(id, scheduler);
+            self.run_turn(id, sched);
         }
     }
 
     /// Handles a scheduled wake-up.
-    pub(super) fn node_wake(&mut self, id: NodeId, scheduler: &mut Scheduler) {
-        let now = scheduler.now();
+    pub(super) fn node_wake(&mut self, id: NodeId, sched: &mut Scheduler) {
+        let now = sched.now();
         let node = self.node(id);
         // Wake-ups cannot be cancelled, so a superseded one is ignored when it fires.
         if now < node.armed {
@@ -281,27 +272,27 @@ impl ActiveRun<'_> {
         }
         if now < node.busy_until {
             let until = node.busy_until;
-            self.arm_at(id, until, scheduler);
+            self.arm_at(id, until, sched);
         } else if node.server.has_input() || node.server.next_wake() <= now {
-            self.run_turn(id, scheduler);
+            self.run_turn(id, sched);
         } else {
-            self.arm(id, scheduler);
+            self.arm(id, sched);
         }
     }
 
     #[inline(always)]
-    fn arm(&mut self, id: NodeId, scheduler: &mut Scheduler) {
+    fn arm(&mut self, id: NodeId, sched: &mut Scheduler) {
         let node = self.node(id);
         let at = node.server.next_wake().max(node.busy_until);
-        self.arm_at(id, at, scheduler);
+        self.arm_at(id, at, sched);
     }
 
     #[inline(always)]
-    fn arm_at(&mut self, id: NodeId, at: Time, scheduler: &mut Scheduler) {
+    fn arm_at(&mut self, id: NodeId, at: Time, sched: &mut Scheduler) {
         let node = self.node(id);
         if at < node.armed {
             node.armed = at;
-            scheduler.schedule(at, Event::NodeWake(id).into());
+            sched.schedule(at, Event::NodeWake(id).into());
         }
     }
 
@@ -310,13 +301,13 @@ impl ActiveRun<'_> {
     fn with_turn<R>(
         &mut self,
         id: NodeId,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
         act: impl FnOnce(&mut Server, &mut Turn<'_>) -> R,
     ) -> R {
-        let now = scheduler.now();
+        let now = sched.now();
         let state = &mut *self.state;
         let node = &mut state.nodes[usize::from(id.0)];
-        let mut chance = NodeRandom::of(node, &mut scheduler.chooser);
+        let mut chance = NodeRandom::of(node, &mut sched.chooser);
         let mut turn = state.payloads.turn(
             now,
             &mut node.config,
@@ -333,8 +324,8 @@ impl ActiveRun<'_> {
     /// Runs one iteration of a server's event loop. Its output leaves at the end, as in
     /// `beforeSleep`.
     #[inline(never)]
-    fn run_turn(&mut self, id: NodeId, scheduler: &mut Scheduler) {
-        let now = scheduler.now();
+    fn run_turn(&mut self, id: NodeId, sched: &mut Scheduler) {
+        let now = sched.now();
         let node = self.node(id);
         assert!(
             node.alive && node.stopped == 0 && node.busy_until <= now,
@@ -342,7 +333,7 @@ impl ActiveRun<'_> {
         );
         let interrupted = std::mem::take(&mut node.interrupted);
         let before = self.state.node_effects.len();
-        let mut takes = self.with_turn(id, scheduler, |server, turn| {
+        let mut takes = self.with_turn(id, sched, |server, turn| {
             if interrupted {
                 server.turn_without_input(turn)
             } else {
@@ -357,23 +348,23 @@ impl ActiveRun<'_> {
         // Set before the effects are applied, so that a trigger cannot start a nested turn of this
         // node while the present one lasts.
         node.busy_until = end;
-        self.apply_effects(id, before, end, scheduler);
+        self.apply_effects(id, before, end, sched);
         if interrupted {
-            self.arm_at(id, end, scheduler);
+            self.arm_at(id, end, sched);
         }
-        self.arm(id, scheduler);
+        self.arm(id, sched);
     }
 
     /// Applies the effects from index `before` on, and pops them. Messages leave at `at`.
     ///
     /// The effects below `before` belong to the enclosing turn whose trigger led to this one.
     #[inline(always)]
-    fn apply_effects(&mut self, id: NodeId, before: usize, at: Time, scheduler: &mut Scheduler) {
+    fn apply_effects(&mut self, id: NodeId, before: usize, at: Time, sched: &mut Scheduler) {
         // Iterate by index: `apply_effect` may re-enter `run_turn`, which pushes onto the same
         // vector and can reallocate it. The nested turn pops its effects before it returns.
         let mut next = before;
-        while let Some(other) = self.apply_fast_effects(id, next, at, scheduler) {
-            self.apply_effect(id, other, at, scheduler);
+        while let Some(other) = self.apply_fast_effects(id, next, at, sched) {
+            self.apply_effect(id, other, at, sched);
             next = other + 1;
         }
         self.state.node_effects.truncate(before);
@@ -388,7 +379,7 @@ impl ActiveRun<'_> {
         id: NodeId,
         first: usize,
         at: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) -> Option<usize> {
         let WorldState {
             nodes,
@@ -409,19 +400,13 @@ impl ActiveRun<'_> {
                 && node.handover.is_none()
                 && let Some(&Some(conn)) = node.slots.get(slot.0 as usize)
             {
-                transmit(
-                    net,
-                    &mut self.sink,
-                    at,
-                    (conn, Side::Acceptor),
-                    message,
-                    scheduler,
-                );
+                let end = (conn, Side::Acceptor);
+                transmit(net, &mut self.sink, at, end, message, sched);
                 if left.len() > 3 * EFFECTS_AHEAD {
-                    node.prefetch_replies(left, net, &scheduler.chooser);
+                    node.prefetch_replies(left, net, &sched.chooser);
                 }
             } else if let Effect::Note(note @ NodeNote::Gate { .. }) = effect {
-                recorder.record_node(&mut self.sink, scheduler.now(), id, note);
+                recorder.record_node(&mut self.sink, sched.now(), id, note);
             } else {
                 return Some(node_effects.len() - left.len());
             }
@@ -431,41 +416,36 @@ impl ActiveRun<'_> {
     }
 
     #[inline(never)]
-    fn apply_effect(&mut self, id: NodeId, index: usize, at: Time, scheduler: &mut Scheduler) {
+    fn apply_effect(&mut self, id: NodeId, index: usize, at: Time, sched: &mut Scheduler) {
         match self.state.node_effects[index] {
-            Effect::Send(ConnSlot::OPERATOR, message) => {
-                self.operator_reply(id, message, scheduler)
-            }
-            Effect::Send(slot, message) => self.node_sends(id, slot, message, at, scheduler),
+            Effect::Send(ConnSlot::OPERATOR, message) => self.operator_reply(id, message, sched),
+            Effect::Send(slot, message) => self.node_sends(id, slot, message, at, sched),
             Effect::Close(slot) => {
                 let slots = &mut self.node(id).slots;
                 if let Some(conn) = slots.get_mut(slot.0 as usize).and_then(Option::take) {
-                    self.state.net.close(scheduler, at, conn, Side::Acceptor);
+                    self.state.net.close(sched, at, conn, Side::Acceptor);
                 }
             }
-            Effect::Dial(link, address) => self.node_dials(id, link, address, at, scheduler),
+            Effect::Dial(link, address) => self.node_dials(id, link, address, at, sched),
             Effect::LinkSend(link, message) => {
-                self.hand_over_sends(id, message, scheduler);
+                self.hand_over_sends(id, message, sched);
                 if let Some(conn) = self.node(id).link(link) {
-                    self.transmit(at, (conn, Side::Initiator), message, scheduler);
+                    self.transmit(at, (conn, Side::Initiator), message, sched);
                 }
             }
             Effect::LinkClose(link) => {
                 if let Some(conn) = self.node(id).forget_link(link) {
-                    self.state.net.close(scheduler, at, conn, Side::Initiator);
+                    self.state.net.close(sched, at, conn, Side::Initiator);
                 }
             }
-            Effect::BusDial(peer) => self.bus_dials(id, peer, at, scheduler),
+            Effect::BusDial(peer) => self.bus_dials(id, peer, at, sched),
             Effect::BusSend(peer, way, message) => {
-                self.bus_sends(id, (peer, way), message, at, scheduler);
+                self.bus_sends(id, (peer, way), message, at, sched);
             }
-            Effect::BusClose(peer, way) => self.bus_closes(id, (peer, way), at, scheduler),
-            Effect::Panic => self.panicked(id, scheduler),
-            Effect::Exit => self.exits(id, at, scheduler),
-            Effect::Note(note) => {
-                self.emit(scheduler.now(), &TraceEvent::Node(id, note));
-                self.state_triggers(id, note, scheduler);
-            }
+            Effect::BusClose(peer, way) => self.bus_closes(id, (peer, way), at, sched),
+            Effect::Panic => self.panicked(id, sched),
+            Effect::Exit => self.exits(id, at, sched),
+            Effect::Note(note) => self.emit_and_trigger(&TraceEvent::Node(id, note), sched),
         }
     }
 
@@ -476,25 +456,25 @@ impl ActiveRun<'_> {
         slot: ConnSlot,
         message: Message,
         at: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let node = self.node(id);
         if node.handover == Some(slot) {
             node.handover = None;
             self.trigger(
                 Trigger::Sends(id, TriggerMessage::PsyncFailoverReply),
-                scheduler,
+                sched,
             );
         }
         // The trigger may have killed the process, so the connection is looked up only now.
         let conn = self.node(id).slots.get(slot.0 as usize);
         if let Some(conn) = conn.copied().flatten() {
-            self.transmit(at, (conn, Side::Acceptor), message, scheduler);
+            self.transmit(at, (conn, Side::Acceptor), message, sched);
         }
     }
 
     /// Fires the triggers that wait for a message of the hand-over to be sent.
-    fn hand_over_sends(&mut self, id: NodeId, message: Message, scheduler: &mut Scheduler) {
+    fn hand_over_sends(&mut self, id: NodeId, message: Message, sched: &mut Scheduler) {
         if self.state.waiting.is_empty() {
             return;
         }
@@ -508,9 +488,9 @@ impl ActiveRun<'_> {
             FailoverState::WaitForSync | FailoverState::InProgress => true,
         };
         if let Command::Psync { failover: true, .. } = command {
-            self.trigger(Trigger::Sends(id, TriggerMessage::PsyncFailover), scheduler);
+            self.trigger(Trigger::Sends(id, TriggerMessage::PsyncFailover), sched);
         } else if command == Command::Ping && handing_over {
-            self.trigger(Trigger::Sends(id, TriggerMessage::HandshakePing), scheduler);
+            self.trigger(Trigger::Sends(id, TriggerMessage::HandshakePing), sched);
         }
     }
 
@@ -518,9 +498,9 @@ impl ActiveRun<'_> {
         &mut self,
         id: NodeId,
         link: LinkNo,
-        address: rebound_server::valkey::Addr,
+        address: Addr,
         at: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let from = HostId(u32::from(id.0));
         let Some(target) = self.resolve_node(address) else {
@@ -528,17 +508,16 @@ impl ActiveRun<'_> {
             self.node(id)
                 .server
                 .deliver(Input::LinkFailed(link, ConnectFailure::Refused));
-            self.arm_at(id, at, scheduler);
+            self.arm_at(id, at, sched);
             return;
         };
         let to = HostId(u32::from(target.0));
-        let conn = self.state.net.connect(scheduler, at, from, to, link.0);
+        let conn = self.state.net.connect(sched, at, from, to, link.0);
         self.node(id).links.push((link, conn));
-        let now = scheduler.now();
-        self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
+        self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 
-    fn operator_reply(&mut self, id: NodeId, message: Message, scheduler: &mut Scheduler) {
+    fn operator_reply(&mut self, id: NodeId, message: Message, sched: &mut Scheduler) {
         let Message::Reply { tag, reply } = message else {
             return;
         };
@@ -546,7 +525,7 @@ impl ActiveRun<'_> {
         let command = orders.rev().find(|(order, _)| operator_tag(*order) == tag);
         let command = command.map(|(_, command)| *command);
         let Some(command) = command else { return };
-        let now = scheduler.now();
+        let now = sched.now();
         let note = NodeNote::Operator {
             command,
             reply,
@@ -556,33 +535,28 @@ impl ActiveRun<'_> {
     }
 
     /// Runs an operator command on the node's own host, so no network fault affects it.
-    pub(super) fn operator(&mut self, id: NodeId, command: Command, scheduler: &mut Scheduler) {
+    pub(super) fn operator(&mut self, id: NodeId, command: Command, sched: &mut Scheduler) {
         let node = self.node(id);
         if !node.alive {
             return;
         }
         if self.is_real() {
-            return self.real_input(Party::Node(id), real::Input::Command(command), scheduler);
+            return self.real_input(Party::Node(id), real::Input::Command(command), sched);
         }
         let node = self.node(id);
         node.operator.push(command.kind());
         let tag = operator_tag(node.operator.len() - 1);
         node.server.operator(tag, command);
-        self.node_ready(id, scheduler);
+        self.node_ready(id, sched);
     }
 
     /// Fires the triggers that wait for a role or failover state.
     ///
     /// A replica also reports its role whenever its link changes, which fires nothing.
     #[inline]
-    pub(super) fn state_triggers(
-        &mut self,
-        node: NodeId,
-        note: NodeNote,
-        scheduler: &mut Scheduler,
-    ) {
+    pub(super) fn state_triggers(&mut self, node: NodeId, note: NodeNote, sched: &mut Scheduler) {
         if let NodeNote::Failover { state, .. } = note {
-            self.trigger(Trigger::FailoverState(node, state), scheduler);
+            self.trigger(Trigger::FailoverState(node, state), sched);
         } else if let NodeNote::Role { role, .. } = note
             && self.node(node).role.replace(role) != Some(role)
         {
@@ -590,7 +564,7 @@ impl ActiveRun<'_> {
                 Role::Primary => Trigger::Promoted(node),
                 Role::Replica => Trigger::Demoted(node),
             };
-            self.trigger(trigger, scheduler);
+            self.trigger(trigger, sched);
         }
     }
 }

@@ -11,11 +11,10 @@ use crate::check::RawFinding;
 use crate::real::{
     Context, Destination, Effect, FinalState, Input, Launcher, ServerError, Servers, SocketId,
 };
-use crate::trace::Event as TraceEvent;
 use rebound_scenario::guests::Guests;
 use rebound_scenario::results::Cause;
-use rebound_scenario::scenario::{Plan, Trigger};
-use rebound_server::sentinel::{Note as SentinelNote, Party};
+use rebound_scenario::scenario::Plan;
+use rebound_server::sentinel::Party;
 
 /// The scheduling state of a real process.
 #[derive(Copy, Clone)]
@@ -103,15 +102,15 @@ impl ActiveRun<'_> {
     /// Calls the servers. Returns the result and the effects, or unwinds with the error.
     fn with_servers<T>(
         &mut self,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
         call: impl FnOnce(&mut dyn Servers, &mut Context<'_>) -> Result<T, ServerError>,
     ) -> (T, Vec<Effect>) {
         let state = &mut *self.state;
         let real = state.real.as_mut().expect("the servers are real");
         let mut effects = Vec::new();
         let mut context = Context {
-            now: scheduler.now(),
-            chooser: &mut scheduler.chooser,
+            now: sched.now(),
+            chooser: &mut sched.chooser,
             elements: &mut state.payloads.elements,
             topologies: &mut state.payloads.topologies,
             guests: self
@@ -128,24 +127,24 @@ impl ActiveRun<'_> {
     }
 
     /// Brings the servers into the scenario's initial state.
-    pub(super) fn begin_real(&mut self, seed: u64, scheduler: &mut Scheduler) {
-        self.with_servers(scheduler, |servers, context| servers.begin(seed, context));
+    pub(super) fn begin_real(&mut self, seed: u64, sched: &mut Scheduler) {
+        self.with_servers(sched, |servers, context| servers.begin(seed, context));
     }
 
     /// Inspects the nodes and stops all processes.
-    pub(super) fn finish_real(&mut self, scheduler: &mut Scheduler) {
-        let (finals, _) = self.with_servers(scheduler, |servers, context| servers.finish(context));
+    pub(super) fn finish_real(&mut self, sched: &mut Scheduler) {
+        let (finals, _) = self.with_servers(sched, |servers, context| servers.finish(context));
         self.real().finals = finals;
     }
 
     /// Starts a process. Its hosts refuse connections until it listens.
-    pub(super) fn start_real(&mut self, process: Party, scheduler: &mut Scheduler) {
+    pub(super) fn start_real(&mut self, process: Party, sched: &mut Scheduler) {
         let host = self.host_of(process);
         self.state.net.listen(host, false);
         if let Party::Node(node) = process {
             self.listen_on_bus(node, false);
         }
-        self.real_input(process, Input::Start, scheduler);
+        self.real_input(process, Input::Start, sched);
     }
 
     /// Kills a process. The caller resets its connections.
@@ -163,16 +162,16 @@ impl ActiveRun<'_> {
     /// Hands a process an input and schedules its turn.
     ///
     /// The turn never runs inside this call, so a trigger cannot start one turn within another.
-    pub(super) fn real_input(&mut self, process: Party, input: Input, scheduler: &mut Scheduler) {
-        self.queue_input(process, input, scheduler);
-        self.arm_real(process, scheduler);
+    pub(super) fn real_input(&mut self, process: Party, input: Input, sched: &mut Scheduler) {
+        self.queue_input(process, input, sched);
+        self.arm_real(process, sched);
     }
 
-    fn queue_input(&mut self, process: Party, input: Input, scheduler: &mut Scheduler) {
-        let ((), effects) = self.with_servers(scheduler, |servers, context| {
+    fn queue_input(&mut self, process: Party, input: Input, sched: &mut Scheduler) {
+        let ((), effects) = self.with_servers(sched, |servers, context| {
             servers.handle(process, input, context)
         });
-        self.apply_real(process, effects, scheduler.now(), scheduler);
+        self.apply_real(process, effects, sched.now(), sched);
     }
 
     fn is_stopped(&self, process: Party) -> bool {
@@ -191,48 +190,48 @@ impl ActiveRun<'_> {
         next.max(self.timers(process).busy_until)
     }
 
-    fn arm_real(&mut self, process: Party, scheduler: &mut Scheduler) {
-        let at = self.due(process).max(scheduler.now());
+    fn arm_real(&mut self, process: Party, sched: &mut Scheduler) {
+        let at = self.due(process).max(sched.now());
         let host = self.host_of(process);
         let timers = self.timers(process);
         if at < timers.armed {
             timers.armed = at;
-            scheduler.schedule(at, Event::RealWake(host).into());
+            sched.schedule(at, Event::RealWake(host).into());
         }
     }
 
     /// Handles a wake-up that was armed.
     #[cold]
-    pub(super) fn real_wake(&mut self, host: HostId, scheduler: &mut Scheduler) {
+    pub(super) fn real_wake(&mut self, host: HostId, sched: &mut Scheduler) {
         if let Some(process) = self.process_at(host)
-            && self.timers(process).armed <= scheduler.now()
+            && self.timers(process).armed <= sched.now()
         {
             self.timers(process).armed = Time::NEVER;
-            self.run_real(process, scheduler);
+            self.run_real(process, sched);
         }
     }
 
     /// Runs a turn if one is due. Its output leaves at its end, as with the model's servers.
-    fn run_real(&mut self, process: Party, scheduler: &mut Scheduler) {
-        let now = scheduler.now();
+    fn run_real(&mut self, process: Party, sched: &mut Scheduler) {
+        let now = sched.now();
         if self.due(process) <= now {
             let (mut takes, effects) =
-                self.with_servers(scheduler, |servers, context| servers.turn(process, context));
+                self.with_servers(sched, |servers, context| servers.turn(process, context));
             if let Party::Node(node) = process {
                 for factor in &self.node(node).slowed {
                     takes = takes.times(u64::from(*factor));
                 }
             }
             self.timers(process).busy_until = now + takes;
-            self.apply_real(process, effects, now + takes, scheduler);
+            self.apply_real(process, effects, now + takes, sched);
         }
-        self.arm_real(process, scheduler);
+        self.arm_real(process, sched);
     }
 
     /// Handles an event of the network.
     #[cold]
-    pub(super) fn real_net_event(&mut self, event: NetEvent, scheduler: &mut Scheduler) {
-        let Some(notice) = self.state.net.handle(scheduler, event) else {
+    pub(super) fn real_net_event(&mut self, event: NetEvent, sched: &mut Scheduler) {
+        let Some(notice) = self.state.net.handle(sched, event) else {
             return;
         };
         let (conn, side) = match notice {
@@ -242,48 +241,42 @@ impl ActiveRun<'_> {
         };
         let (peer, host, cookie) = self.state.net.receiver(conn, side);
         let Some(process) = self.process_at(host) else {
-            return self.notice(notice, scheduler);
+            return self.notice(notice, sched);
         };
         let (from, to, socket) = (host, peer, SocketId(cookie));
         match notice {
-            Notice::Arrivals(..) => self.real_arrivals(process, conn, side, scheduler),
-            Notice::Accepted(_) => self.real_accept(process, conn, scheduler),
+            Notice::Arrivals(..) => self.real_arrivals(process, conn, side, sched),
+            Notice::Accepted(_) => self.real_accept(process, conn, sched),
             Notice::Connected(_) => {
                 let note = TcpEvent::Connected { conn, from, to };
-                self.emit(scheduler.now(), &TraceEvent::Net(note));
-                self.queue_input(process, Input::Connected(socket), scheduler);
+                self.emit_tcp(note, sched);
+                self.queue_input(process, Input::Connected(socket), sched);
             }
             Notice::ConnectFailed(_, why) => {
                 let note = TcpEvent::ConnectFailed { from, to, why };
-                self.emit(scheduler.now(), &TraceEvent::Net(note));
+                self.emit_tcp(note, sched);
                 self.real().ends.remove(&socket);
-                self.queue_input(process, Input::ConnectFailed(socket, why), scheduler);
+                self.queue_input(process, Input::ConnectFailed(socket, why), sched);
             }
         }
-        self.run_real(process, scheduler);
+        self.run_real(process, sched);
     }
 
-    fn real_accept(&mut self, process: Party, conn: ConnId, scheduler: &mut Scheduler) {
+    fn real_accept(&mut self, process: Party, conn: ConnId, sched: &mut Scheduler) {
         let (host, peer, cookie) = self.state.net.receiver(conn, Side::Initiator);
         let Some(socket) = self.real().servers().accept(host, peer, cookie) else {
-            return (self.state.net).abort(scheduler, scheduler.now(), conn, Side::Acceptor);
+            return (self.state.net).abort(sched, sched.now(), conn, Side::Acceptor);
         };
         self.state.net.set_cookie(conn, Side::Acceptor, socket.0);
         let end = (process, conn, Side::Acceptor);
         self.real().ends.insert(socket, end);
-        self.queue_input(process, Input::Connected(socket), scheduler);
+        self.queue_input(process, Input::Connected(socket), sched);
     }
 
-    fn real_arrivals(
-        &mut self,
-        process: Party,
-        conn: ConnId,
-        side: Side,
-        scheduler: &mut Scheduler,
-    ) {
+    fn real_arrivals(&mut self, process: Party, conn: ConnId, side: Side, sched: &mut Scheduler) {
         let (from, to, cookie) = self.state.net.receiver(conn, side);
         let socket = SocketId(cookie);
-        while let Some((arrival, more)) = self.state.net.receive(scheduler, conn, side) {
+        while let Some((arrival, more)) = self.state.net.receive(sched, conn, side) {
             let (note, input) = match arrival {
                 Ok((sent_at, message)) => {
                     let note = TcpEvent::Delivered {
@@ -306,8 +299,8 @@ impl ActiveRun<'_> {
                     (note, Input::Closed(socket, how))
                 }
             };
-            self.emit(scheduler.now(), &TraceEvent::Net(note));
-            self.queue_input(process, input, scheduler);
+            self.emit_tcp(note, sched);
+            self.queue_input(process, input, sched);
             if more == More::No {
                 break;
             }
@@ -320,7 +313,7 @@ impl ActiveRun<'_> {
         process: Party,
         effects: Vec<Effect>,
         at: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let generation = self.timers(process).generation;
         for effect in effects {
@@ -328,7 +321,7 @@ impl ActiveRun<'_> {
             if self.timers(process).generation != generation {
                 return;
             }
-            self.apply_real_effect(process, effect, at, scheduler);
+            self.apply_real_effect(process, effect, at, sched);
         }
     }
 
@@ -337,9 +330,9 @@ impl ActiveRun<'_> {
         process: Party,
         effect: Effect,
         at: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
-        let now = scheduler.now();
+        let now = sched.now();
         match effect {
             Effect::Listen(host, up) => {
                 let refusing = matches!(self.owner_of(host), HostOwner::Node(node) if self.node(node).refusing > 0);
@@ -357,28 +350,28 @@ impl ActiveRun<'_> {
                 };
                 let Some(to) = to else {
                     let refused = Input::ConnectFailed(socket, ConnectFailure::Refused);
-                    return self.queue_input(process, refused, scheduler);
+                    return self.queue_input(process, refused, sched);
                 };
-                let conn = self.state.net.connect(scheduler, at, from, to, socket.0);
+                let conn = self.state.net.connect(sched, at, from, to, socket.0);
                 if nagle {
                     self.state.net.clear_nodelay(conn);
                 }
                 let end = (process, conn, Side::Initiator);
                 self.real().ends.insert(socket, end);
-                self.emit(now, &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }));
+                self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
             }
             Effect::Send(socket, message, after) => {
                 if let Some(&(_, conn, side)) = self.real().ends.get(&socket) {
-                    self.transmit(at + after, (conn, side), message, scheduler);
+                    self.transmit(at + after, (conn, side), message, sched);
                 }
             }
             Effect::Close(socket) => {
                 if let Some((_, conn, side)) = self.real().ends.remove(&socket) {
-                    self.state.net.close(scheduler, at, conn, side);
+                    self.state.net.close(sched, at, conn, side);
                 }
             }
-            Effect::Wake(other) => self.arm_real(other, scheduler),
-            Effect::Record(event) => self.record_real(&event, scheduler),
+            Effect::Wake(other) => self.arm_real(other, sched),
+            Effect::Record(event) => self.emit_and_trigger(&event, sched),
             Effect::Log { text, hashed } => {
                 let host = self.host_of(process);
                 if hashed {
@@ -386,42 +379,28 @@ impl ActiveRun<'_> {
                 }
                 self.sink.log(now, host, &text);
             }
-            Effect::Trigger(trigger) => self.trigger(trigger, scheduler),
+            Effect::Trigger(trigger) => self.trigger(trigger, sched),
             Effect::Crashed(why) => {
                 let found = || RawFinding::of_nodes(Cause::ServerCrashed, now, why);
                 (self.state.recorder.checks.findings).add(Cause::ServerCrashed, found);
             }
             Effect::Exited(orderly) => match process {
-                Party::Node(node) if orderly => self.exits(node, at, scheduler),
-                Party::Node(node) => self.panicked(node, scheduler),
-                Party::Sentinel(sentinel) => self.kill_sentinel(sentinel, scheduler),
+                Party::Node(node) if orderly => self.exits(node, at, sched),
+                Party::Node(node) => self.panicked(node, sched),
+                Party::Sentinel(sentinel) => self.kill_sentinel(sentinel, sched),
             },
         }
     }
 
-    /// Traces an event of a process and runs the steps that wait for it.
-    fn record_real(&mut self, event: &TraceEvent, scheduler: &mut Scheduler) {
-        self.emit(scheduler.now(), event);
-        if let TraceEvent::Node(node, note) = *event {
-            self.state_triggers(node, note, scheduler);
-        } else if let TraceEvent::Sentinel { by, what, .. } = *event {
-            if what == SentinelNote::ElectedLeader {
-                self.state.leader = Some(by);
-            }
-            self.trigger(Trigger::Says(Some(by), what), scheduler);
-            self.trigger(Trigger::Says(None, what), scheduler);
-        }
-    }
-
     /// Makes a machine's wall clock jump. The model's servers have no wall clock to change.
-    pub(super) fn jump_clock(&mut self, process: Party, nanos: i64, scheduler: &mut Scheduler) {
+    pub(super) fn jump_clock(&mut self, process: Party, nanos: i64, sched: &mut Scheduler) {
         if self.is_real() {
             let direction = if nanos < 0 { "back" } else { "forward" };
             let by = Duration(nanos.unsigned_abs());
             let text = format!("(the machine's clock jumps {direction} by {by})");
             let note = Effect::Log { text, hashed: true };
-            self.apply_real_effect(process, note, scheduler.now(), scheduler);
-            self.real_input(process, Input::JumpClock(nanos), scheduler);
+            self.apply_real_effect(process, note, sched.now(), sched);
+            self.real_input(process, Input::JumpClock(nanos), sched);
         }
     }
 }

@@ -22,7 +22,7 @@ use rebound_server::valkey::Behaviour;
 /// Runs one scenario under one behaviour, seed after seed.
 pub struct Runner {
     plan: Arc<Plan>,
-    scheduler: Scheduler,
+    sched: Scheduler,
     state: WorldState,
 }
 
@@ -33,13 +33,9 @@ impl Runner {
     /// If the behaviour stands for [real servers](crate::real), all nodes are real, and a run that
     /// cannot continue unwinds with a [`ServerError`](crate::real::ServerError).
     pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour) -> Runner {
-        let mut scheduler = Scheduler::new(plan.tie_break);
-        let state = WorldState::new(plan.clone(), behaviour, &mut scheduler.chooser);
-        Runner {
-            plan,
-            scheduler,
-            state,
-        }
+        let mut sched = Scheduler::new(plan.tie_break);
+        let state = WorldState::new(plan.clone(), behaviour, &mut sched.chooser);
+        Runner { plan, sched, state }
     }
 
     /// Runs `seed` and passes the trace to `sink`.
@@ -48,7 +44,7 @@ impl Runner {
     pub fn run(&mut self, seed: u64, sink: &mut dyn Sink) -> RunReport {
         match self.plan.choices.clone() {
             None => {
-                self.scheduler.reset(seed);
+                self.sched.reset(seed);
                 self.run_and_report(seed, sink)
             }
             Some(choices) => self.follow_or(seed, &choices, self.plan.unnamed, sink),
@@ -58,10 +54,10 @@ impl Runner {
     /// Runs `seed`, and also returns its non-default random choices in the order in which they were
     /// made.
     pub fn record(&mut self, seed: u64, sink: &mut dyn Sink) -> (RunReport, Vec<RecordedChoice>) {
-        self.scheduler.reset(seed);
-        self.scheduler.chooser.record();
+        self.sched.reset(seed);
+        self.sched.chooser.record();
         let report = self.run_and_report(seed, sink);
-        (report, self.scheduler.chooser.take_recording())
+        (report, self.sched.chooser.take_recording())
     }
 
     /// Converts a positional schedule to named choices by running it. Also returns the number of
@@ -72,12 +68,12 @@ impl Runner {
         streams: BTreeMap<String, StreamValues>,
     ) -> (Schedule, BTreeMap<String, usize>) {
         let imported: Vec<String> = streams.keys().cloned().collect();
-        self.scheduler.reset(seed);
-        self.scheduler.chooser.import(streams);
+        self.sched.reset(seed);
+        self.sched.chooser.import(streams);
         self.run_and_report(seed, &mut crate::trace::NoTrace);
-        let mut used = self.scheduler.chooser.draws_by_stream();
+        let mut used = self.sched.chooser.draws_by_stream();
         used.retain(|stream, _| imported.binary_search(stream).is_ok());
-        let choices = self.scheduler.chooser.take_recording();
+        let choices = self.sched.chooser.take_recording();
         (choices.into_iter().collect(), used)
     }
 
@@ -95,10 +91,10 @@ impl Runner {
         fallback: Fallback,
         sink: &mut dyn Sink,
     ) -> RunReport {
-        self.scheduler.reset(seed);
-        self.scheduler.chooser.follow(schedule, fallback);
+        self.sched.reset(seed);
+        self.sched.chooser.follow(schedule, fallback);
         let mut report = self.run_and_report(seed, sink);
-        let unmet = self.scheduler.chooser.unmet();
+        let unmet = self.sched.chooser.unmet();
         report.unmet_choices = unmet.iter().map(ToString::to_string).collect();
         report
     }
@@ -110,8 +106,8 @@ impl Runner {
         (at, future): (Time, u64),
         sink: &mut dyn Sink,
     ) -> RunReport {
-        self.scheduler.reset(seed);
-        self.scheduler.reseed_at(at, future);
+        self.sched.reset(seed);
+        self.sched.reseed_at(at, future);
         self.run_and_report(seed, sink)
     }
 
@@ -135,9 +131,9 @@ impl Runner {
     ///
     /// It produces no report, because the outcomes of their commands are known only afterwards.
     pub fn run_with_external(&mut self, seed: u64, guests: &mut dyn Guests, sink: &mut dyn Sink) {
-        self.scheduler.reset(seed);
+        self.sched.reset(seed);
         if let Some(choices) = &self.plan.choices {
-            self.scheduler.chooser.follow(choices, self.plan.unnamed);
+            self.sched.chooser.follow(choices, self.plan.unnamed);
         }
         self.simulate(seed, Some(ExternalClientPort::new(guests)), sink);
     }
@@ -168,12 +164,12 @@ impl Runner {
             guests,
         };
         if run.is_real() {
-            run.begin_real(seed, &mut self.scheduler);
+            run.begin_real(seed, &mut self.sched);
         }
-        run.begin(&mut self.scheduler);
-        let stop = self.scheduler.run(&mut run, &limits);
+        run.begin(&mut self.sched);
+        let stop = self.sched.run(&mut run, &limits);
         if run.is_real() {
-            run.finish_real(&mut self.scheduler);
+            run.finish_real(&mut self.sched);
         }
         stop
     }
@@ -204,7 +200,7 @@ impl Runner {
         let mut unfinished = Vec::new();
         for (id, port) in self.state.clients.iter().enumerate() {
             if let Some(pending) = port.client.oldest_open() {
-                let mut reason = pending.reason(self.scheduler.now(), &self.plan.addresses);
+                let mut reason = pending.reason(self.sched.now(), &self.plan.addresses);
                 let conn = pending.over.and_then(|slot| port.slots[slot as usize]);
                 if conn.is_some_and(|conn| !self.state.net.can_send(conn, Side::Acceptor)) {
                     reason.push_str(", which no longer has the connection");
@@ -241,7 +237,7 @@ impl Runner {
         self.assert_invariants();
         let clients = (0..).map(ClientId).zip(&self.state.clients);
         for (id, port) in clients {
-            let (now, unfinished) = (self.scheduler.now(), port.client.unfinished());
+            let (now, unfinished) = (self.sched.now(), port.client.unfinished());
             let metrics = &mut self.state.recorder.metrics;
             metrics.end_client(id, now, unfinished);
         }
@@ -279,7 +275,7 @@ impl Runner {
             )),
         };
         let mut ending = RunEnd {
-            at: self.scheduler.now(),
+            at: self.sched.now(),
             healed_at: self.plan.limits.heal_at,
             nodes: state
                 .nodes
@@ -317,7 +313,7 @@ impl Runner {
         state.recorder.steps.end(untriggered);
         if let Some(budget) = &budget {
             let why = format!("The run was stopped: {budget}.");
-            let found = RawFinding::of_nodes(Cause::Stopped, self.scheduler.now(), why);
+            let found = RawFinding::of_nodes(Cause::Stopped, self.sched.now(), why);
             state.recorder.checks.findings.add(found.cause, || found);
         }
     }
@@ -334,7 +330,7 @@ impl Runner {
             StopReason::MemoryBudget => ("budget.max_memory", limits.max_memory),
         };
         Some(BudgetStop::new(
-            self.scheduler.now(),
+            self.sched.now(),
             limits.load_until,
             setting,
             limit,
@@ -383,8 +379,8 @@ impl Runner {
             stopped,
             checks_off: self.plan.checks.turned_off(),
             trace_hash: format!("{:032x}", state.recorder.hash.finish()),
-            events: self.scheduler.events(),
-            virtual_ns: self.scheduler.now().nanos(),
+            events: self.sched.events(),
+            virtual_ns: self.sched.now().nanos(),
             clients: Clients {
                 total: self.plan.clients().into(),
                 flagged: state.recorder.checks.flagged_clients(),

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
 use super::faults::FaultUndo;
-use super::{ActiveRun, Event, Scheduler};
+use super::{ActiveRun, Event, Scheduler, set_slot};
 
 use crate::real;
 use crate::trace::Event as TraceEvent;
@@ -122,7 +122,7 @@ impl ActiveRun<'_> {
     }
 
     /// Starts a Sentinel's process.
-    pub(super) fn start_sentinel(&mut self, id: SentinelId, scheduler: &mut Scheduler) {
+    pub(super) fn start_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
         let port = self.port(id);
         if port.alive || port.down > 0 {
@@ -130,77 +130,62 @@ impl ActiveRun<'_> {
         }
         port.alive = true;
         if self.is_real() {
-            return self.start_real(Party::Sentinel(id), scheduler);
+            return self.start_real(Party::Sentinel(id), sched);
         }
         self.state.net.listen(host, true);
-        self.sentinel_input(id, Input::Start, scheduler);
+        self.sentinel_input(id, Input::Start, sched);
     }
 
     /// Handles a Sentinel's timer.
-    pub(super) fn sentinel_wake(
-        &mut self,
-        id: SentinelId,
-        process: u16,
-        scheduler: &mut Scheduler,
-    ) {
+    pub(super) fn sentinel_wake(&mut self, id: SentinelId, process: u16, sched: &mut Scheduler) {
         let port = self.port(id);
         if port.process != process {
             return;
         }
-        if port.stopped > 0 || scheduler.now() < port.busy_until {
+        if port.stopped > 0 || sched.now() < port.busy_until {
             port.is_late = true;
         } else {
-            self.sentinel_turn(id, Input::Wake, scheduler);
+            self.sentinel_turn(id, Input::Wake, sched);
         }
     }
 
     /// Hands a Sentinel an input, or queues it while the process is stopped or writing to disk.
-    pub(super) fn sentinel_input(
-        &mut self,
-        id: SentinelId,
-        input: Input,
-        scheduler: &mut Scheduler,
-    ) {
+    pub(super) fn sentinel_input(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
         let port = self.port(id);
         if !port.alive {
             return;
         }
-        if port.stopped > 0 || scheduler.now() < port.busy_until || !port.inbox.is_empty() {
+        if port.stopped > 0 || sched.now() < port.busy_until || !port.inbox.is_empty() {
             port.inbox.push_back(input);
         } else {
-            self.sentinel_turn(id, input, scheduler);
+            self.sentinel_turn(id, input, sched);
         }
     }
 
     /// Resumes a Sentinel after a disk write. A due timer runs before the queued inputs, since the
     /// event loop checks timers before it polls again (`aeProcessEvents`).
-    pub(super) fn sentinel_ready(
-        &mut self,
-        id: SentinelId,
-        process: u16,
-        scheduler: &mut Scheduler,
-    ) {
+    pub(super) fn sentinel_ready(&mut self, id: SentinelId, process: u16, sched: &mut Scheduler) {
         loop {
             let port = self.port(id);
-            if port.process != process || port.stopped > 0 || scheduler.now() < port.busy_until {
+            if port.process != process || port.stopped > 0 || sched.now() < port.busy_until {
                 return;
             }
             let timer = std::mem::take(&mut port.is_late).then_some(Input::Wake);
             let Some(input) = timer.or_else(|| port.inbox.pop_front()) else {
                 return;
             };
-            self.sentinel_turn(id, input, scheduler);
+            self.sentinel_turn(id, input, sched);
         }
     }
 
     /// Runs a Sentinel on one input and applies its effects. Messages leave after its disk writes.
-    fn sentinel_turn(&mut self, id: SentinelId, input: Input, scheduler: &mut Scheduler) {
-        let now = scheduler.now();
+    fn sentinel_turn(&mut self, id: SentinelId, input: Input, sched: &mut Scheduler) {
+        let now = sched.now();
         let state = &mut *self.state;
         let port = &mut state.sentinels[usize::from(id.0)];
         let mut context = Context {
             now,
-            chooser: &mut scheduler.chooser,
+            chooser: &mut sched.chooser,
             tick_stream: port.tick,
             desync_stream: port.desync,
             disk_stream: port.disk,
@@ -227,7 +212,7 @@ impl ActiveRun<'_> {
         }
         port.busy_until = end;
         if end > now {
-            scheduler.schedule(end, Event::SentinelReady(id, process).into());
+            sched.schedule(end, Event::SentinelReady(id, process).into());
         }
         // An event can fire a trigger that runs another Sentinel or kills this one. Take the vector
         // so that a nested turn starts with an empty one.
@@ -237,26 +222,24 @@ impl ActiveRun<'_> {
                 break;
             }
             match effect {
-                Effect::Dial(slot) => self.sentinel_dials(id, slot, end, scheduler),
-                Effect::Send(slot, request) => {
-                    self.sentinel_sends(id, slot, request, end, scheduler)
-                }
+                Effect::Dial(slot) => self.sentinel_dials(id, slot, end, sched),
+                Effect::Send(slot, request) => self.sentinel_sends(id, slot, request, end, sched),
                 Effect::Close(slot) => {
                     let conn = self.port(id).slots.get_mut(slot.0 as usize);
                     if let Some(conn) = conn.and_then(Option::take) {
-                        self.state.net.close(scheduler, end, conn, Side::Initiator);
+                        self.state.net.close(sched, end, conn, Side::Initiator);
                     }
                 }
                 Effect::Answer(peer, tag, reply) => {
                     let conn = self.port(id).accepted.get(peer.0 as usize).copied();
                     if let Some(conn) = conn.flatten() {
                         let message = Message::Reply { tag, reply };
-                        self.transmit(end, (conn, Side::Acceptor), message, scheduler);
+                        self.transmit(end, (conn, Side::Acceptor), message, sched);
                     }
                 }
                 Effect::WakeAt(at) => {
                     let at = at + end.since(now);
-                    scheduler.schedule(at, Event::SentinelWake(id, process).into());
+                    sched.schedule(at, Event::SentinelWake(id, process).into());
                 }
                 Effect::Write(_) => {}
                 Effect::Note { what, about, epoch } => {
@@ -267,14 +250,9 @@ impl ActiveRun<'_> {
                         about,
                         epoch,
                     };
-                    self.emit(now, &event);
-                    if what == Note::ElectedLeader {
-                        self.state.leader = Some(id);
-                    }
-                    self.trigger(Trigger::Says(Some(id), what), scheduler);
-                    self.trigger(Trigger::Says(None, what), scheduler);
+                    self.emit_and_trigger(&event, sched);
                 }
-                Effect::Die => self.kill_sentinel(id, scheduler),
+                Effect::Die => self.kill_sentinel(id, sched),
             }
         }
         effects.clear();
@@ -287,39 +265,25 @@ impl ActiveRun<'_> {
         slot: ConnSlot,
         request: Request,
         at: Time,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let conn = self.port(id).slots.get(slot.0 as usize).copied();
         if let Some(conn) = conn.flatten() {
             let message = Message::Request(request);
-            self.transmit(at, (conn, Side::Initiator), message, scheduler);
+            self.transmit(at, (conn, Side::Initiator), message, sched);
         }
     }
 
-    fn sentinel_dials(
-        &mut self,
-        id: SentinelId,
-        slot: ConnSlot,
-        at: Time,
-        scheduler: &mut Scheduler,
-    ) {
+    fn sentinel_dials(&mut self, id: SentinelId, slot: ConnSlot, at: Time, sched: &mut Scheduler) {
         let plan = &self.state.plan;
         let from = plan.sentinel_host(id);
         let to = match slot.who() {
             Party::Node(node) => plan.node_host(node),
             Party::Sentinel(sentinel) => plan.sentinel_host(sentinel),
         };
-        let conn = self.state.net.connect(scheduler, at, from, to, slot.0);
-        let slots = &mut self.port(id).slots;
-        let index = slot.0 as usize;
-        if index >= slots.len() {
-            slots.resize(index + 1, None);
-        }
-        slots[index] = Some(conn);
-        self.emit(
-            scheduler.now(),
-            &TraceEvent::Net(TcpEvent::Dialled { conn, from, to }),
-        );
+        let conn = self.state.net.connect(sched, at, from, to, slot.0);
+        set_slot(&mut self.port(id).slots, slot.0, conn);
+        self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
     }
 
     /// Handles the failure or the end of an outgoing connection.
@@ -327,12 +291,12 @@ impl ActiveRun<'_> {
         &mut self,
         id: SentinelId,
         slot: ConnSlot,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         if let Some(conn) = self.port(id).slots.get_mut(slot.0 as usize) {
             *conn = None;
         }
-        self.sentinel_input(id, Input::Disconnected(slot), scheduler);
+        self.sentinel_input(id, Input::Disconnected(slot), sched);
     }
 
     /// Assigns a slot to an accepted connection.
@@ -352,19 +316,14 @@ impl ActiveRun<'_> {
     }
 
     /// Handles the end of an accepted connection.
-    pub(super) fn sentinel_left(
-        &mut self,
-        id: SentinelId,
-        peer: PeerSlot,
-        scheduler: &mut Scheduler,
-    ) {
+    pub(super) fn sentinel_left(&mut self, id: SentinelId, peer: PeerSlot, sched: &mut Scheduler) {
         let (port, index) = (self.port(id), peer.0 as usize);
         if let Some(conn) = port.accepted.get_mut(index)
             && conn.take().is_some()
         {
             port.vacant.push(Reverse(index));
         }
-        self.sentinel_input(id, Input::Left(peer), scheduler);
+        self.sentinel_input(id, Input::Left(peer), sched);
     }
 
     /// Applies a timeline step or a fault to a Sentinel.
@@ -373,7 +332,7 @@ impl ActiveRun<'_> {
         which: WhichSentinel,
         action: &SentinelAction,
         lasts: Option<Duration>,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let id = match which {
             WhichSentinel::This(id) => id,
@@ -387,39 +346,39 @@ impl ActiveRun<'_> {
                 for command in commands {
                     if self.is_real() {
                         let input = real::Input::SentinelCommand(*command);
-                        self.real_input(Party::Sentinel(id), input, scheduler);
+                        self.real_input(Party::Sentinel(id), input, sched);
                     } else {
-                        self.sentinel_input(id, Input::Command(*command), scheduler);
+                        self.sentinel_input(id, Input::Command(*command), sched);
                     }
                 }
             }
             SentinelAction::Pause(own) => {
                 if self.port(id).alive {
-                    self.trace_sentinel(id, Note::Stopped, scheduler.now());
+                    self.trace_sentinel(id, Note::Stopped, sched.now());
                     let port = self.port(id);
                     port.stopped += 1;
                     let undo = FaultUndo::ContinueSentinel(id, port.process);
-                    self.schedule_undo(undo, lasts.unwrap_or(own), scheduler);
+                    self.schedule_undo(undo, lasts.unwrap_or(own), sched);
                 }
             }
             SentinelAction::Crash(restart) => {
-                self.kill_sentinel(id, scheduler);
+                self.kill_sentinel(id, sched);
                 if let Some(after) = restart {
-                    let at = scheduler.now() + lasts.unwrap_or(after);
-                    scheduler.schedule(at, Event::SentinelBoot(id).into());
+                    let at = sched.now() + lasts.unwrap_or(after);
+                    sched.schedule(at, Event::SentinelBoot(id).into());
                 }
             }
             SentinelAction::HostDown(own) => {
                 let host = self.state.plan.sentinel_host(id);
-                self.trace_sentinel(id, Note::HostDown, scheduler.now());
+                self.trace_sentinel(id, Note::HostDown, sched.now());
                 self.port(id).down += 1;
-                self.state.net.set_host_up(scheduler, host, false);
-                self.state.net.abort_all(scheduler, host, |_, _: Side| {});
+                self.state.net.set_host_up(sched, host, false);
+                self.state.net.abort_all(sched, host, |_, _: Side| {});
                 self.end_process(id);
                 let undo = FaultUndo::SentinelHostUp(id);
-                self.schedule_undo(undo, lasts.unwrap_or(own), scheduler);
+                self.schedule_undo(undo, lasts.unwrap_or(own), sched);
             }
-            SentinelAction::Restart => self.restart_sentinel(id, scheduler),
+            SentinelAction::Restart => self.restart_sentinel(id, sched),
         }
     }
 
@@ -428,7 +387,7 @@ impl ActiveRun<'_> {
         &mut self,
         id: SentinelId,
         process: u16,
-        scheduler: &mut Scheduler,
+        sched: &mut Scheduler,
     ) {
         let port = self.port(id);
         if port.process != process {
@@ -436,47 +395,47 @@ impl ActiveRun<'_> {
         }
         port.stopped -= 1;
         let stopped = port.stopped > 0;
-        self.trace_sentinel(id, Note::GoesOn, scheduler.now());
+        self.trace_sentinel(id, Note::GoesOn, sched.now());
         if stopped {
             return;
         }
         if self.is_real() {
-            return self.real_input(Party::Sentinel(id), real::Input::Continue, scheduler);
+            return self.real_input(Party::Sentinel(id), real::Input::Continue, sched);
         }
         if std::mem::take(&mut self.port(id).is_late) {
-            self.sentinel_turn(id, Input::Wake, scheduler);
+            self.sentinel_turn(id, Input::Wake, sched);
         }
-        self.sentinel_ready(id, process, scheduler);
+        self.sentinel_ready(id, process, sched);
     }
 
     /// Brings a Sentinel's host back up and restarts its process.
-    pub(super) fn sentinel_host_up(&mut self, id: SentinelId, scheduler: &mut Scheduler) {
+    pub(super) fn sentinel_host_up(&mut self, id: SentinelId, sched: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
         let port = self.port(id);
         port.down -= 1;
         let down = port.down > 0;
         if !down {
-            self.trace_sentinel(id, Note::HostUp, scheduler.now());
-            self.state.net.set_host_up(scheduler, host, true);
-            self.restart_sentinel(id, scheduler);
+            self.trace_sentinel(id, Note::HostUp, sched.now());
+            self.state.net.set_host_up(sched, host, true);
+            self.restart_sentinel(id, sched);
         }
     }
 
     /// Restarts a Sentinel, unless it is running or its host is down.
-    pub(super) fn restart_sentinel(&mut self, id: SentinelId, scheduler: &mut Scheduler) {
+    pub(super) fn restart_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
         let port = self.port(id);
         if !port.alive && port.down == 0 {
-            self.trace_sentinel(id, Note::StartsAgain, scheduler.now());
-            self.start_sentinel(id, scheduler);
+            self.trace_sentinel(id, Note::StartsAgain, sched.now());
+            self.start_sentinel(id, sched);
         }
     }
 
     /// Kills a Sentinel. Its kernel survives and resets its connections.
-    pub(super) fn kill_sentinel(&mut self, id: SentinelId, scheduler: &mut Scheduler) {
+    pub(super) fn kill_sentinel(&mut self, id: SentinelId, sched: &mut Scheduler) {
         let host = self.state.plan.sentinel_host(id);
-        self.trace_sentinel(id, Note::Dies, scheduler.now());
+        self.trace_sentinel(id, Note::Dies, sched.now());
         self.state.net.listen(host, false);
-        self.state.net.abort_all(scheduler, host, |_, _: Side| {});
+        self.state.net.abort_all(sched, host, |_, _: Side| {});
         self.end_process(id);
     }
 

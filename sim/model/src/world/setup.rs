@@ -290,29 +290,29 @@ impl WorldState {
 
 impl ActiveRun<'_> {
     /// Starts the servers and Sentinels, and schedules the clients, the timeline and the faults.
-    pub(super) fn begin(&mut self, scheduler: &mut Scheduler) {
+    pub(super) fn begin(&mut self, sched: &mut Scheduler) {
         for node in 0..self.state.nodes.len() as u16 {
-            self.boot(NodeId(node), false, scheduler);
+            self.boot(NodeId(node), false, sched);
         }
         for client in 0..self.state.clients.len() as u32 {
             let port = &self.state.clients[client as usize];
             let between = self.state.plan.groups[port.group].arrive;
-            let at = port.streams.arrival(between, &mut scheduler.chooser);
-            scheduler.schedule(at, Event::ClientStart(ClientId(client)).into());
+            let at = port.streams.arrival(between, &mut sched.chooser);
+            sched.schedule(at, Event::ClientStart(ClientId(client)).into());
         }
         for sentinel in self.state.plan.sentinels() {
-            self.start_sentinel(sentinel, scheduler);
+            self.start_sentinel(sentinel, sched);
         }
-        self.plan_timeline(scheduler);
-        self.plan_faults(scheduler);
+        self.plan_timeline(sched);
+        self.plan_faults(sched);
     }
 
     /// Starts a client, unless it has to wait for the replicas to connect.
     #[inline(never)]
-    pub(super) fn start_client(&mut self, client: ClientId, scheduler: &mut Scheduler) {
-        match self.state.recorder.warm_up.postpone(scheduler.now()) {
-            Some(later) => scheduler.schedule(later, Event::ClientStart(client).into()),
-            None => self.client_input(client, Input::Start, scheduler),
+    pub(super) fn start_client(&mut self, client: ClientId, sched: &mut Scheduler) {
+        match self.state.recorder.warm_up.postpone(sched.now()) {
+            Some(later) => sched.schedule(later, Event::ClientStart(client).into()),
+            None => self.client_input(client, Input::Start, sched),
         }
     }
 }

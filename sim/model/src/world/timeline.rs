@@ -2,9 +2,10 @@
 
 use super::steps::StepProblem;
 use super::{ActiveRun, Event, Scheduler};
+use crate::trace::Event as TraceEvent;
 use rebound_engine::Time;
 use rebound_scenario::scenario::{Action, Occasion, SentinelAction, Trigger, WhichSentinel};
-use rebound_server::sentinel::{Party, SentinelId};
+use rebound_server::sentinel::{Note, Party, SentinelId};
 use rebound_server::valkey::NodeId;
 
 /// A step that waits for its trigger.
@@ -18,13 +19,11 @@ pub(super) struct PendingStep {
 impl ActiveRun<'_> {
     /// Schedules the timeline. Call this after the nodes have started, so that their initial roles
     /// fire no trigger.
-    pub(super) fn plan_timeline(&mut self, scheduler: &mut Scheduler) {
+    pub(super) fn plan_timeline(&mut self, sched: &mut Scheduler) {
         for (index, item) in self.state.plan.timeline.iter().enumerate() {
             let index = index as u16;
             match item.occasion {
-                Occasion::At(at) => {
-                    scheduler.schedule(at + item.after, Event::Timeline(index).into())
-                }
+                Occasion::At(at) => sched.schedule(at + item.after, Event::Timeline(index).into()),
                 Occasion::When {
                     trigger,
                     not_before,
@@ -41,8 +40,8 @@ impl ActiveRun<'_> {
 
     /// Fires a trigger. A step without a delay runs inside this call, so the caller must expect any
     /// process to have taken a turn or died by the time it returns.
-    pub(super) fn trigger(&mut self, trigger: Trigger, scheduler: &mut Scheduler) {
-        let now = scheduler.now();
+    pub(super) fn trigger(&mut self, trigger: Trigger, sched: &mut Scheduler) {
+        let now = sched.now();
         while let Some(index) = self
             .state
             .waiting
@@ -52,33 +51,47 @@ impl ActiveRun<'_> {
             let item = self.state.waiting.remove(index).item;
             let after = self.state.plan.timeline[usize::from(item)].after;
             if after.0 == 0 {
-                self.timeline_item(item, scheduler);
+                self.timeline_item(item, sched);
             } else {
-                scheduler.schedule(now + after, Event::Timeline(item).into());
+                sched.schedule(now + after, Event::Timeline(item).into());
             }
         }
     }
 
+    /// Records an event of a process, and fires the triggers that wait for it.
+    pub(super) fn emit_and_trigger(&mut self, event: &TraceEvent, sched: &mut Scheduler) {
+        self.emit(sched.now(), event);
+        if let TraceEvent::Node(node, note) = *event {
+            self.state_triggers(node, note, sched);
+        } else if let TraceEvent::Sentinel { by, what, .. } = *event {
+            if what == Note::ElectedLeader {
+                self.state.leader = Some(by);
+            }
+            self.trigger(Trigger::Says(Some(by), what), sched);
+            self.trigger(Trigger::Says(None, what), sched);
+        }
+    }
+
     /// Runs the step at this index.
-    pub(super) fn timeline_item(&mut self, item: u16, scheduler: &mut Scheduler) {
+    pub(super) fn timeline_item(&mut self, item: u16, sched: &mut Scheduler) {
         let plan = self.state.plan.clone();
         let action = &plan.timeline[usize::from(item)].action;
-        self.track_step(usize::from(item), action, scheduler.now());
+        self.track_step(usize::from(item), action, sched.now());
         // Operator actions, unlike faults, still run after the faults have healed.
         if let Action::Operator(node, commands) = action {
             for command in commands {
-                self.operator(*node, *command, scheduler);
+                self.operator(*node, *command, sched);
             }
         } else if let Action::Point(name, nodes) = action {
-            self.point(*name, nodes, scheduler);
+            self.point(*name, nodes, sched);
         } else if let Action::Restart(node) = action {
-            self.restart(*node, scheduler);
+            self.restart(*node, sched);
         } else if let Action::Sentinel(id, done) = action
             && let SentinelAction::Commands(_) | SentinelAction::Restart = done
         {
-            self.on_sentinel(*id, done, None, scheduler);
+            self.on_sentinel(*id, done, None, sched);
         } else {
-            self.begin_fault(action, None, scheduler);
+            self.begin_fault(action, None, sched);
         }
     }
 

@@ -88,8 +88,8 @@ fn retries_do_not_run_out_when_the_cut_ends_in_time() {
 fn a_reset_in_the_middle_is_told_to_both_and_loses_what_is_under_way() {
     let (mut bench, conn) = Bench::connected();
     bench.send_at(200, conn, Initiator, 1);
-    bench.at(202, |wire, scheduler| {
-        wire.network.reset_path(scheduler, CLIENT, SERVER)
+    bench.at(202, |wire, sched| {
+        wire.network.reset_path(sched, CLIENT, SERVER)
     });
     let expected = [
         (207, Closed(Acceptor, CloseReason::Reset)),
@@ -103,14 +103,14 @@ fn a_reset_in_the_middle_is_told_to_both_and_loses_what_is_under_way() {
 fn a_dying_process_resets_its_connections_and_loses_unsent_data() {
     let (mut bench, conn) = Bench::connected();
     bench.send_at(198, conn, Acceptor, 1);
-    bench.at(200, move |wire, scheduler| {
+    bench.at(200, move |wire, sched| {
         // The end of a turn that the process does not live to see.
-        let later = scheduler.now() + Duration::millis(1);
-        wire.network.send(scheduler, later, conn, Acceptor, &2);
+        let later = sched.now() + Duration::millis(1);
+        wire.network.send(sched, later, conn, Acceptor, &2);
         let mut gone = Vec::new();
         wire.network.listen(SERVER, false);
         wire.network
-            .abort_all(scheduler, SERVER, |conn, side| gone.push((conn, side)));
+            .abort_all(sched, SERVER, |conn, side| gone.push((conn, side)));
         assert_eq!(gone, [(conn, Acceptor)]);
     });
     let expected = [
@@ -126,18 +126,17 @@ fn a_machine_that_comes_back_answers_old_connections_by_a_reset() {
     let (mut bench, conn) = Bench::connected();
     bench.send_at(198, conn, Acceptor, 1); // Under way: arrives.
     bench.send_at(198, conn, Initiator, 2); // Under way: meets a dead machine.
-    bench.at(200, move |wire, scheduler| {
-        wire.network.set_host_up(scheduler, SERVER, false);
+    bench.at(200, move |wire, sched| {
+        wire.network.set_host_up(sched, SERVER, false);
         let mut gone = 0;
-        wire.network.abort_all(scheduler, SERVER, |_, _| gone += 1);
+        wire.network.abort_all(sched, SERVER, |_, _| gone += 1);
         assert_eq!(gone, 1);
     });
-    bench.at(1_000, |wire, scheduler| {
-        wire.network
-            .connect(scheduler, scheduler.now(), CLIENT, SERVER, 0);
+    bench.at(1_000, |wire, sched| {
+        wire.network.connect(sched, sched.now(), CLIENT, SERVER, 0);
     });
-    bench.at(5_001, |wire, scheduler| {
-        wire.network.set_host_up(scheduler, SERVER, true)
+    bench.at(5_001, |wire, sched| {
+        wire.network.set_host_up(sched, SERVER, true)
     });
     let expected = [
         (203, Got(Initiator, 1)),
@@ -153,17 +152,16 @@ fn a_machine_that_comes_back_answers_old_connections_by_a_reset() {
 #[test]
 fn a_peer_that_sends_nothing_stays_half_open() {
     let (mut bench, conn) = Bench::connected();
-    bench.at(200, |wire, scheduler| {
-        wire.network.set_host_up(scheduler, CLIENT, false)
+    bench.at(200, |wire, sched| {
+        wire.network.set_host_up(sched, CLIENT, false)
     });
-    bench.at(300, |wire, scheduler| {
-        wire.network.set_host_up(scheduler, CLIENT, true)
+    bench.at(300, |wire, sched| {
+        wire.network.set_host_up(sched, CLIENT, true)
     });
     assert_eq!(bench.run(), []);
     assert!(bench.wire.network.is_open(conn));
-    bench.at(2_000_000, move |wire, scheduler| {
-        wire.network
-            .close(scheduler, scheduler.now(), conn, Acceptor);
+    bench.at(2_000_000, move |wire, sched| {
+        wire.network.close(sched, sched.now(), conn, Acceptor);
     });
     bench.run_to(2_100_000);
     assert!(!bench.wire.network.is_open(conn));
@@ -179,13 +177,12 @@ fn a_clog_holds_everything_and_releases_it_in_order() {
     for i in 2..10 {
         bench.send_at(200 + u64::from(i), conn, Initiator, i);
     }
-    bench.at(250, |wire, scheduler| {
-        wire.network
-            .connect(scheduler, scheduler.now(), CLIENT, SERVER, 0);
+    bench.at(250, |wire, sched| {
+        wire.network.connect(sched, sched.now(), CLIENT, SERVER, 0);
     });
-    bench.at(300, |wire, scheduler| {
+    bench.at(300, |wire, sched| {
         wire.network
-            .unclog(scheduler, CLIENT, SERVER, Direction::Forward);
+            .unclog(sched, CLIENT, SERVER, Direction::Forward);
     });
     let mut log = bench.run();
     assert_eq!(log.pop(), Some((305, Connected)));

@@ -55,26 +55,26 @@ struct Wire {
 impl World for Wire {
     type Event = Event;
 
-    fn handle(&mut self, event: Event, scheduler: &mut Scheduler<Event>) {
-        let now = scheduler.now();
+    fn handle(&mut self, event: Event, sched: &mut Scheduler<Event>) {
+        let now = sched.now();
         if self.fast_paths
             && let Event::Net(NetEvent::Arrives(conn, side)) = event
-            && let Some((_, message)) = self.network.receive_single(scheduler, conn, side)
+            && let Some((_, message)) = self.network.receive_single(sched, conn, side)
         {
             return self.log.push((now, conn, Got(side, message)));
         }
         match event {
             Event::Script(place) => {
                 let step = self.script[place].take().expect("each step happens once");
-                step(self, scheduler);
+                step(self, sched);
             }
-            Event::Net(event) => match self.network.handle(scheduler, event) {
+            Event::Net(event) => match self.network.handle(sched, event) {
                 None => {}
                 Some(Notice::Accepted(conn)) => self.log.push((now, conn, Accepted)),
                 Some(Notice::Connected(conn)) => self.log.push((now, conn, Connected)),
                 Some(Notice::ConnectFailed(conn, why)) => self.log.push((now, conn, Failed(why))),
                 Some(Notice::Arrivals(conn, side)) => {
-                    while let Some((arrival, more)) = self.network.receive(scheduler, conn, side) {
+                    while let Some((arrival, more)) = self.network.receive(sched, conn, side) {
                         let seen = match arrival {
                             Ok((_, message)) => Got(side, message),
                             Err(closing) => Closed(side, closing),
@@ -102,24 +102,24 @@ impl World for Wire {
 
 struct Bench {
     wire: Wire,
-    scheduler: Scheduler<Event>,
+    sched: Scheduler<Event>,
 }
 
 impl Bench {
     fn with(latency: Distribution, loss: Probability) -> Bench {
         let names = ["a", "b", "c0", "c1"].map(String::from);
         let profiles = vec![PathProfile { latency, loss }];
-        let mut scheduler = Scheduler::new(TieBreak::Fifo);
+        let mut sched = Scheduler::new(TieBreak::Fifo);
         let tcp = TcpTimers::default();
-        let network = Network::new(&names, 2, profiles, tcp, &mut scheduler.chooser);
-        scheduler.reset(1);
+        let network = Network::new(&names, 2, profiles, tcp, &mut sched.chooser);
+        sched.reset(1);
         let wire = Wire {
             network,
             script: Vec::new(),
             log: Vec::new(),
             fast_paths: false,
         };
-        Bench { wire, scheduler }
+        Bench { wire, sched }
     }
 
     /// A network without losses whose latency is constant.
@@ -137,9 +137,9 @@ impl Bench {
     }
 
     fn connect(&mut self) -> ConnId {
-        let Bench { wire, scheduler } = self;
-        let now = scheduler.now();
-        wire.network.connect(scheduler, now, CLIENT, SERVER, 7)
+        let Bench { wire, sched } = self;
+        let now = sched.now();
+        wire.network.connect(sched, now, CLIENT, SERVER, 7)
     }
 
     /// Schedules a step at `ms` milliseconds.
@@ -147,25 +147,24 @@ impl Bench {
         let place = self.wire.script.len();
         self.wire.script.push(Some(Box::new(step)));
         let at = Time::ZERO + Duration::millis(ms);
-        self.scheduler.schedule(at, Event::Script(place));
+        self.sched.schedule(at, Event::Script(place));
     }
 
     fn send_at(&mut self, ms: u64, conn: ConnId, side: Side, message: u32) {
-        self.at(ms, move |wire, scheduler| {
-            wire.network
-                .send(scheduler, scheduler.now(), conn, side, &message);
+        self.at(ms, move |wire, sched| {
+            wire.network.send(sched, sched.now(), conn, side, &message);
         });
     }
 
     fn cut_at(&mut self, ms: u64, direction: Direction) {
-        self.at(ms, move |wire, scheduler| {
-            wire.network.cut(scheduler, CLIENT, SERVER, direction);
+        self.at(ms, move |wire, sched| {
+            wire.network.cut(sched, CLIENT, SERVER, direction);
         });
     }
 
     fn uncut_at(&mut self, ms: u64, direction: Direction) {
-        self.at(ms, move |wire, scheduler| {
-            wire.network.uncut(scheduler, CLIENT, SERVER, direction);
+        self.at(ms, move |wire, sched| {
+            wire.network.uncut(sched, CLIENT, SERVER, direction);
         });
     }
 
@@ -185,7 +184,7 @@ impl Bench {
             max_backlog: 1_000_000,
             max_memory: u64::MAX,
         };
-        self.scheduler.run(&mut self.wire, &limits);
+        self.sched.run(&mut self.wire, &limits);
     }
 
     /// Runs to the end of everything, and gives the log in milliseconds.
@@ -240,17 +239,17 @@ fn nothing_reaches_the_initiator_before_it_is_connected() {
         Probability::NEVER,
     );
     for _ in 0..20 {
-        let start = bench.scheduler.now();
+        let start = bench.sched.now();
         let conn = bench.connect();
         while bench.wire.log.is_empty() {
-            assert!(bench.scheduler.now().since(start) < Duration::secs(10));
-            bench.run_to(bench.scheduler.now().nanos() / 1_000_000 + 1);
+            assert!(bench.sched.now().since(start) < Duration::secs(10));
+            bench.run_to(bench.sched.now().nanos() / 1_000_000 + 1);
         }
         bench
             .wire
             .network
-            .send(&mut bench.scheduler, start, conn, Acceptor, &1);
-        bench.run_to(bench.scheduler.now().nanos() / 1_000_000 + 1_000);
+            .send(&mut bench.sched, start, conn, Acceptor, &1);
+        bench.run_to(bench.sched.now().nanos() / 1_000_000 + 1_000);
         let seen: Vec<Seen> = bench.wire.log.drain(..).map(|(_, _, seen)| seen).collect();
         assert_eq!(seen, [Accepted, Connected, Got(Initiator, 1)]);
     }
@@ -276,7 +275,7 @@ fn losing(losses: &[u64]) -> Bench {
         (name.parse().expect("a name"), ChoiceValue::Number(*losses))
     });
     let choices = choices.collect();
-    (bench.scheduler.chooser).follow(&Schedule { choices }, Fallback::Calm);
+    (bench.sched.chooser).follow(&Schedule { choices }, Fallback::Calm);
     bench
 }
 
@@ -335,9 +334,8 @@ fn syns_are_sent_again_after_one_two_and_three_seconds() {
         for direction in Direction::BOTH {
             let mut bench = Bench::plain();
             bench.cut_at(0, direction);
-            bench.at(0, |wire, scheduler| {
-                wire.network
-                    .connect(scheduler, scheduler.now(), CLIENT, SERVER, 0);
+            bench.at(0, |wire, sched| {
+                wire.network.connect(sched, sched.now(), CLIENT, SERVER, 0);
             });
             bench.uncut_at(lasts, direction);
             let expected = [(connected - 5, Accepted), (connected, Connected)];
@@ -356,9 +354,8 @@ fn a_connect_without_any_answer_fails_after_131_seconds() {
     assert_eq!(bench.run(), [(131_000, Failed(ConnectFailure::TimedOut))]);
     let mut bench = Bench::plain();
     bench.cut_at(0, Direction::Backward);
-    bench.at(0, |wire, scheduler| {
-        wire.network
-            .connect(scheduler, scheduler.now(), CLIENT, SERVER, 0);
+    bench.at(0, |wire, sched| {
+        wire.network.connect(sched, sched.now(), CLIENT, SERVER, 0);
     });
     assert_eq!(bench.run(), [(131_000, Failed(ConnectFailure::TimedOut))]);
     assert_eq!(bench.wire.network.open_connections(), 0);
@@ -369,8 +366,8 @@ fn an_orderly_close_comes_after_what_was_sent() {
     for side in [Initiator, Acceptor] {
         let (mut bench, conn) = Bench::connected();
         bench.send_at(200, conn, side, 1);
-        bench.at(201, move |wire, scheduler| {
-            wire.network.close(scheduler, scheduler.now(), conn, side);
+        bench.at(201, move |wire, sched| {
+            wire.network.close(sched, sched.now(), conn, side);
         });
         bench.send_at(202, conn, side.other(), 2); // Goes nowhere.
         let peer = side.other();
@@ -386,8 +383,8 @@ fn an_orderly_close_comes_after_what_was_sent() {
 fn ends_that_both_close_are_told_nothing() {
     let (mut bench, conn) = Bench::connected();
     for side in [Initiator, Acceptor] {
-        bench.at(200, move |wire, scheduler| {
-            wire.network.close(scheduler, scheduler.now(), conn, side);
+        bench.at(200, move |wire, sched| {
+            wire.network.close(sched, sched.now(), conn, side);
         });
     }
     assert_eq!(bench.run(), []);
@@ -405,9 +402,8 @@ fn an_initiator_may_close_during_the_handshake() {
     ] {
         let mut bench = Bench::plain();
         let conn = bench.connect();
-        bench.at(at, move |wire, scheduler| {
-            wire.network
-                .close(scheduler, scheduler.now(), conn, Initiator);
+        bench.at(at, move |wire, sched| {
+            wire.network.close(sched, sched.now(), conn, Initiator);
         });
         assert_eq!(bench.run(), expected);
         assert_eq!(bench.wire.network.open_connections(), 0);
@@ -418,18 +414,13 @@ fn an_initiator_may_close_during_the_handshake() {
 fn slots_are_reused_without_stale_deliveries() {
     let (mut bench, first) = Bench::connected();
     bench.send_at(200, first, Initiator, 1);
-    bench.at(201, move |wire, scheduler| {
-        wire.network
-            .abort(scheduler, scheduler.now(), first, Initiator);
-        wire.network
-            .abort(scheduler, scheduler.now(), first, Acceptor);
-        let second = wire
-            .network
-            .connect(scheduler, scheduler.now(), CLIENT, SERVER, 9);
+    bench.at(201, move |wire, sched| {
+        wire.network.abort(sched, sched.now(), first, Initiator);
+        wire.network.abort(sched, sched.now(), first, Acceptor);
+        let second = wire.network.connect(sched, sched.now(), CLIENT, SERVER, 9);
         assert_eq!(second.index, first.index);
         assert_ne!(second.generation, first.generation);
-        wire.network
-            .send(scheduler, scheduler.now(), first, Initiator, &2); // Goes nowhere.
+        wire.network.send(sched, sched.now(), first, Initiator, &2); // Goes nowhere.
     });
     assert_eq!(bench.run(), [(206, Accepted), (211, Connected)]);
     assert!(!bench.wire.network.is_open(first));
@@ -445,13 +436,12 @@ fn what_is_sent_at_one_instant_is_one_segment() {
     let conn = bench.connect();
     bench.run_to(1_000);
     bench.wire.log.clear();
-    bench.at(2_000, move |wire, scheduler| {
+    bench.at(2_000, move |wire, sched| {
         for message in 0..5 {
             wire.network
-                .send(scheduler, scheduler.now(), conn, Initiator, &message);
+                .send(sched, sched.now(), conn, Initiator, &message);
         }
-        wire.network
-            .close(scheduler, scheduler.now(), conn, Initiator);
+        wire.network.close(sched, sched.now(), conn, Initiator);
     });
     let log = bench.run();
     assert_eq!(log.len(), 6);

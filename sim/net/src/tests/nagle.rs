@@ -64,9 +64,9 @@ fn an_answer_takes_the_acknowledgement_along() {
 fn what_is_not_yet_written_is_not_taken_along() {
     let (mut bench, conn) = without_nodelay(TcpTimers::DELAYED_ACK, false);
     bench.send_at(100, conn, Initiator, 1);
-    bench.at(101, move |wire, scheduler| {
+    bench.at(101, move |wire, sched| {
         let later = Time(Duration::millis(120).0);
-        wire.network.send(scheduler, later, conn, Initiator, &2);
+        wire.network.send(sched, later, conn, Initiator, &2);
     });
     bench.send_at(107, conn, Acceptor, 3);
     bench.run_to(300);
@@ -130,9 +130,9 @@ fn the_end_of_a_connection_waits_for_nothing() {
     let (mut bench, conn) = without_nodelay(TcpTimers::DELAYED_ACK, false);
     bench.send_at(100, conn, Initiator, 1);
     bench.send_at(101, conn, Initiator, 2);
-    bench.at(103, move |wire, scheduler| {
-        let now = scheduler.now();
-        wire.network.close(scheduler, now, conn, Initiator);
+    bench.at(103, move |wire, sched| {
+        let now = sched.now();
+        wire.network.close(sched, now, conn, Initiator);
     });
     bench.run_to(300);
     assert_eq!(arrivals(&bench), [(105, 1), (108, 2)]);

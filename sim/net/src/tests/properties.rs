@@ -8,7 +8,7 @@ use crate::connection::Content;
 /// Returns the log of messages that are sent with these gaps, in microseconds, over a lossy path.
 /// Odd seeds enable Nagle's algorithm.
 fn seen_under(seed: u64, gaps: &[u64], loss: u32, bench: &mut Bench) -> Vec<(Time, Seen)> {
-    bench.scheduler.reset(seed);
+    bench.sched.reset(seed);
     bench.wire.network.reset();
     bench.wire.log.clear();
     bench.wire.script.clear();
@@ -22,23 +22,15 @@ fn seen_under(seed: u64, gaps: &[u64], loss: u32, bench: &mut Bench) -> Vec<(Tim
     bench.wire.log.clear();
     let probability = Some(Probability::per_million(loss));
     bench.wire.network.add_loss(CLIENT, SERVER, probability);
-    let mut at = bench.scheduler.now();
+    let mut at = bench.sched.now();
     for (number, gap) in gaps.iter().enumerate() {
         at += Duration::micros(*gap);
         let index = bench.wire.script.len();
-        bench
-            .wire
-            .script
-            .push(Some(Box::new(move |wire, scheduler| {
-                wire.network.send(
-                    scheduler,
-                    scheduler.now(),
-                    conn,
-                    Initiator,
-                    &(number as u32),
-                );
-            })));
-        bench.scheduler.schedule(at, Event::Script(index));
+        bench.wire.script.push(Some(Box::new(move |wire, sched| {
+            wire.network
+                .send(sched, sched.now(), conn, Initiator, &(number as u32));
+        })));
+        bench.sched.schedule(at, Event::Script(index));
     }
     bench.run_to(3_000_000);
     let entries = bench.wire.log.iter();
@@ -160,10 +152,10 @@ fn perform(
     number: u32,
     opened: &[ConnId],
     wire: &mut Wire,
-    scheduler: &mut Scheduler<Event>,
+    sched: &mut Scheduler<Event>,
 ) {
     let pick = |conn: usize| opened.get(conn % opened.len().max(1)).copied();
-    let now = scheduler.now();
+    let now = sched.now();
     let network = &mut wire.network;
     match act {
         Act::Connect(..) | Act::Cut(..) | Act::Clog(..) | Act::HostDown(..) | Act::Crash(..) => {
@@ -173,12 +165,12 @@ fn perform(
             let side = side_of(side);
             if let Some(conn) = pick(conn).filter(|conn| has(wire, *conn, side)) {
                 let at = now + Duration::micros(u64::from(number % 3));
-                let message = scheduler.events() as u32;
+                let message = sched.events() as u32;
                 if wire.fast_paths {
-                    wire.network.send(scheduler, at, conn, side, &message);
+                    wire.network.send(sched, at, conn, side, &message);
                 } else if wire.network.can_send(conn, side) {
                     let (index, content) = (conn.index as usize, Content::Message(message));
-                    wire.network.transmit(scheduler, at, index, side, content);
+                    wire.network.transmit(sched, at, index, side, content);
                 }
             }
         }
@@ -189,17 +181,17 @@ fn perform(
                 return;
             };
             if matches!(act, Act::Close(..)) {
-                wire.network.close(scheduler, now, conn, side);
+                wire.network.close(sched, now, conn, side);
             } else {
-                wire.network.abort(scheduler, now, conn, side);
+                wire.network.abort(sched, now, conn, side);
             }
         }
         Act::CutConnection(conn) => {
             if let Some(conn) = pick(conn) {
-                network.cut_connection(scheduler, now, conn);
+                network.cut_connection(sched, now, conn);
             }
         }
-        Act::ResetPath(from, to) => network.reset_path(scheduler, HostId(from), HostId(to)),
+        Act::ResetPath(from, to) => network.reset_path(sched, HostId(from), HostId(to)),
         Act::Loss(from, to, probability) => {
             let probability = Some(Probability::per_million(probability));
             network.add_loss(HostId(from), HostId(to), probability);
@@ -211,10 +203,10 @@ fn perform(
 fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) {
     let opened = opened.clone();
     match act {
-        Act::Connect(from, to) => bench.at(ms, move |wire, scheduler| {
-            let now = scheduler.now();
+        Act::Connect(from, to) => bench.at(ms, move |wire, sched| {
+            let now = sched.now();
             let (from, to) = (HostId(from), HostId(to));
-            let conn = wire.network.connect(scheduler, now, from, to, 0);
+            let conn = wire.network.connect(sched, now, from, to, 0);
             if number % 2 == 1 {
                 wire.network.timers.delayed_ack = TcpTimers::DELAYED_ACK;
                 wire.network.clear_nodelay(conn);
@@ -224,38 +216,38 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
         Act::Cut(from, to, forward, lasts) => {
             let direction = Direction::BOTH[usize::from(forward)];
             let (from, to) = (HostId(from), HostId(to));
-            bench.at(ms, move |wire, scheduler| {
-                wire.network.cut(scheduler, from, to, direction)
+            bench.at(ms, move |wire, sched| {
+                wire.network.cut(sched, from, to, direction)
             });
-            bench.at(ms + lasts, move |wire, scheduler| {
-                wire.network.uncut(scheduler, from, to, direction);
+            bench.at(ms + lasts, move |wire, sched| {
+                wire.network.uncut(sched, from, to, direction);
             });
         }
         Act::Clog(from, to, forward, lasts) => {
             let direction = Direction::BOTH[usize::from(forward)];
             let (from, to) = (HostId(from), HostId(to));
             bench.at(ms, move |wire, _| wire.network.clog(from, to, direction));
-            bench.at(ms + lasts, move |wire, scheduler| {
-                wire.network.unclog(scheduler, from, to, direction);
+            bench.at(ms + lasts, move |wire, sched| {
+                wire.network.unclog(sched, from, to, direction);
             });
         }
         Act::HostDown(host, crash, lasts) => {
             let host = HostId(host);
-            bench.at(ms, move |wire, scheduler| {
-                wire.network.set_host_up(scheduler, host, false);
+            bench.at(ms, move |wire, sched| {
+                wire.network.set_host_up(sched, host, false);
                 if crash {
-                    wire.network.abort_all(scheduler, host, |_, _| {});
+                    wire.network.abort_all(sched, host, |_, _| {});
                 }
             });
-            bench.at(ms + lasts, move |wire, scheduler| {
-                wire.network.set_host_up(scheduler, host, true);
+            bench.at(ms + lasts, move |wire, sched| {
+                wire.network.set_host_up(sched, host, true);
             });
         }
         Act::Crash(host, lasts) => {
             let host = HostId(host);
-            bench.at(ms, move |wire, scheduler| {
+            bench.at(ms, move |wire, sched| {
                 wire.network.listen(host, false);
-                wire.network.abort_all(scheduler, host, |_, _| {});
+                wire.network.abort_all(sched, host, |_, _| {});
             });
             bench.at(ms + lasts, move |wire, _| wire.network.listen(host, true));
         }
@@ -264,8 +256,8 @@ fn schedule(bench: &mut Bench, ms: u64, act: Act, number: u32, opened: &Opened) 
         | Act::Abort(..)
         | Act::CutConnection(_)
         | Act::ResetPath(..)
-        | Act::Loss(..) => bench.at(ms, move |wire, scheduler| {
-            perform(act, number, &opened.borrow(), wire, scheduler);
+        | Act::Loss(..) => bench.at(ms, move |wire, sched| {
+            perform(act, number, &opened.borrow(), wire, sched);
         }),
     }
 }
@@ -275,7 +267,7 @@ type Opened = std::rc::Rc<std::cell::RefCell<Vec<ConnId>>>;
 /// A network long after these acts, each with its delay in milliseconds.
 fn performed(seed: u64, acts: &[(u64, Act)], fast_paths: bool) -> (Bench, Opened) {
     let mut bench = jittery();
-    bench.scheduler.reset(seed);
+    bench.sched.reset(seed);
     bench.wire.fast_paths = fast_paths;
     let opened = Opened::default();
     let mut ms = 0;
@@ -298,7 +290,7 @@ proptest! {
         let [with, without] = [true, false].map(|short| performed(seed, &acts, short).0);
         with.wire.network.assert_invariants();
         prop_assert_eq!(with.wire.log, without.wire.log);
-        prop_assert_eq!(with.scheduler.events(), without.scheduler.events());
+        prop_assert_eq!(with.sched.events(), without.sched.events());
     }
 
     /// An end receives each message once and in order, and at most one close with nothing after it.
@@ -341,7 +333,7 @@ proptest! {
             }
         }
         for host in 0..4 {
-            bench.wire.network.abort_all(&mut bench.scheduler, HostId(host), |_, _| {});
+            bench.wire.network.abort_all(&mut bench.sched, HostId(host), |_, _| {});
         }
         prop_assert_eq!(bench.wire.network.open_connections(), 0);
         prop_assert_eq!(bench.wire.network.in_flight(), 0);

@@ -52,7 +52,7 @@ pub(super) fn describe<'a>(
         let (client, number, kind) = origin(index).command;
         format!("{} #{number} of {}", kind.name(), plan.client_name(client))
     };
-    let told: Vec<String> = few
+    let listing: Vec<String> = few
         .iter()
         .take(MAX_OPERATIONS_SHOWN)
         .map(|index| {
@@ -88,9 +88,9 @@ pub(super) fn describe<'a>(
         count => format!("{count} of them show it"),
     };
     let why = format!(
-        "The operations on key {key} are not linearizable: the {before} before this one can be ordered, but not together with this one. {few}: {told}{remark}{more}.",
+        "The operations on key {key} are not linearizable: the {before} before this one can be ordered, but not together with this one. {few}: {listing}{remark}{more}.",
         key = plan.names().key(history[last].key),
-        told = told.join("; "),
+        listing = listing.join("; "),
     );
     (last, why)
 }

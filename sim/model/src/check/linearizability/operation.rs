@@ -54,7 +54,7 @@ impl Operation {
             }
             Action::Write(write) => single::Action::Write(write.0),
             Action::Remove => single::Action::Remove,
-            Action::Increment(told) => single::Action::Increment(told),
+            Action::Increment(count) => single::Action::Increment(count),
         };
         single::Operation {
             invoked: self.invoked,

@@ -102,10 +102,10 @@ impl Operations {
             let position = *position as usize;
             let operation = &mut self.all[position];
             operation.returned = now;
-            if let (Action::Increment(told), Saw::Value(Value::Number(number))) =
+            if let (Action::Increment(count), Saw::Value(Value::Number(number))) =
                 (&mut operation.action, saw)
             {
-                *told = Some(number);
+                *count = Some(number);
             }
             self.origin[position].from = Some(from);
         }

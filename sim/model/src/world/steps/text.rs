@@ -4,7 +4,7 @@ use crate::world::steps::StepProblem;
 use rebound_scenario::scenario::request::{cluster_id, request};
 use rebound_scenario::scenario::{
     Action, Occasion, PathFault, Plan, SentinelAction, Trigger, TriggerMessage, WhichSentinel,
-    nearest, quoted,
+    nearest,
 };
 use rebound_server::sentinel::{Party, SentinelCommand, Way};
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
