@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::chains::{Chain, Hop};
 use super::event_kind::{EventKind, EventKinds};
 use super::redirects::Redirects;
-use super::{Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientId, Note as ClientNote};
 use rebound_engine::Time;
@@ -30,25 +30,19 @@ impl Check for Bounce {
     fn reset(&mut self) {}
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        shared: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Client(client, ClientNote::Ended { hops, took, .. }) = event
             && *hops > 0
-            && let Some(chain) = shared.chains.ended()
+            && let Some(chain) = state.chains.ended()
         {
             let issued = Time(now.0 - took.0);
-            self.judge(now, (*client, chain), Some(issued), shared, findings);
+            self.judge(now, (*client, chain), Some(issued), state, findings);
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
-        for chain in shared.chains.unfinished() {
-            self.judge(ending.at, chain, None, shared, findings);
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+        for chain in state.chains.unfinished() {
+            self.judge(ending.at, chain, None, state, findings);
         }
     }
 }
@@ -60,7 +54,7 @@ impl Bounce {
         at: Time,
         (client, chain): (ClientId, &Chain),
         issued: Option<Time>,
-        shared: &SharedCheckState,
+        state: &CheckState,
         findings: &mut Findings,
     ) {
         if !chain.is_longer_than(self.max_hops) {
@@ -68,7 +62,7 @@ impl Bounce {
         }
         let redirects = Redirects {
             plan: &self.plan,
-            shared,
+            state,
             hops: &chain.hops,
             issued,
         };

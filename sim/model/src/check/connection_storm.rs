@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::rate_window::RateWindow;
-use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
@@ -31,13 +31,7 @@ impl Check for ConnectionStorm {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Net(TcpEvent::Dialled { from, .. }) = *event {
             self.opened(from, now, findings);
         }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientId, Note as ClientNote, WriteRange};
 use rebound_engine::{Time, memory};
@@ -64,13 +64,7 @@ impl Check for DuplicateWrite {
     }
 
     #[inline(always)]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Node(
             by,
             NodeNote::Repeated {
@@ -109,7 +103,7 @@ impl Check for DuplicateWrite {
     }
 
     /// Reports the repetitions of commands that never ended.
-    fn end(&mut self, _ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
+    fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
         for repeated in &in_order(std::mem::take(&mut self.repeated).into_iter()) {
             let cause = cause(&[*repeated]);
             findings.affected(cause, repeated.client);

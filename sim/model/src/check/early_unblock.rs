@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
@@ -40,13 +40,7 @@ impl Check for EarlyUnblock {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        shared: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Net(TcpEvent::Delivered {
             from,
             to,
@@ -55,9 +49,9 @@ impl Check for EarlyUnblock {
             ..
         }) = event
         {
-            self.delivered(now, (*from, *to), *sent_at, message, shared, findings);
-        } else if shared.primaries.changed().is_some() {
-            self.change(now, shared.primaries.serving());
+            self.delivered(now, (*from, *to), *sent_at, message, state, findings);
+        } else if state.primaries.changed().is_some() {
+            self.change(now, state.primaries.serving());
         }
     }
 }
@@ -89,7 +83,7 @@ impl EarlyUnblock {
         (from, to): (HostId, HostId),
         sent_at: Time,
         message: &Message,
-        shared: &SharedCheckState,
+        state: &CheckState,
         findings: &mut Findings,
     ) {
         let Message::Reply {
@@ -100,7 +94,7 @@ impl EarlyUnblock {
             return;
         };
         let node = NodeId(from.0 as u16);
-        let shards = shared.primaries.shards();
+        let shards = state.primaries.shards();
         let shard = shards.before(sent_at, node);
         let other = |term: &&PrimaryTerm| {
             term.node != node

@@ -1,6 +1,6 @@
 //! Sentences that explain why the elections of a shard produced no primary.
 
-use super::SharedCheckState;
+use super::CheckState;
 use super::prose::{count_votes, join_with_and};
 use super::role_log::Transition;
 use rebound_engine::Time;
@@ -10,7 +10,7 @@ use rebound_server::valkey::{ClusterEvent, NodeId};
 /// The elections of one shard during a period without a primary.
 pub(super) struct Elections<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) shared: &'a SharedCheckState,
+    pub(super) state: &'a CheckState,
     pub(super) shard: usize,
     pub(super) since: Time,
     pub(super) until: Time,
@@ -22,8 +22,8 @@ const MAX_ATTEMPTS_SHOWN: usize = 3;
 impl Elections<'_> {
     /// Describes what each replica of the shard did. Each sentence has a leading space.
     pub(super) fn describe(&self) -> String {
-        let role_log = &self.shared.role_log;
-        let shards = self.shared.primaries.shards();
+        let role_log = &self.state.role_log;
+        let shards = self.state.primaries.shards();
         let mut replicas = shards
             .nodes_before(self.until, self.shard)
             .filter(|node| !role_log.was_primary_before(*node, self.since))
@@ -35,7 +35,7 @@ impl Elections<'_> {
     }
 
     fn events(&self) -> impl Iterator<Item = &(Time, NodeId, ClusterEvent)> {
-        self.shared.role_log.elections(self.since, self.until)
+        self.state.role_log.elections(self.since, self.until)
     }
 
     /// Describes the election attempts of one replica.
@@ -96,7 +96,7 @@ impl Elections<'_> {
     /// Explains why a replica never requested votes.
     fn explain_no_election(&self, node: NodeId) -> String {
         let name = self.plan.node_name(node);
-        let entries = self.shared.role_log.of(node);
+        let entries = self.state.role_log.of(node);
         let last = entries.take_while(|entry| entry.at <= self.until).last();
         if last.is_none_or(|last| last.became == Transition::Dead) {
             return format!(" {name} was down.");
@@ -120,7 +120,7 @@ impl Elections<'_> {
                 planned = Some(*at + *delay);
             }
             if let ClusterEvent::Failed { peer } = what {
-                let shards = self.shared.primaries.shards();
+                let shards = self.state.primaries.shards();
                 its_primary_failed |= shards.before(*at, *peer) == self.shard;
             }
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote};
 use rebound_engine::Time;
@@ -42,13 +42,7 @@ impl Check for ErrorSurfaced {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Client(
             client,
             ClientNote::Ended {
@@ -65,7 +59,7 @@ impl Check for ErrorSurfaced {
         }
     }
 
-    fn end(&mut self, _ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
+    fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
         for kind in &self.kinds {
             let (at, command) = kind.first;
             let cause = Cause::Error(kind.code);

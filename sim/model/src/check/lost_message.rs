@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote};
 use rebound_engine::{Duration, Time, memory};
@@ -89,13 +89,7 @@ impl Check for LostMessage {
         self.ended.clear();
     }
 
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        _findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Node(
             by,
             NodeNote::Published {
@@ -134,7 +128,7 @@ impl Check for LostMessage {
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
         let mut subscribers = std::mem::take(&mut self.ended);
         subscribers.extend(std::mem::take(&mut self.listening).into_values());
         subscribers

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::write_provenance::WriteProvenance;
-use super::{Cause, Check, Findings, NodeAtEnd, RawFinding, RunEnd, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientId, CommandOutcome, Note as ClientNote, Saw, WriteRange};
 use rebound_engine::{Time, memory};
@@ -48,13 +48,7 @@ impl Check for LostWrite {
     }
 
     #[inline(always)]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        _findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Client(
             client,
             ClientNote::Ended {
@@ -83,8 +77,8 @@ impl Check for LostWrite {
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
-        let shards = shared.primaries.shards();
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+        let shards = state.primaries.shards();
         let shard_of = |index: usize| shards.of(NodeId(index as u16));
         let with_primary: Vec<usize> = (ending.nodes.iter().enumerate())
             .filter(|(_, node)| node.is_primary && node.is_alive)
@@ -109,7 +103,7 @@ impl Check for LostWrite {
                 let lost = 1 + all_lost.count();
                 let provenance = WriteProvenance {
                     plan: &self.plan,
-                    shared,
+                    state,
                     ending,
                     by: self.plan.addresses.node(acknowledged.by),
                     at: acknowledged.at,

@@ -307,17 +307,11 @@ trait Check {
         true
     }
 
-    /// Processes an event. `shared` has seen it already.
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        shared: &SharedCheckState,
-        findings: &mut Findings,
-    );
+    /// Processes an event. `state` has seen it already.
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings);
 
     /// Judges the final state of the run.
-    fn end(&mut self, _ending: &RunEnd<'_>, _known: &SharedCheckState, _findings: &mut Findings) {}
+    fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, _findings: &mut Findings) {}
 
     /// Prepares for a new run.
     fn reset(&mut self);
@@ -329,14 +323,14 @@ trait Check {
 }
 
 /// State that several checks read, or that the report needs even if those checks are off.
-struct SharedCheckState {
+struct CheckState {
     primaries: PrimaryTracker,
     role_log: RoleLog,
     chains: Chains,
     failovers: FailoverLog,
 }
 
-impl SharedCheckState {
+impl CheckState {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
         EventKind::Nodes,
         EventKind::Control,
@@ -344,8 +338,8 @@ impl SharedCheckState {
         EventKind::Ended,
     ]);
 
-    fn new(plan: &Plan) -> SharedCheckState {
-        SharedCheckState {
+    fn new(plan: &Plan) -> CheckState {
+        CheckState {
             primaries: PrimaryTracker::new(plan),
             role_log: RoleLog::default(),
             chains: Chains::new(plan),
@@ -393,7 +387,7 @@ macro_rules! checks {
                 /// `None` if the check is turned off.
                 $field: Option<$Check>,
             )*
-            shared: SharedCheckState,
+            state: CheckState,
             /// The union of all subscriptions.
             wanted: EventKinds,
             pub(crate) findings: Findings,
@@ -403,7 +397,7 @@ macro_rules! checks {
             /// Creates the checks that `plan` enables. `judged` excludes those that the source of
             /// the events cannot support.
             pub fn new(plan: &Arc<Plan>, judged: impl Fn(CheckId) -> bool) -> Checks {
-                let mut wanted = SharedCheckState::SUBSCRIPTIONS;
+                let mut wanted = CheckState::SUBSCRIPTIONS;
                 $(
                     let enabled = plan.checks.$field.enabled
                         && judged(CheckId::$Check)
@@ -415,7 +409,7 @@ macro_rules! checks {
                 )*
                 Checks {
                     $($field,)*
-                    shared: SharedCheckState::new(plan),
+                    state: CheckState::new(plan),
                     wanted,
                     findings: Findings::default(),
                 }
@@ -425,26 +419,26 @@ macro_rules! checks {
             /// call site.
             #[inline(always)]
             pub(crate) fn observe_kind(&mut self, kind: EventKind, now: Time, event: &Event) {
-                self.shared.observe(now, event, kind);
+                self.state.observe(now, event, kind);
                 $(if $Check::SUBSCRIPTIONS.has(kind) && let Some(check) = &mut self.$field {
-                    check.observe(now, event, &self.shared, &mut self.findings);
+                    check.observe(now, event, &self.state, &mut self.findings);
                 })*
             }
 
             /// Lets every check judge the final state of the run.
             pub fn end(&mut self, ending: &RunEnd<'_>) {
-                self.shared.chains.end();
+                self.state.chains.end();
                 $(if let Some(check) = &mut self.$field {
-                    check.end(ending, &self.shared, &mut self.findings);
+                    check.end(ending, &self.state, &mut self.findings);
                 })*
             }
 
             /// Returns the bytes that the checks use.
             pub(crate) fn memory(&self) -> u64 {
-                let mut bytes = self.shared.chains.memory()
-                    + self.shared.role_log.memory()
-                    + self.shared.failovers.memory()
-                    + self.shared.primaries.shards().memory();
+                let mut bytes = self.state.chains.memory()
+                    + self.state.role_log.memory()
+                    + self.state.failovers.memory()
+                    + self.state.primaries.shards().memory();
                 $(if let Some(check) = &self.$field {
                     bytes += check.memory();
                 })*
@@ -456,7 +450,7 @@ macro_rules! checks {
                 $(if let Some(check) = &mut self.$field {
                     check.reset();
                 })*
-                self.shared.reset();
+                self.state.reset();
                 self.findings = Findings::default();
             }
         }
@@ -509,7 +503,7 @@ impl Checks {
     /// Returns the open redirect chains of `client`.
     #[inline(always)]
     pub(crate) fn chains_of(&self, client: ClientId) -> &VecDeque<Chain> {
-        &self.shared.chains.open[client.0 as usize]
+        &self.state.chains.open[client.0 as usize]
     }
 
     /// Sets the number of findings that are kept in full for each cause, until the next run.
@@ -537,18 +531,18 @@ impl Checks {
     pub fn take_findings(&mut self) -> Vec<RawFinding> {
         let mut kept = self.findings.take();
         for found in &mut kept {
-            found.events = self.shared.failovers.explain(found, &self.shared.primaries);
+            found.events = self.state.failovers.explain(found, &self.state.primaries);
         }
         kept
     }
 
     /// Returns the number of hops and of bounces of each redirected command that is still open.
     pub(crate) fn open_chains(&self) -> impl Iterator<Item = (u32, u32)> {
-        self.shared.chains.open()
+        self.state.chains.open()
     }
 
     /// Returns the number of clients with a command that was redirected more often than allowed.
     pub(crate) fn flagged_clients(&self) -> u64 {
-        self.shared.chains.flagged()
+        self.state.chains.flagged()
     }
 }

@@ -6,7 +6,7 @@ use super::elections::Elections;
 use super::event_kind::{EventKind, EventKinds};
 use super::prose::join_with_and;
 use super::role_log::Transition;
-use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
@@ -54,27 +54,21 @@ impl Check for NoPrimary {
         }
     }
 
-    fn observe(
-        &mut self,
-        now: Time,
-        _event: &Event,
-        shared: &SharedCheckState,
-        _findings: &mut Findings,
-    ) {
-        let Some((shard, _)) = shared.primaries.changed() else {
+    fn observe(&mut self, now: Time, _event: &Event, state: &CheckState, _findings: &mut Findings) {
+        let Some((shard, _)) = state.primaries.changed() else {
             return;
         };
-        if shared.primaries.lacks_primary(shard) {
+        if state.primaries.lacks_primary(shard) {
             self.since[shard].get_or_insert(now);
         } else if let Some(since) = self.since[shard].take() {
-            self.close_outage(shard, (since, now), false, shared);
+            self.close_outage(shard, (since, now), false, state);
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for shard in 0..self.since.len() {
             if let Some(since) = self.since[shard].take() {
-                self.close_outage(shard, (since, ending.at), true, shared);
+                self.close_outage(shard, (since, ending.at), true, state);
             }
         }
         self.outages
@@ -85,11 +79,11 @@ impl Check for NoPrimary {
         // overlaps.
         let source = |idle: &Outage| own.iter().position(|outage| outage.overlaps(idle));
         for (position, outage) in own.iter().enumerate() {
-            let cause = self.cause(outage, shared);
+            let cause = self.cause(outage, state);
             findings.add(cause, || {
                 let suffers = |idle: &&Outage| source(idle) == Some(position);
                 let suffered: Vec<&Outage> = idle.iter().copied().filter(suffers).collect();
-                self.found(cause, outage, &suffered, shared)
+                self.found(cause, outage, &suffered, state)
             });
         }
         let mut alone = idle.iter().copied().filter(|idle| source(idle).is_none());
@@ -116,23 +110,23 @@ impl NoPrimary {
         shard: usize,
         (since, until): (Time, Time),
         lasts: bool,
-        shared: &SharedCheckState,
+        state: &CheckState,
     ) {
         if until.since(since) > self.allowed {
-            let mut its = shared.primaries.shards().nodes_before(until, shard);
+            let mut its = state.primaries.shards().nodes_before(until, shard);
             self.outages.push(Outage {
                 shard,
                 since,
                 until,
                 lasts,
-                idle: its.find(|node| shared.role_log.was_primary(*node, since, until)),
+                idle: its.find(|node| state.role_log.was_primary(*node, since, until)),
             });
         }
     }
 
     /// Classifies an outage by how it began.
-    fn cause(&self, outage: &Outage, shared: &SharedCheckState) -> Cause {
-        let resigned = shared.role_log.primary_lost_at(outage.since);
+    fn cause(&self, outage: &Outage, state: &CheckState) -> Cause {
+        let resigned = state.role_log.primary_lost_at(outage.since);
         match resigned.map(|entry| entry.became) {
             Some(Transition::Dead) => Cause::PrimaryDied,
             Some(Transition::Replica | Transition::Primary | Transition::Forced) => {
@@ -149,7 +143,7 @@ impl NoPrimary {
         cause: Cause,
         outage: &Outage,
         suffered: &[&Outage],
-        shared: &SharedCheckState,
+        state: &CheckState,
     ) -> RawFinding {
         let Outage {
             shard,
@@ -157,7 +151,7 @@ impl NoPrimary {
             until,
             ..
         } = *outage;
-        let span = self.describe_period(outage, shared);
+        let span = self.describe_period(outage, state);
         let origin = match self.plan.cluster {
             Some(_) => format!(
                 "The shard of {} had no primary",
@@ -170,7 +164,7 @@ impl NoPrimary {
         if self.plan.cluster.is_some() {
             why += &Elections {
                 plan: &self.plan,
-                shared,
+                state,
                 shard,
                 since,
                 until,
@@ -183,7 +177,7 @@ impl NoPrimary {
                 self.idle_names(suffered)
             );
         }
-        let resigned = shared.role_log.primary_lost_at(since);
+        let resigned = state.role_log.primary_lost_at(since);
         let node = resigned.map_or(NodeId(shard as u16), |entry| entry.node);
         RawFinding::of_nodes(cause, since + allowed, why)
             .about(node)
@@ -216,9 +210,9 @@ impl NoPrimary {
     }
 
     /// Describes the length of an outage and the events at its two ends.
-    fn describe_period(&self, outage: &Outage, shared: &SharedCheckState) -> String {
+    fn describe_period(&self, outage: &Outage, state: &CheckState) -> String {
         let Outage { since, until, .. } = *outage;
-        let from = shared.role_log.primary_lost_at(since).map(|entry| {
+        let from = state.role_log.primary_lost_at(since).map(|entry| {
             let name = self.plan.node_name(entry.node);
             match entry.became {
                 Transition::Dead => format!(", when {name} died"),
@@ -232,7 +226,7 @@ impl NoPrimary {
         if outage.lasts {
             return format!("for {lasted}: from {since}{from}, until the end of the run");
         }
-        let to = shared.role_log.promoted(until).map(|entry| {
+        let to = state.role_log.promoted(until).map(|entry| {
             let name = self.plan.node_name(entry.node);
             format!(", when {name} became one")
         });

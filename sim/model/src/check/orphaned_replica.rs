@@ -7,7 +7,7 @@ use rebound_engine::{Duration, Time};
 
 use crate::check::event_kind::{EventKind, EventKinds};
 use crate::check::primaries::Availability;
-use crate::check::{Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use crate::check::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
@@ -47,13 +47,7 @@ impl Check for OrphanedReplica {
         self.last_fault = Time::ZERO;
     }
 
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        _findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         if let Event::Fault { .. } = event {
             self.last_fault = now;
         }
@@ -71,14 +65,14 @@ impl Check for OrphanedReplica {
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         // A run that stopped during the faults gave its replicas no chance to recover.
         if ending.at < ending.healed_at {
             return;
         }
         for (node, link) in (0..).map(NodeId).zip(&self.links) {
             if let Some(link) = link
-                && let Some(found) = self.judge(node, *link, ending.at, shared)
+                && let Some(found) = self.judge(node, *link, ending.at, state)
             {
                 findings.add(found.cause, || found);
             }
@@ -92,18 +86,18 @@ impl OrphanedReplica {
         replica: NodeId,
         link: UpstreamLink,
         end: Time,
-        shared: &SharedCheckState,
+        state: &CheckState,
     ) -> Option<RawFinding> {
-        let last_change = |node| Some(shared.role_log.of(node).next_back()?.at);
+        let last_change = |node| Some(state.role_log.of(node).next_back()?.at);
         // `no-primary` reports a shard without a primary.
-        let primary = shared.primaries.in_shard_of(replica).next()?;
+        let primary = state.primaries.in_shard_of(replica).next()?;
         let primary_since = last_change(primary)?;
         let allowed = self.plan.checks.orphaned_replica.allowed_for;
         let names = self.plan.names();
         let (name, followed) = (names.node(replica), names.listener(link.primary));
         let upstream = self.plan.addresses.node(link.primary);
         let dead_since = match upstream {
-            Some(node) if shared.primaries.of(node) == Availability::Gone => last_change(node),
+            Some(node) if state.primaries.of(node) == Availability::Gone => last_change(node),
             None if self.plan.led_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };

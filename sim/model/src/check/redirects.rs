@@ -3,7 +3,7 @@
 use super::chains::Hop;
 use super::prose::join_with_and;
 use super::role_log::{RoleLogEntry, Transition};
-use super::{Cause, SharedCheckState};
+use super::{Cause, CheckState};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
@@ -13,7 +13,7 @@ use rebound_server::valkey::{
 /// A command's redirect chain, with the state needed to explain it.
 pub(super) struct Redirects<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) shared: &'a SharedCheckState,
+    pub(super) state: &'a CheckState,
     pub(super) hops: &'a [Hop],
     /// The time at which the command was issued, or `None` if it is unfinished.
     pub(super) issued: Option<Time>,
@@ -208,7 +208,7 @@ impl<'a> Redirects<'a> {
         }
         let is_replica = |hop: &Hop| hop.belief.role == Role::Replica;
         // If the first node was promoted in between, the second one redirected correctly.
-        let is_promoted = self.shared.role_log.was_primary_before(one.from, other.at);
+        let is_promoted = self.state.role_log.was_primary_before(one.from, other.at);
         (is_replica(one) && is_replica(other) && !is_promoted)
             .then_some(Diagnosis::MutualReplicas(one.from, other.from))
     }
@@ -218,7 +218,7 @@ impl<'a> Redirects<'a> {
         let (first, last) = (self.hops[0].at, self.hops[self.hops.len() - 1].at);
         let since = self.issued.unwrap_or(first);
         let changes: Vec<RoleLogEntry> =
-            self.shared.role_log.changes(since, last).copied().collect();
+            self.state.role_log.changes(since, last).copied().collect();
         if changes.is_empty() {
             Diagnosis::ReplicaChain
         } else {
@@ -285,13 +285,13 @@ impl<'a> Redirects<'a> {
             return Vec::new();
         };
         let first = NodeId(first as u16);
-        let shards = self.shared.primaries.shards();
+        let shards = self.state.primaries.shards();
         let mut owners = vec![SlotOwner {
             node: first,
             since: Time::ZERO,
             epoch: None,
         }];
-        for (at, node, what) in self.shared.role_log.elections(Time::ZERO, Time::NEVER) {
+        for (at, node, what) in self.state.role_log.elections(Time::ZERO, Time::NEVER) {
             if let ClusterEvent::SlotsMoved { epoch, .. } = what
                 && shards.before(*at, *node) == shards.before(Time::ZERO, first)
             {

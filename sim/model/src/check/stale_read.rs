@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::stale_values::{StaleReadDetector, StaleValue};
-use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -45,13 +45,7 @@ impl Check for StaleRead {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         match EventKind::of(event) {
             EventKind::Gate => self.gate(event),
             EventKind::Issued | EventKind::Element | EventKind::Ended => {

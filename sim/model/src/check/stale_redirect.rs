@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::Availability;
-use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_client::Note as ClientNote;
 use rebound_engine::Time;
@@ -34,14 +34,8 @@ impl Check for StaleRedirect {
     }
 
     #[cold]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        shared: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
-        let primaries = &shared.primaries;
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
+        let primaries = &state.primaries;
         let Event::Client(
             client,
             ClientNote::Hop {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::role_log::Transition;
-use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{ClientId, Note as ClientNote, Waits};
 use rebound_engine::{Duration, Time};
@@ -62,13 +62,7 @@ impl Check for StuckClient {
     fn reset(&mut self) {}
 
     #[inline(always)]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Client(client, ClientNote::Ended { command, kind, took, .. }) = *event
             && took > self.within
             // A blocking pop waits for its list, not for a failover.
@@ -78,7 +72,7 @@ impl Check for StuckClient {
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, shared: &SharedCheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for unfinished in &ending.unfinished {
             let waited = ending.at.since(unfinished.issued_at.max(ending.healed_at));
             let after = if unfinished.issued_at < ending.healed_at {
@@ -93,7 +87,7 @@ impl Check for StuckClient {
                     "It was issued at {} and is unfinished at the end, {waited} after {after}: it {}.{}",
                     unfinished.issued_at,
                     unfinished.reason,
-                    self.describe_dead_nodes(shared)
+                    self.describe_dead_nodes(state)
                 );
                 RawFinding::of_command(cause, ending.at, unfinished.command, why).during(unfinished.issued_at, ending.at)
             });
@@ -114,11 +108,11 @@ fn cause(waits: Option<Waits>) -> Cause {
 
 impl StuckClient {
     /// Describes the nodes that died and have not restarted.
-    fn describe_dead_nodes(&self, shared: &SharedCheckState) -> String {
+    fn describe_dead_nodes(&self, state: &CheckState) -> String {
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
         nodes
             .filter_map(|node| {
-                let last = shared.role_log.of(node).next_back()?;
+                let last = state.role_log.of(node).next_back()?;
                 let name = self.plan.node_name(node);
                 (last.became == Transition::Dead)
                     .then(|| format!(" {name} died at {}, and is still down.", last.at))

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::rate_window::RateWindow;
-use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
@@ -30,13 +30,7 @@ impl Check for ThunderingHerd {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
         if let Event::Node(node, NodeNote::Gate { .. }) = event {
             self.request(now, *node, findings);
         }

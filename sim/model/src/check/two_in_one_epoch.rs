@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -51,13 +51,7 @@ impl Check for TwoInOneEpoch {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        shared: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         let Event::Node(node, NodeNote::Cluster(what)) = *event else {
             return;
         };
@@ -74,13 +68,13 @@ impl Check for TwoInOneEpoch {
             epoch,
             how,
         };
-        self.claim(claim, shared, findings);
+        self.claim(claim, state, findings);
     }
 }
 
 impl TwoInOneEpoch {
     #[cold]
-    fn claim(&mut self, claim: EpochClaim, shared: &SharedCheckState, findings: &mut Findings) {
+    fn claim(&mut self, claim: EpochClaim, state: &CheckState, findings: &mut Findings) {
         let same = |other: &&EpochClaim| other.epoch == claim.epoch && other.node != claim.node;
         if let Some(first) = self.claims.iter().find(same) {
             let cause = match (first.how, claim.how) {
@@ -91,21 +85,16 @@ impl TwoInOneEpoch {
                 (EpochSource::Taken, EpochSource::Taken) => Cause::BothTaken,
             };
             findings.add(cause, || {
-                let why = self.describe(first, &claim, shared);
+                let why = self.describe(first, &claim, state);
                 RawFinding::of_nodes(cause, claim.at, why).about(claim.node)
             });
         }
         self.claims.push(claim);
     }
 
-    fn describe(
-        &self,
-        first: &EpochClaim,
-        second: &EpochClaim,
-        shared: &SharedCheckState,
-    ) -> String {
+    fn describe(&self, first: &EpochClaim, second: &EpochClaim, state: &CheckState) -> String {
         let name = |claim: &EpochClaim| self.plan.node_name(claim.node);
-        let votes = |claim: &EpochClaim| match shared.role_log.votes(claim.node, claim.epoch) {
+        let votes = |claim: &EpochClaim| match state.role_log.votes(claim.node, claim.epoch) {
             0 => "nobody".to_owned(),
             1 => "1 node".to_owned(),
             votes => format!("{votes} nodes"),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::Availability;
 use super::prose::join_with_and;
-use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_client::{CommandOutcome, Note as ClientNote};
 use rebound_engine::{Duration, Time};
@@ -56,23 +56,17 @@ impl Check for TwoPrimaries {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        shared: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Client(..) = event {
             if self.any {
                 self.acknowledge(event);
             }
-        } else if let Some((shard, accepting)) = shared.primaries.changed() {
-            self.change(now, shard, accepting, shared, findings);
+        } else if let Some((shard, accepting)) = state.primaries.changed() {
+            self.change(now, shard, accepting, state, findings);
         }
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
         for overlap in self.overlap.iter().flatten() {
             self.judge(ending.at, overlap, "the end of the run", findings);
         }
@@ -104,11 +98,11 @@ impl TwoPrimaries {
         now: Time,
         shard: usize,
         primaries: &[NodeId],
-        shared: &SharedCheckState,
+        state: &CheckState,
         findings: &mut Findings,
     ) {
         if primaries.len() > 1 {
-            let newcomer = shared.role_log.promoted(now).map(|entry| entry.node);
+            let newcomer = state.role_log.promoted(now).map(|entry| entry.node);
             self.extend_overlap(now, shard, primaries, newcomer);
             return;
         }
@@ -119,7 +113,7 @@ impl TwoPrimaries {
         let gone = overlap.now.iter().find(|node| !primaries.contains(node));
         let until = gone.map_or(String::new(), |node| {
             let name = self.plan.node_name(*node);
-            match shared.primaries.of(*node) {
+            match state.primaries.of(*node) {
                 Availability::Replica => format!("{name} became a replica"),
                 Availability::Gone => format!("{name} was down"),
                 Availability::Primary => format!("{name} stopped accepting writes"),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
-use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -44,17 +44,11 @@ impl Check for UndoneMigration {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        shared: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Node(node, NodeNote::Cluster(what)) = *event
             && let ClusterEvent::SlotMigration { slots, peer, step } = what
         {
-            self.observe_migration(now, node, (slots, peer, step), shared, findings);
+            self.observe_migration(now, node, (slots, peer, step), state, findings);
         }
     }
 }
@@ -74,10 +68,10 @@ impl UndoneMigration {
         now: Time,
         node: NodeId,
         (slots, peer, step): (SlotRange, NodeId, MigrationStep),
-        shared: &SharedCheckState,
+        state: &CheckState,
         findings: &mut Findings,
     ) {
-        let shards = shared.primaries.shards();
+        let shards = state.primaries.shards();
         if step == MigrationStep::Succeeds {
             self.taken.push(Taken {
                 at: now,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::prose::count_votes;
-use super::{Cause, Check, Findings, RawFinding, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
@@ -33,15 +33,9 @@ impl Check for UnvotedElection {
     fn reset(&mut self) {}
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        shared: &SharedCheckState,
-        findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Node(node, NodeNote::Cluster(ClusterEvent::ElectionWon { epoch })) = *event {
-            self.won(now, node, epoch, shared, findings);
+            self.won(now, node, epoch, state, findings);
         }
     }
 }
@@ -53,15 +47,15 @@ impl UnvotedElection {
         now: Time,
         node: NodeId,
         epoch: u64,
-        shared: &SharedCheckState,
+        state: &CheckState,
         findings: &mut Findings,
     ) {
-        let votes = shared.role_log.votes(node, epoch);
+        let votes = state.role_log.votes(node, epoch);
         let needed = self.shards.map_or(1, |shards| shards / 2 + 1);
         if votes >= needed {
             return;
         }
-        let before = shared.role_log.last_voted(node, epoch);
+        let before = state.role_log.last_voted(node, epoch);
         let cause = match before {
             Some(_) => Cause::OldVotes,
             None => Cause::TooFewVotes,
@@ -77,7 +71,7 @@ impl UnvotedElection {
                 count_votes(votes)
             );
             if let Some(before) = before {
-                let votes = count_votes(shared.role_log.votes(node, before));
+                let votes = count_votes(state.role_log.votes(node, before));
                 why += &format!(" In epoch {before} it had received {votes}.");
             }
             RawFinding::of_nodes(cause, now, why).about(node)

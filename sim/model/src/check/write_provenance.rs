@@ -2,7 +2,7 @@
 //! it.
 
 use super::role_log::Transition;
-use super::{Cause, NodeAtEnd, RunEnd, SharedCheckState};
+use super::{Cause, CheckState, NodeAtEnd, RunEnd};
 use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Dropped, NodeId, Replaced, WriteId};
@@ -10,7 +10,7 @@ use rebound_server::valkey::{Dropped, NodeId, Replaced, WriteId};
 /// A lost write, with the state needed to trace it through the nodes of its shard.
 pub(super) struct WriteProvenance<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) shared: &'a SharedCheckState,
+    pub(super) state: &'a CheckState,
     pub(super) ending: &'a RunEnd<'a>,
     /// The node that acknowledged it, if the address belongs to one.
     pub(super) by: Option<NodeId>,
@@ -77,7 +77,7 @@ impl WriteProvenance<'_> {
     /// Returns the facts of all nodes in the write's shard, with their times.
     fn facts(&self) -> impl Iterator<Item = (Time, NodeId, WriteFate<'_>)> {
         let nodes = (0..).map(NodeId).zip(&self.ending.nodes);
-        let shards = self.shared.primaries.shards();
+        let shards = self.state.primaries.shards();
         let its = nodes.filter(move |(id, _)| {
             self.by.is_none_or(|by| {
                 let shard = shards.before(self.at, by);
@@ -142,7 +142,7 @@ impl WriteProvenance<'_> {
         if node.is_alive {
             return Some((self.ending.at, WriteFate::Keeps));
         }
-        let died = self.shared.role_log.of(id).next_back()?;
+        let died = self.state.role_log.of(id).next_back()?;
         Some((died.at, WriteFate::Died))
     }
 
@@ -152,7 +152,7 @@ impl WriteProvenance<'_> {
         if had || !node.is_primary || !node.is_alive {
             return None;
         }
-        let at = self.shared.role_log.of(id).next_back()?.at;
+        let at = self.state.role_log.of(id).next_back()?.at;
         let fact = if at <= self.at {
             WriteFate::NeverHad
         } else {
@@ -171,7 +171,7 @@ impl WriteProvenance<'_> {
     /// Returns the acknowledging node if it entered `became` between the write and the promotion.
     fn became(&self, became: Transition, promoted: Time) -> Option<NodeId> {
         let by = self.by?;
-        let mut entries = self.shared.role_log.of(by);
+        let mut entries = self.state.role_log.of(by);
         let meanwhile = entries
             .any(|entry| entry.became == became && self.at <= entry.at && entry.at <= promoted);
         meanwhile.then_some(by)

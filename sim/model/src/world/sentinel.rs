@@ -10,7 +10,7 @@ use crate::real;
 use crate::trace::Event as TraceEvent;
 use rebound_engine::{Chooser, Duration, StreamId, StreamName, Time};
 use rebound_net::{ConnId, Side, TcpEvent};
-use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, Trigger, WhichSentinel};
+use rebound_scenario::scenario::{SENTINEL, SentinelAction, SentinelPlan, WhichSentinel};
 use rebound_server::sentinel::{
     ConnSlot, Context, Effect, Input, Note, Party, PeerSlot, Sentinel, SentinelId,
 };

@@ -21,9 +21,9 @@ pub(super) fn describe<'a>(
 ) -> (usize, String) {
     let plain: Vec<single::Operation> = all.iter().map(Operation::to_history).collect();
     let last = single::shortest(&plain);
-    let shared = single::until(&plain, all[last].returned);
-    let before = shared.len() - 1;
-    let (indices, history): (Vec<usize>, Vec<single::Operation>) = shared.into_iter().unzip();
+    let state = single::until(&plain, all[last].returned);
+    let before = state.len() - 1;
+    let (indices, history): (Vec<usize>, Vec<single::Operation>) = state.into_iter().unzip();
     let position = indices.iter().position(|index| *index == last);
     let counted = position.and_then(|position| contradiction(&history, position));
     let (few, remark) = match counted {

@@ -17,7 +17,7 @@ use self::operation::Operation;
 use self::operations::Operations;
 pub use self::operations::RunHistory;
 use super::event_kind::{EventKind, EventKinds};
-use super::{Cause, Check, Findings, RawFinding, RunEnd, SharedCheckState};
+use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_history::single::{MOST_STEPS, judge, prepare};
@@ -49,17 +49,11 @@ impl Check for Linearizability {
     }
 
     #[inline]
-    fn observe(
-        &mut self,
-        now: Time,
-        event: &Event,
-        _known: &SharedCheckState,
-        _findings: &mut Findings,
-    ) {
+    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
         self.operations.observe(now, event);
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, _known: &SharedCheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
         let key = |position: &u32| self.operations.all[*position as usize].key;
         let mut positions: Vec<u32> = (0..self.operations.all.len() as u32).collect();
         positions.sort_by_key(key);

@@ -80,7 +80,7 @@ fn overwritten_deletions_are_omitted() {
     let (last, why) = explain::describe(&plan(ON), &all, |_| &origin);
     assert_eq!(last, 11);
     assert!(
-        why.contains("the 11 before this one have an order"),
+        why.contains("the 11 before this one can be ordered"),
         "{why}"
     );
     assert!(why.contains(" 2 of them show it"), "{why}");
