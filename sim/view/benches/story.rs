@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use rebound_sim::{Runner, scenario};
-use rebound_view::{Filter, Run, Story};
+use rebound_view::{RunState, Story, StoryFilter};
 
 const FAILOVER: &str = r#"{
     "name": "failover",
@@ -17,7 +17,7 @@ const FAILOVER: &str = r#"{
 /// All records of a failover; the throughput is lines.
 fn every_record(criterion: &mut Criterion) {
     let plan = scenario::parse(FAILOVER, "failover.json").unwrap_or_else(|error| panic!("{error}"));
-    let (plan, mut records, all) = (Arc::new(plan), Vec::new(), Filter::all());
+    let (plan, mut records, all) = (Arc::new(plan), Vec::new(), StoryFilter::all());
     Runner::new(plan.clone(), plan.behaviour).run(0, &mut records);
     let mut group = criterion.benchmark_group("story");
     group
@@ -25,10 +25,10 @@ fn every_record(criterion: &mut Criterion) {
         .sample_size(20);
     group.bench_function("every record", |bench| {
         bench.iter(|| {
-            let (mut run, mut story) = (Run::new(&plan, plan.behaviour), Story::default());
+            let (mut run, mut story) = (RunState::new(&plan, plan.behaviour), Story::default());
             for record in &records {
                 run.observe(record);
-                story.tell_each(&run, record, &all, |line| _ = black_box(line));
+                story.render_each(&run, record, &all, |line| _ = black_box(line));
             }
         });
     });

@@ -1,10 +1,10 @@
-//! What chance has decided, in words.
+//! Descriptions of the random choices in a schedule.
 
 use rebound_engine::{Answer, ChoiceName};
 
-/// A choice as a clause, such as `the 3rd segment from app/0 to old on their 1st connection takes
-/// 40ms`.
-pub fn choice_in_words(name: &ChoiceName, answer: Answer) -> String {
+/// Describes a random choice as a clause, such as `the 3rd segment from app/0 to old on their 1st
+/// connection takes 40ms`.
+pub fn describe_choice(name: &ChoiceName, answer: Answer) -> String {
     let subject = &name.subject;
     let nth = ordinal(name.number);
     let part = name.part.map_or(String::new(), |part| {
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn choices_are_told_by_what_they_decide() {
-        let told = |name: &str, answer| choice_in_words(&name.parse().expect("a name"), answer);
+        let told = |name: &str, answer| describe_choice(&name.parse().expect("a name"), answer);
         assert_eq!(
             told(
                 "app/0>old forward-delay 1.3",

@@ -1,13 +1,13 @@
-//! Which client a view of a run shows first.
+//! The default client for views of a run.
 
 use rebound_sim::client::ClientId;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::Names;
 
-/// The first client that a finding of `report` names.
+/// Returns the first client that a finding of `report` names.
 pub fn first_flagged(names: Names<'_>, report: &RunReport) -> Option<ClientId> {
     report.findings.iter().find_map(|finding| {
-        // A report that was read from JSON has names only.
+        // A report read from JSON has client names but no IDs.
         let by_name = || names.client_named(finding.client.as_deref()?).ok();
         finding.client_id().or_else(by_name)
     })

@@ -1,22 +1,32 @@
-//! How a run is read: folded up to any of its records ([`Run`]), and from that told as a story, drawn
-//! as a diagram or a picture, and printed as the state of everything.
+//! Views of a simulated run, built from its trace.
+//!
+//! [`RunState`] replays trace records into the state of every node and client. On top of it:
+//!
+//! - [`Story`] and [`StorySink`] describe the run event by event in English.
+//! - [`diagram`] builds a sequence diagram.
+//! - [`TimelineBuilder`] builds the data of the HTML report's timeline.
+//! - [`StateReport`] is a snapshot of all hosts at one instant.
 
 mod choice;
+mod compat;
 pub mod diagram;
 mod flagged;
-mod picture;
+mod format;
 mod run;
 mod story;
-mod words;
+mod timeline;
 
-pub use choice::choice_in_words;
+pub use choice::describe_choice;
 pub use flagged::first_flagged;
-pub use picture::{
-    Band, BandKind, Class, Events, Lane, LaneKind, Painter, Parting, Picture, States, TextTable,
-    Told, Undelivered, Window,
-};
 pub use run::{
-    Changed, Client, ClientState, Command, CommandState, FaultState, Hop, Node, NodeState, Run,
-    Said, StateReport,
+    ChangedHost, ClientState, ClientView, CommandState, CommandView, FaultState, Hop, NodeState,
+    NodeView, RoleStatus, RunState, StateReport,
 };
-pub use story::{Filter, Story, StoryKind, StoryLine, line};
+pub use story::{LineSink, Story, StoryFilter, StoryKind, StoryLine, StorySink, render_line};
+pub use timeline::{
+    Band, BandKind, Divergence, EventColumns, EventSummary, Lane, LaneKind, MessageClass,
+    StateColumns, TextTable, TimeWindow, Timeline, TimelineBuilder, Undelivered,
+};
+
+#[doc(hidden)]
+pub use crate::compat::root::*;

@@ -20,8 +20,8 @@ use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Plan, load};
 use rebound_sim::trace::{Event, Record, Sending, Sink, Wants};
 use rebound_sim::valkey::Behaviour;
-use rebound_view::diagram::{Diagram, Recorder, What};
-use rebound_view::{Changed, Filter, Run, Story, line};
+use rebound_view::diagram::{Diagram, DiagramBuilder, RowContent};
+use rebound_view::{ChangedHost, RunState, Story, StoryFilter, render_line};
 use serde_json::Value;
 
 const SEED: u64 = 1;
@@ -74,29 +74,29 @@ fn flaw(sentence: &str) -> Option<&'static str> {
 }
 
 /// All that is said of a run while it goes on.
-struct Said {
-    recorder: Recorder,
-    run: Run,
+struct SentenceCollector {
+    recorder: DiagramBuilder,
+    run: RunState,
     condensed: Story,
-    filter: Filter,
+    filter: StoryFilter,
     records: u64,
     /// How many records of each kind there were.
     met: Vec<(Discriminant<Event>, u64)>,
     sentences: BTreeSet<String>,
 }
 
-impl Said {
+impl SentenceCollector {
     /// Of each kind of record, this many are told one by one.
     const TOLD: u64 = 200;
 
     /// Of all further ones, one in this many. It is prime, so as not to keep step with clients.
     const OF_THE_REST: u64 = 31;
 
-    fn new(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> Said {
-        let filter = Filter::story(vec![ClientId(0)]);
-        Said {
-            recorder: Recorder::new(plan, behaviour, filter.clone()),
-            run: Run::new(plan, behaviour),
+    fn new(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> SentenceCollector {
+        let filter = StoryFilter::story(vec![ClientId(0)]);
+        SentenceCollector {
+            recorder: DiagramBuilder::new(plan, behaviour, filter.clone()),
+            run: RunState::new(plan, behaviour),
             condensed: Story::default(),
             filter,
             records: 0,
@@ -107,7 +107,7 @@ impl Said {
 
     /// Whether this record is told by itself. Those of most kinds are told all; sends and answers
     /// come in hundreds of thousands that differ in a number.
-    fn is_told(&mut self, event: &Event) -> bool {
+    fn is_sampled(&mut self, event: &Event) -> bool {
         self.records += 1;
         let kind = discriminant(event);
         let index = self.met.iter().position(|(met, _)| *met == kind);
@@ -127,8 +127,8 @@ impl Said {
     fn add_states(&mut self) {
         for changed in self.run.changed().to_vec() {
             self.add(match changed {
-                Changed::Node(node) => self.run.node_state(node).to_string(),
-                Changed::Client(client) => self.run.client_state(client).to_string(),
+                ChangedHost::Node(node) => self.run.node_state(node).to_string(),
+                ChangedHost::Client(client) => self.run.client_state(client).to_string(),
             });
         }
     }
@@ -146,7 +146,7 @@ impl Said {
     }
 }
 
-impl Sink for Said {
+impl Sink for SentenceCollector {
     fn wants(&self) -> Wants {
         Wants::Sendings
     }
@@ -154,11 +154,11 @@ impl Sink for Said {
     fn record(&mut self, record: &Record) {
         self.recorder.record(record);
         self.run.observe(record);
-        for line in self.condensed.tell(&self.run, record, &self.filter) {
+        for line in self.condensed.render(&self.run, record, &self.filter) {
             self.add(line.words);
         }
-        if self.is_told(&record.event) {
-            let line = line(&self.run, record);
+        if self.is_sampled(&record.event) {
+            let line = render_line(&self.run, record);
             self.add(line.words);
             self.add(line.who);
             self.add_states();
@@ -194,9 +194,9 @@ fn diagram(diagram: Diagram, into: &mut BTreeSet<String>) {
     }
     for row in diagram.rows {
         match row.what {
-            What::Arrow(_) | What::Departs(_) | What::Arrives(_) => {}
-            What::Note(note) => into.extend([note.label, note.detail]),
-            What::Fold(fold) => {
+            RowContent::Arrow(_) | RowContent::Departs(_) | RowContent::Arrives(_) => {}
+            RowContent::Note(note) => into.extend([note.label, note.detail]),
+            RowContent::Fold(fold) => {
                 into.insert(fold.label);
             }
         }
@@ -205,7 +205,7 @@ fn diagram(diagram: Diagram, into: &mut BTreeSet<String>) {
 
 /// The flaws in what is said of one run, a line each.
 fn flaws(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> Vec<String> {
-    let mut said = Said::new(plan, behaviour);
+    let mut said = SentenceCollector::new(plan, behaviour);
     let report = Runner::new(plan.clone(), behaviour).run(SEED, &mut said);
     let sentences = said.finish(&report, plan.clients());
     assert!(sentences.len() > 20, "only {} sentences", sentences.len());

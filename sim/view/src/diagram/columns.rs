@@ -1,17 +1,16 @@
-//! Who gets a column, and where.
+//! Selection and order of a diagram's columns.
 
-use super::condense::Item;
-use super::recorder::{Drawn, Recorder};
+use super::builder::{DiagramBuilder, EntryContent};
+use super::condense::CondensedItem;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::HostRole;
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::valkey::NodeId;
 
-/// The columns from left to right: those to whom something happens. Clients stand between two
-/// nodes, so that what goes back and forth is seen to, and before more of them; Sentinels
-/// stand last.
-pub(super) fn columns(recorder: &Recorder, items: &[Item]) -> Vec<HostRole> {
-    let names = recorder.run.names();
+/// Returns the hosts that appear in `items`, from left to right. Clients stand between two nodes,
+/// so that bounces show as a zigzag, and left of three or more. Sentinels come last.
+pub(super) fn columns(builder: &DiagramBuilder, items: &[CondensedItem]) -> Vec<HostRole> {
+    let names = builder.run.names();
     let mut shown: Vec<HostRole> = Vec::new();
     let mut show = |role: HostRole| {
         if !shown.contains(&role) {
@@ -20,17 +19,17 @@ pub(super) fn columns(recorder: &Recorder, items: &[Item]) -> Vec<HostRole> {
     };
     for item in items {
         match item {
-            Item::Entry(index) => match &recorder.entries[*index].what {
-                Drawn::Arrow(arrow) => {
+            CondensedItem::Entry(index) => match &builder.entries[*index].what {
+                EntryContent::Arrow(arrow) => {
                     show(arrow.from);
                     show(arrow.to);
                 }
-                Drawn::Note { who, .. } => show(*who),
+                EntryContent::Note { who, .. } => show(*who),
             },
-            Item::Fold(fold) => fold.hosts.iter().for_each(|host| show(*host)),
+            CondensedItem::Fold(fold) => fold.hosts.iter().for_each(|host| show(*host)),
         }
     }
-    let wanted = recorder.filter.nodes.as_ref();
+    let wanted = builder.filter.nodes.as_ref();
     let every = (0..names.nodes() as u16).map(NodeId);
     let few = names.nodes() <= 2;
     let nodes: Vec<_> = every

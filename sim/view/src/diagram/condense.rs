@@ -1,235 +1,222 @@
-//! How a diagram is kept short, much as a story is: commands that are served at once become one
-//! row, and so do the many redirects in the middle of a chain and what is tried over and over.
-//! What is routine is left out unless it takes long or never arrives.
+//! Folding rules that keep a diagram short.
+//!
+//! Commands that are served at once become one row. So do the middle of a redirect chain and
+//! repetitions of one arrow. Routine messages are dropped unless they are slow or never arrive.
+//! Unlike a story, a diagram is folded after the run, when every command's outcome is known.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::recorder::{Drawn, Entry, Flight, Recorder};
-use super::{ArrowLook, Fate};
-use crate::words;
+use super::builder::{DiagramBuilder, Entry, EntryContent, PendingArrow};
+use super::{ArrowOutcome, ArrowStyle};
+use crate::format;
+use crate::story::REDIRECTS_SHOWN;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientId, CommandOutcome};
 use rebound_sim::scenario::HostRole;
 
-/// A message that takes as long is shown even if it is routine, and in two rows.
+/// A message that takes at least this long is shown even if it is routine, with separate rows for
+/// its departure and arrival.
 pub(super) const SLOW: Duration = Duration::millis(100);
 
-/// Redirects at the beginning of a chain that are shown.
-const BEGINNING: u32 = 4;
+/// Identical consecutive arrows shown before the rest are folded.
+const REPEATS_SHOWN: u32 = 2;
 
-/// How often the same is shown in a row.
-const ALIKE: u32 = 2;
-
-/// What is to be drawn.
-pub(super) enum Item {
-    /// An entry, by its place.
+/// An element of the condensed diagram.
+pub(super) enum CondensedItem {
+    /// An index into the builder's entries.
     Entry(usize),
-    /// What was left out.
-    Fold(Folded),
+    /// Several entries in one row.
+    Fold(FoldGroup),
 }
 
-/// What was left out.
-pub(super) struct Folded {
+/// A group of folded entries.
+pub(super) struct FoldGroup {
     pub at: Time,
     pub order: u64,
     pub until: Time,
     pub hosts: Vec<HostRole>,
     pub label: String,
     pub bounces: bool,
-    /// Their places, as long as there are few.
+    /// Indices of the first few entries, kept so that a fold of one can be undone.
     members: Vec<usize>,
-    kind: Kind,
-    /// Redirects, commands or repetitions.
+    kind: FoldKind,
+    /// The number of redirects, commands or repetitions, depending on `kind`.
     count: u64,
     counted: BTreeSet<u32>,
 }
 
-/// What becomes of an entry.
-enum Treatment {
+/// The folding decision for one entry.
+enum EntryAction {
     Show,
     Drop,
-    /// It is folded with others. The number is the command's.
-    Fold(Kind, u32),
+    /// Folds the entry into a group. The `u32` is the command number.
+    Fold(FoldKind, u32),
 }
 
-/// What is folded.
+/// The reason that entries are folded together.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum FoldKind {
     /// The redirects of a command.
     Chain(ClientId, u32),
-    /// What of a client's is served at once.
-    Quiet(ClientId),
-    /// The same over and over.
-    Alike,
+    /// One client's commands that were served at once.
+    Served(ClientId),
+    /// Repetitions of one arrow.
+    Repeats,
 }
 
-/// When an entry is shown.
+/// Returns the time of an entry's row: for an arrow its arrival, or else its departure.
 pub(super) fn shown_at(entry: &Entry) -> Time {
     match &entry.what {
-        Drawn::Arrow(arrow) => match arrow.fate {
-            Fate::Arrived(at) => at,
-            Fate::Lost | Fate::UnderWay => arrow.sent,
+        EntryContent::Arrow(arrow) => match arrow.fate {
+            ArrowOutcome::Arrived(at) => at,
+            ArrowOutcome::Lost | ArrowOutcome::UnderWay => arrow.sent,
         },
-        Drawn::Note { at, .. } => *at,
+        EntryContent::Note { at, .. } => *at,
     }
 }
 
-/// Whether an arrow took long, or never arrived.
-pub(super) fn is_slow(arrow: &Flight) -> bool {
+/// Returns `true` if an arrow took at least [`SLOW`] or never arrived.
+pub(super) fn is_slow(arrow: &PendingArrow) -> bool {
     match arrow.fate {
-        Fate::Arrived(at) => at.since(arrow.sent) >= SLOW,
-        Fate::Lost | Fate::UnderWay => true,
+        ArrowOutcome::Arrived(at) => at.since(arrow.sent) >= SLOW,
+        ArrowOutcome::Lost | ArrowOutcome::UnderWay => true,
     }
 }
 
-/// What is to be drawn, in order.
-pub(super) fn condense(recorder: &Recorder) -> Vec<Item> {
-    let entries = &recorder.entries;
-    let filter = &recorder.filter;
-    let within = |place: &usize| {
-        let entry = &entries[*place];
+/// Returns the items inside the filter's time window, in order, folded if the filter asks for it.
+pub(super) fn condense(builder: &DiagramBuilder) -> Vec<CondensedItem> {
+    let entries = &builder.entries;
+    let filter = &builder.filter;
+    let within = |index: &usize| {
+        let entry = &entries[*index];
         let sent = match &entry.what {
-            Drawn::Arrow(arrow) => arrow.sent,
-            Drawn::Note { at, .. } => *at,
+            EntryContent::Arrow(arrow) => arrow.sent,
+            EntryContent::Note { at, .. } => *at,
         };
-        // A message is there if it begins or ends in the stretch, or is in flight throughout.
+        // A message is shown if any part of its flight overlaps the window.
         shown_at(entry) >= filter.from && sent < filter.until
     };
-    let mut places: Vec<usize> = (0..entries.len()).filter(within).collect();
-    places.sort_by_key(|place| (shown_at(&entries[*place]), entries[*place].order));
+    let mut indices: Vec<usize> = (0..entries.len()).filter(within).collect();
+    indices.sort_by_key(|index| (shown_at(&entries[*index]), entries[*index].order));
     if !filter.condensed {
-        return places.into_iter().map(Item::Entry).collect();
+        return indices.into_iter().map(CondensedItem::Entry).collect();
     }
-    let mut condenser = Condenser {
-        recorder,
+    let mut folder = EntryFolder {
+        builder,
         items: Vec::new(),
         open: BTreeMap::new(),
         slow: slow_commands(entries),
         last: None,
     };
-    for place in places {
-        condenser.take(place);
+    for index in indices {
+        folder.take(index);
     }
-    condenser.done()
+    folder.done()
 }
 
-/// Commands of which a message took long or never arrived.
+/// Returns the commands that have a note, or a message that was slow or never arrived.
 fn slow_commands(entries: &[Entry]) -> BTreeSet<(ClientId, u32)> {
     let slow = entries.iter().filter(|entry| match &entry.what {
-        Drawn::Arrow(arrow) => is_slow(arrow),
-        Drawn::Note { .. } => true,
+        EntryContent::Arrow(arrow) => is_slow(arrow),
+        EntryContent::Note { .. } => true,
     });
-    slow.filter_map(|entry| match entry.of {
-        Some((client, Some(number))) => Some((client, number)),
-        Some((_, None)) | None => None,
-    })
-    .collect()
+    slow.filter_map(Entry::command).collect()
 }
 
-struct Condenser<'r> {
-    recorder: &'r Recorder,
-    items: Vec<Item>,
-    /// Folds that may grow: their places among the items.
-    open: BTreeMap<Kind, usize>,
+struct EntryFolder<'r> {
+    builder: &'r DiagramBuilder,
+    items: Vec<CondensedItem>,
+    /// Folds that can still grow, as indices into `items`.
+    open: BTreeMap<FoldKind, usize>,
     slow: BTreeSet<(ClientId, u32)>,
-    /// The latest that was shown, and how often in a row.
+    /// The latest entry shown, and the length of its run of identical arrows.
     last: Option<(usize, u32)>,
 }
 
-impl Condenser<'_> {
-    fn take(&mut self, place: usize) {
-        let entry = &self.recorder.entries[place];
-        match self.treatment(entry) {
-            Treatment::Drop => {}
-            Treatment::Show => {
-                let again = self.last.filter(|(last, _)| self.is_alike(*last, place));
-                match again {
-                    Some((_, times)) if times >= ALIKE => self.grow(Kind::Alike, place, 0),
-                    Some((_, times)) => {
-                        self.last = Some((place, times + 1));
-                        self.items.push(Item::Entry(place));
-                    }
-                    None => {
-                        self.close_for(entry);
-                        self.last = Some((place, 1));
-                        self.items.push(Item::Entry(place));
-                    }
+impl EntryFolder<'_> {
+    fn take(&mut self, index: usize) {
+        let entry = &self.builder.entries[index];
+        match self.action(entry) {
+            EntryAction::Drop => {}
+            EntryAction::Show => {
+                let again = self.last.filter(|(last, _)| self.is_repeat(*last, index));
+                let times = again.map_or(0, |(_, times)| times);
+                if times >= REPEATS_SHOWN {
+                    return self.grow(FoldKind::Repeats, index, 0);
                 }
+                if times == 0 {
+                    self.close_for(entry);
+                }
+                self.last = Some((index, times + 1));
+                self.items.push(CondensedItem::Entry(index));
             }
-            Treatment::Fold(kind, number) => self.grow(kind, place, number),
+            EntryAction::Fold(kind, number) => self.grow(kind, index, number),
         }
     }
 
-    /// Whether two entries show the same, but for the time.
-    fn is_alike(&self, one: usize, other: usize) -> bool {
-        let entries = &self.recorder.entries;
+    /// Returns `true` if two entries are arrows that differ only in time.
+    fn is_repeat(&self, one: usize, other: usize) -> bool {
+        let entries = &self.builder.entries;
         match (&entries[one].what, &entries[other].what) {
-            (Drawn::Arrow(one), Drawn::Arrow(other)) => {
-                let ends = |arrow: &Flight| (arrow.from, arrow.to);
-                let lost = |arrow: &Flight| arrow.fate == Fate::Lost;
+            (EntryContent::Arrow(one), EntryContent::Arrow(other)) => {
+                let ends = |arrow: &PendingArrow| (arrow.from, arrow.to);
+                let lost = |arrow: &PendingArrow| arrow.fate == ArrowOutcome::Lost;
                 ends(one) == ends(other) && one.label == other.label && lost(one) == lost(other)
             }
-            (Drawn::Arrow(_), Drawn::Note { .. }) | (Drawn::Note { .. }, _) => false,
+            (EntryContent::Arrow(_), EntryContent::Note { .. })
+            | (EntryContent::Note { .. }, _) => false,
         }
     }
 
-    fn treatment(&self, entry: &Entry) -> Treatment {
-        let told = match entry.of {
-            Some((client, Some(number))) => {
-                let told = self.recorder.commands.get(&(client, number));
-                told.map(|told| (client, number, told))
-            }
-            Some((_, None)) | None => None,
-        };
-        let Drawn::Arrow(arrow) = &entry.what else {
+    fn action(&self, entry: &Entry) -> EntryAction {
+        let summary = |id| Some((id, self.builder.commands.get(&id)?));
+        let EntryContent::Arrow(arrow) = &entry.what else {
             return if entry.routine {
-                Treatment::Drop
+                EntryAction::Drop
             } else {
-                Treatment::Show
+                EntryAction::Show
             };
         };
-        if let Some((client, number, told)) = told {
+        if let Some(((client, number), told)) = entry.command().and_then(summary) {
             let served = told.outcome == Some(CommandOutcome::Served);
             let slow = self.slow.contains(&(client, number));
             if served && told.hops == 0 && !told.held && !slow {
-                return Treatment::Fold(Kind::Quiet(client), number);
+                return EntryAction::Fold(FoldKind::Served(client), number);
             }
-            let middle = entry.leg >= BEGINNING && entry.leg.saturating_add(2) <= told.hops;
+            let middle = entry.hops_before >= REDIRECTS_SHOWN
+                && entry.hops_before.saturating_add(2) <= told.hops;
             if middle && !is_slow(arrow) {
-                return Treatment::Fold(Kind::Chain(client, number), number);
+                return EntryAction::Fold(FoldKind::Chain(client, number), number);
             }
         }
         if entry.routine && !is_slow(arrow) {
-            return Treatment::Drop;
+            return EntryAction::Drop;
         }
-        Treatment::Show
+        EntryAction::Show
     }
 
-    /// Something else is shown: what was folded before stays before it. A client's quiet
-    /// commands are parted only by what the client itself does.
+    /// Closes the folds that must not extend past `entry`. A client's run of served commands is
+    /// broken only by that client's own entries.
     fn close_for(&mut self, entry: &Entry) {
-        let whose = entry.of.map(|(client, _)| client);
+        let owner = entry.of.map(|(client, _)| client);
         self.open.retain(|kind, _| match kind {
-            Kind::Chain(client, _) => whose.is_some_and(|whose| whose != *client),
-            Kind::Quiet(client) => whose != Some(*client),
-            Kind::Alike => false,
+            FoldKind::Chain(client, _) => owner.is_some_and(|owner| owner != *client),
+            FoldKind::Served(client) => owner != Some(*client),
+            FoldKind::Repeats => false,
         });
     }
 
-    fn grow(&mut self, kind: Kind, place: usize, number: u32) {
-        let entry = &self.recorder.entries[place];
+    fn grow(&mut self, kind: FoldKind, index: usize, number: u32) {
+        let entry = &self.builder.entries[index];
         let at = shown_at(entry);
-        match kind {
-            // The redirects end what was served at once.
-            Kind::Chain(client, _) => {
-                self.open.remove(&Kind::Quiet(client));
-                self.last = None;
-            }
-            Kind::Quiet(_) | Kind::Alike => {}
+        // A redirect chain ends the client's run of served commands.
+        if let FoldKind::Chain(client, _) = kind {
+            self.open.remove(&FoldKind::Served(client));
+            self.last = None;
         }
         let items = &mut self.items;
-        let index = *self.open.entry(kind).or_insert_with(|| {
-            items.push(Item::Fold(Folded {
+        let item = *self.open.entry(kind).or_insert_with(|| {
+            items.push(CondensedItem::Fold(FoldGroup {
                 at,
                 order: entry.order,
                 until: at,
@@ -243,14 +230,14 @@ impl Condenser<'_> {
             }));
             items.len() - 1
         });
-        let Item::Fold(fold) = &mut self.items[index] else {
+        let CondensedItem::Fold(fold) = &mut self.items[item] else {
             return;
         };
         fold.until = fold.until.max(at);
-        if fold.members.len() <= 2 * BEGINNING as usize {
-            fold.members.push(place);
+        if fold.members.len() <= 2 * REDIRECTS_SHOWN as usize {
+            fold.members.push(index);
         }
-        let Drawn::Arrow(arrow) = &entry.what else {
+        let EntryContent::Arrow(arrow) = &entry.what else {
             return;
         };
         for host in [arrow.from, arrow.to] {
@@ -259,26 +246,17 @@ impl Condenser<'_> {
             }
         }
         match kind {
-            Kind::Chain(..) => {
-                let redirect = match arrow.look {
-                    ArrowLook::Redirect => Some(false),
-                    ArrowLook::Bounce => Some(true),
-                    ArrowLook::Request
-                    | ArrowLook::Reply
-                    | ArrowLook::Error
-                    | ArrowLook::Handshake
-                    | ArrowLook::Connect => None,
-                };
-                if let Some(bounce) = redirect {
+            FoldKind::Chain(..) => {
+                if matches!(arrow.look, ArrowStyle::Redirect | ArrowStyle::Bounce) {
                     fold.count += 1;
-                    fold.bounces &= bounce;
+                    fold.bounces &= arrow.look == ArrowStyle::Bounce;
                 }
             }
-            Kind::Quiet(_) => {
+            FoldKind::Served(_) => {
                 fold.count += u64::from(fold.counted.insert(number));
                 fold.bounces = false;
             }
-            Kind::Alike => {
+            FoldKind::Repeats => {
                 fold.count += 1;
                 fold.bounces = false;
                 fold.label.clone_from(&arrow.label);
@@ -286,33 +264,32 @@ impl Condenser<'_> {
         }
     }
 
-    fn done(self) -> Vec<Item> {
+    fn done(self) -> Vec<CondensedItem> {
         let mut done = Vec::new();
         for item in self.items {
             match item {
-                Item::Entry(place) => done.push(Item::Entry(place)),
-                // Too little to leave out.
-                Item::Fold(fold) if fold.count <= 1 && !matches!(fold.kind, Kind::Quiet(_)) => {
-                    done.extend(fold.members.into_iter().map(Item::Entry));
+                CondensedItem::Entry(index) => done.push(CondensedItem::Entry(index)),
+                // A fold of one would hide an entry without saving a row.
+                CondensedItem::Fold(fold)
+                    if fold.count <= 1 && !matches!(fold.kind, FoldKind::Served(_)) =>
+                {
+                    done.extend(fold.members.into_iter().map(CondensedItem::Entry));
                 }
-                Item::Fold(mut fold) => {
+                CondensedItem::Fold(mut fold) => {
                     fold.label = match fold.kind {
-                        Kind::Quiet(_) => {
-                            format!("… {} served at once", words::count(fold.count, "command"))
+                        FoldKind::Served(_) => {
+                            format!("… {} served at once", format::count(fold.count, "command"))
                         }
-                        Kind::Chain(..) => {
+                        FoldKind::Chain(..) => {
                             let how = if fold.bounces { " back and forth" } else { "" };
-                            format!("… {}{how}", words::count(fold.count, "more redirect"))
+                            format!("… {}{how}", format::count(fold.count, "more redirect"))
                         }
-                        Kind::Alike => {
-                            format!(
-                                "… {}, {}",
-                                fold.label,
-                                words::count(fold.count, "more time")
-                            )
+                        FoldKind::Repeats => {
+                            let times = format::count(fold.count, "more time");
+                            format!("… {}, {times}", fold.label)
                         }
                     };
-                    done.push(Item::Fold(fold));
+                    done.push(CondensedItem::Fold(fold));
                 }
             }
         }

@@ -1,14 +1,18 @@
-//! What each message is to a diagram.
+//! Classification of messages for the diagram's filter.
 
-use crate::StoryKind;
-use crate::run::Run;
+use crate::run::RunState;
+use crate::story::StoryKind;
 use rebound_net::HostId;
 use rebound_sim::scenario::HostRole;
 use rebound_sim::valkey::{BusKind, Command, Message, NodeId, ReplOp, Reply};
 
-/// What kind of message it is, and whether it is left out of a condensed diagram as routine. What a
-/// node says before its link was up is how a run begins.
-pub(super) fn of(run: &Run, (from, to): (HostId, HostId), message: Message) -> (StoryKind, bool) {
+/// Returns a message's kind, and `true` if a condensed diagram drops it as routine. A replica's
+/// first handshake is routine, because every run starts with one.
+pub(super) fn of(
+    run: &RunState,
+    (from, to): (HostId, HostId),
+    message: Message,
+) -> (StoryKind, bool) {
     let names = run.names();
     match (names.role(from), names.role(to)) {
         (HostRole::Client(_), _) | (_, HostRole::Client(_)) => (StoryKind::Command, false),
@@ -17,7 +21,9 @@ pub(super) fn of(run: &Run, (from, to): (HostId, HostId), message: Message) -> (
             between_nodes(message, unlinked(from), unlinked(to))
         }
         _ => match message {
-            Message::Request(request) if is_order(request.command) => (StoryKind::Operator, false),
+            Message::Request(request) if is_reconfiguration(request.command) => {
+                (StoryKind::Operator, false)
+            }
             Message::Request(_)
             | Message::Reply { .. }
             | Message::Stream(_)
@@ -28,8 +34,8 @@ pub(super) fn of(run: &Run, (from, to): (HostId, HostId), message: Message) -> (
     }
 }
 
-/// Whether a Sentinel changes something by it.
-fn is_order(command: Command) -> bool {
+/// Returns `true` for the commands with which Sentinel reconfigures a node.
+fn is_reconfiguration(command: Command) -> bool {
     matches!(
         command,
         Command::ReplicaOf(_) | Command::Failover { .. } | Command::FailoverAbort

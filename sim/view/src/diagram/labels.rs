@@ -1,7 +1,7 @@
-//! The text of arrows and notes: short, since there is little room.
+//! Short labels for arrows and notes.
 
-use super::{Arrow, ArrowLook, NoteLook};
-use crate::words::{self, Is, Phrase};
+use super::{Arrow, ArrowStyle, NoteStyle};
+use crate::format::{self, Describe, RoleText};
 use rebound_engine::Duration;
 use rebound_net::{Closing, ConnectFailure};
 use rebound_sim::client::CommandOutcome;
@@ -13,7 +13,7 @@ use rebound_sim::valkey::{
     Role,
 };
 
-/// `text` in at most [`Arrow::LABEL`] characters.
+/// Truncates `text` to [`Arrow::LABEL`] characters, ending in an ellipsis.
 pub(super) fn cut(text: String) -> String {
     if text.chars().count() <= Arrow::LABEL {
         return text;
@@ -22,21 +22,21 @@ pub(super) fn cut(text: String) -> String {
     kept.trim_end().to_owned() + "…"
 }
 
-/// A command, with its number where that is known.
+/// Formats a command as `GET #131`, or as `GET` if its number is unknown.
 pub(super) fn command(kind: CommandKind, number: Option<u32>) -> String {
     number.map_or(kind.name().to_owned(), |n| format!("{} #{n}", kind.name()))
 }
 
-/// A message between clients and nodes or between nodes, and what it means.
+/// Returns the label and style of a message's arrow.
 pub(super) fn message(
     names: Names<'_>,
     message: Message,
     number: Option<u32>,
     between_nodes: bool,
-) -> (String, ArrowLook) {
+) -> (String, ArrowStyle) {
     let look = |look| {
         if between_nodes {
-            ArrowLook::Handshake
+            ArrowStyle::Handshake
         } else {
             look
         }
@@ -53,20 +53,20 @@ pub(super) fn message(
             } else if between_nodes {
                 given.kind().name().to_owned()
             } else if whole {
-                given.in_words(names)
+                given.describe(names)
             } else {
                 command(given.kind(), number)
             };
-            (label, look(ArrowLook::Request))
+            (label, look(ArrowStyle::Request))
         }
         Message::Reply { reply: given, .. } => {
             let (label, meant) = reply(names, given);
             (label, look(meant))
         }
-        Message::Stream(entry) => (stream(entry.op).to_owned(), look(ArrowLook::Reply)),
-        Message::Bytes { len, .. } => (format!("{len} bytes"), look(ArrowLook::Reply)),
-        Message::Snapshot(_) => ("a snapshot".to_owned(), look(ArrowLook::Reply)),
-        Message::Bus(bus) => (self::bus(bus.kind).to_owned(), ArrowLook::Handshake),
+        Message::Stream(entry) => (stream(entry.op).to_owned(), look(ArrowStyle::Reply)),
+        Message::Bytes { len, .. } => (format!("{len} bytes"), look(ArrowStyle::Reply)),
+        Message::Snapshot(_) => ("a snapshot".to_owned(), look(ArrowStyle::Reply)),
+        Message::Bus(bus) => (self::bus(bus.kind).to_owned(), ArrowStyle::Handshake),
     };
     (cut(label), look)
 }
@@ -109,12 +109,12 @@ fn stream(op: ReplOp) -> &'static str {
     }
 }
 
-fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowLook) {
+fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowStyle) {
     let label = match reply {
-        Reply::Error(kind) => return (format!("-{}", kind.code()), ArrowLook::Error),
+        Reply::Error(kind) => return (format!("-{}", kind.code()), ArrowStyle::Error),
         Reply::Redirect(Redirect { to, .. }) => {
             let label = format!("redirect to {}", names.listener(to));
-            return (label, ArrowLook::Redirect);
+            return (label, ArrowStyle::Redirect);
         }
         Reply::Value(_) => "a value".to_owned(),
         Reply::Elements(_) | Reply::Array(_) => "values".to_owned(),
@@ -135,16 +135,16 @@ fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowLook) {
         | Reply::ConfigEpoch { .. }
         | Reply::Encoding(_)
         | Reply::Module(_)
-        | Reply::DualChannelSync => reply.in_words(names),
+        | Reply::DualChannelSync => reply.describe(names),
     };
-    (label, ArrowLook::Reply)
+    (label, ArrowStyle::Reply)
 }
 
-/// A message in full.
+/// Describes a message without a length limit.
 pub(super) fn detail(names: Names<'_>, message: Message) -> String {
     match message {
-        Message::Request(request) => request.command.in_words(names),
-        Message::Reply { reply, .. } => reply.in_words(names),
+        Message::Request(request) => request.command.describe(names),
+        Message::Reply { reply, .. } => reply.describe(names),
         Message::Stream(entry) => stream(entry.op).to_owned(),
         Message::Bytes { len, .. } => format!("{len} bytes"),
         Message::Snapshot(_) => "a snapshot".to_owned(),
@@ -152,7 +152,7 @@ pub(super) fn detail(names: Names<'_>, message: Message) -> String {
     }
 }
 
-/// A redirect that a client follows.
+/// Labels a redirect that a client follows.
 pub(super) fn hop(names: Names<'_>, hops: u32, to: Addr, bounce: bool) -> String {
     let to = names.listener(to);
     cut(if bounce {
@@ -162,7 +162,6 @@ pub(super) fn hop(names: Names<'_>, hops: u32, to: Addr, bounce: bool) -> String
     })
 }
 
-/// An attempt to connect that has failed.
 pub(super) fn cannot_connect(why: ConnectFailure) -> &'static str {
     match why {
         ConnectFailure::Refused => "connect: refused",
@@ -170,7 +169,6 @@ pub(super) fn cannot_connect(why: ConnectFailure) -> &'static str {
     }
 }
 
-/// The end of a connection.
 pub(super) fn closed(other: &str, how: Closing) -> String {
     match how {
         Closing::Fin => format!("connection to {other} closed"),
@@ -179,27 +177,25 @@ pub(super) fn closed(other: &str, how: Closing) -> String {
     }
 }
 
-/// What a node is, after it has said so.
+/// Labels a role change: `replica of new, link up`.
 pub(super) fn role(names: Names<'_>, role: Role, primary: Option<Addr>, link: LinkState) -> String {
-    let is = Is(role, primary).in_words(names);
+    let is = RoleText(role, primary).describe(names);
     let is = is.strip_prefix("a ").unwrap_or(&is);
     link.name()
         .map_or(is.to_owned(), |link| format!("{is}, link {link}"))
 }
 
-/// A failover's state.
-pub(super) fn failover(state: FailoverState, how: FailoverEnd) -> (&'static str, NoteLook) {
+pub(super) fn failover(state: FailoverState, how: FailoverEnd) -> (&'static str, NoteStyle) {
     match how {
-        FailoverEnd::Underway => (state.name(), NoteLook::State),
-        FailoverEnd::Forced => ("failover-in-progress by FORCE", NoteLook::State),
-        FailoverEnd::Success => ("failover succeeded", NoteLook::Good),
-        FailoverEnd::Aborted => ("failover aborted", NoteLook::Bad),
-        FailoverEnd::TimedOut => ("failover timed out", NoteLook::Bad),
-        FailoverEnd::Rejected => ("failover failed", NoteLook::Bad),
+        FailoverEnd::Underway => (state.name(), NoteStyle::State),
+        FailoverEnd::Forced => ("failover-in-progress by FORCE", NoteStyle::State),
+        FailoverEnd::Success => ("failover succeeded", NoteStyle::Good),
+        FailoverEnd::Aborted => ("failover aborted", NoteStyle::Bad),
+        FailoverEnd::TimedOut => ("failover timed out", NoteStyle::Bad),
+        FailoverEnd::Rejected => ("failover failed", NoteStyle::Bad),
     }
 }
 
-/// What happens in a cluster.
 pub(super) fn cluster(names: Names<'_>, node: NodeId, what: ClusterEvent) -> String {
     match what {
         ClusterEvent::PossiblyFailing { peer } => format!("PFAIL {}", names.node(peer)),
@@ -232,7 +228,7 @@ pub(super) fn cluster(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Str
         .to_owned(),
         ClusterEvent::EpochTaken { epoch, .. } => format!("takes epoch {epoch}"),
         ClusterEvent::SlotsMoved { to, count, .. } => {
-            let slots = words::count(u64::from(count), "slot");
+            let slots = format::count(u64::from(count), "slot");
             if to == node {
                 format!("takes {slots}")
             } else {
@@ -256,7 +252,6 @@ pub(super) fn cluster(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Str
     }
 }
 
-/// What a node's process goes through.
 pub(super) fn process(what: ProcessEvent) -> String {
     match what {
         ProcessEvent::Loads { takes, .. } => format!("loads for {takes}"),
@@ -266,11 +261,12 @@ pub(super) fn process(what: ProcessEvent) -> String {
     }
 }
 
-/// A fault or its end, and which of the two it is. `to` is the other end of a path.
-pub(super) fn fault(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String, NoteLook) {
+/// Labels the start or end of a fault. `of` is the fault that `kind` ends, and `to` is the far end
+/// of the affected path.
+pub(super) fn fault(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String, NoteStyle) {
     let path = to.map_or("network".to_owned(), |to| format!("path to {to}"));
     if of == FaultKind::Shutdown {
-        return ("process ends".to_owned(), NoteLook::State);
+        return ("process ends".to_owned(), NoteStyle::State);
     }
     let text = match kind {
         FaultKind::Cut => format!("{path} cut"),
@@ -283,8 +279,8 @@ pub(super) fn fault(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String
         FaultKind::Slow => "process slow".to_owned(),
         FaultKind::Crash | FaultKind::Shutdown => "process crashes".to_owned(),
         FaultKind::HostDown => "host down".to_owned(),
-        FaultKind::Restart => return ("process up again".to_owned(), NoteLook::Healed),
-        FaultKind::HostUp => return ("host up".to_owned(), NoteLook::Healed),
+        FaultKind::Restart => return ("process up again".to_owned(), NoteStyle::Healed),
+        FaultKind::HostUp => return ("host up".to_owned(), NoteStyle::Healed),
         FaultKind::Healed => {
             let what = match of {
                 FaultKind::Pause => "process resumes".to_owned(),
@@ -302,16 +298,16 @@ pub(super) fn fault(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String
                 | FaultKind::Shutdown
                 | FaultKind::Healed => format!("{path} healed"),
             };
-            return (what, NoteLook::Healed);
+            return (what, NoteStyle::Healed);
         }
     };
-    (format!("FAULT: {text}"), NoteLook::Fault)
+    (format!("FAULT: {text}"), NoteStyle::Fault)
 }
 
-/// The end of a command that was not simply served.
-pub(super) fn ended(outcome: CommandOutcome, took: Duration) -> (String, NoteLook) {
+/// Labels the outcome of a command that failed, or was redirected or postponed.
+pub(super) fn ended(outcome: CommandOutcome, took: Duration) -> (String, NoteStyle) {
     match outcome.code() {
-        None => (format!("served after {took}"), NoteLook::Good),
-        Some(code) => (format!("fails: {code}"), NoteLook::Bad),
+        None => (format!("served after {took}"), NoteStyle::Good),
+        Some(code) => (format!("fails: {code}"), NoteStyle::Bad),
     }
 }

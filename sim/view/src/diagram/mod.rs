@@ -1,49 +1,53 @@
-//! A run as a sequence diagram: which columns, arrows, notes and folds it has, decided once for
-//! everything that draws one.
+//! Sequence diagrams of a run.
+//!
+//! [`DiagramBuilder`] chooses the columns, arrows, notes and folds once, so the text, SVG and
+//! Mermaid renderers show the same diagram.
 
+mod builder;
 mod columns;
 mod condense;
 mod kinds;
 mod labels;
-mod recorder;
 mod rows;
 #[cfg(test)]
 mod tests;
 
 use rebound_engine::Time;
 
-pub use recorder::Recorder;
+#[doc(hidden)]
+pub use crate::compat::diagram::*;
+pub use builder::DiagramBuilder;
 
 /// A sequence diagram. Time runs downwards, row by row, and not to scale.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Diagram {
-    /// The run: scenario, behaviour, seed and verdict.
+    /// The scenario, behaviour, seed and verdict.
     pub title: String,
-    /// Who takes part, from left to right.
+    /// The participating hosts, from left to right.
     pub columns: Vec<Column>,
-    /// The arrows that rows name by their place here.
+    /// The arrows, which rows refer to by index.
     pub arrows: Vec<Arrow>,
-    /// What happens, in order of time.
+    /// The rows, in time order.
     pub rows: Vec<Row>,
-    /// Rows that were left out at the end because of the limit.
+    /// The number of rows dropped from the end by the row limit.
     pub cut: u64,
 }
 
-/// One who takes part.
+/// The lifeline of one host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Column {
-    /// Its name.
+    /// The host's name.
     pub name: String,
-    /// What it is from which row on, in order; the first entry is of row 0.
-    pub lives: Vec<(usize, Life)>,
+    /// Each status of the host with the row at which it starts. The first starts at row 0.
+    pub lives: Vec<(usize, HostStatus)>,
 }
 
-/// What one who takes part is for a while.
+/// The role or condition of a host, which decides how its lifeline is drawn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Life {
+pub enum HostStatus {
     /// A client.
     Client,
-    /// Sentinel.
+    /// A Sentinel.
     Sentinel,
     /// A node that believes it is the primary.
     Primary,
@@ -51,154 +55,156 @@ pub enum Life {
     Replica,
     /// A node whose process is stopped.
     Stopped,
-    /// A node without a process, or without a network.
+    /// A node whose process or host is down.
     Down,
 }
 
-impl Life {
-    /// In a word; nothing for who is always the same.
+impl HostStatus {
+    /// Returns a one-word label, or `None` for clients and Sentinels, whose status never changes.
     pub const fn name(self) -> Option<&'static str> {
         match self {
-            Life::Client | Life::Sentinel => None,
-            Life::Primary => Some("primary"),
-            Life::Replica => Some("replica"),
-            Life::Stopped => Some("stopped"),
-            Life::Down => Some("down"),
+            HostStatus::Client | HostStatus::Sentinel => None,
+            HostStatus::Primary => Some("primary"),
+            HostStatus::Replica => Some("replica"),
+            HostStatus::Stopped => Some("stopped"),
+            HostStatus::Down => Some("down"),
         }
     }
 }
 
-/// A row.
+/// One row of a diagram.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
-    /// When.
+    /// The virtual time of the row.
     pub at: Time,
-    /// What.
-    pub what: What,
+    /// The row's content.
+    pub what: RowContent,
 }
 
-/// What a row shows.
+/// The content of a [`Row`]. Arrows are indices into [`Diagram::arrows`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
-    /// A whole arrow, by its place in [`Diagram::arrows`].
+pub enum RowContent {
+    /// An arrow that starts and ends in this row.
     Arrow(usize),
-    /// An arrow begins that ends in a later row.
+    /// The start of an arrow that ends in a later row.
     Departs(usize),
-    /// An arrow ends that has begun in an earlier row, or before the first one.
+    /// The end of an arrow that started in an earlier row, or before the first row.
     Arrives(usize),
-    /// A note.
+    /// A note on a lifeline or across the diagram.
     Note(Note),
-    /// What was left out between two rows.
+    /// A summary of omitted rows.
     Fold(Fold),
 }
 
-/// A message or an attempt to connect.
+/// A message or a connection attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Arrow {
-    /// The column where it begins.
+    /// The sender's column.
     pub from: usize,
-    /// The column where it ends, or would.
+    /// The receiver's column.
     pub to: usize,
-    /// When it was sent.
+    /// The send time.
     pub sent: Time,
-    /// What became of it.
-    pub fate: Fate,
-    /// What it is, in at most [`Arrow::LABEL`] characters.
+    /// The delivery outcome.
+    pub fate: ArrowOutcome,
+    /// A label of at most [`Arrow::LABEL`] characters.
     pub label: String,
-    /// What it is, in full.
+    /// The full description.
     pub detail: String,
-    /// What it means.
-    pub look: ArrowLook,
+    /// The kind of message, for styling.
+    pub look: ArrowStyle,
 }
 
 impl Arrow {
-    /// The most characters that a label has.
+    /// The maximum length of a label, in characters.
     pub const LABEL: usize = 24;
 }
 
-/// What becomes of a message.
+/// The delivery outcome of a message.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Fate {
-    /// It arrives.
+pub enum ArrowOutcome {
+    /// The message arrived at this time.
     Arrived(Time),
-    /// It never does: its connection or its receiver is gone.
+    /// The message was lost with its connection or its receiver.
     Lost,
-    /// It is still on its way when the run ends.
+    /// The message was still in flight when the run ended.
     UnderWay,
 }
 
-/// What an arrow means.
+/// The kind of an arrow, which decides how it is drawn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ArrowLook {
-    /// Something is asked for.
+pub enum ArrowStyle {
+    /// A request.
     Request,
-    /// It is answered.
+    /// A successful reply.
     Reply,
-    /// It is answered with an error.
+    /// An error reply.
     Error,
-    /// It is answered with a redirect.
+    /// A redirect.
     Redirect,
-    /// It is answered with a redirect back to where it came from.
+    /// A redirect to a node that has already redirected the command.
     Bounce,
-    /// Nodes hand over, synchronize or vote.
+    /// Replication handshake, hand-over or election traffic between nodes.
     Handshake,
-    /// A connection is opened.
+    /// A connection attempt.
     Connect,
 }
 
-impl ArrowLook {
-    /// Whether it answers something.
+impl ArrowStyle {
+    /// Returns `true` for every kind of reply.
     pub const fn answers(self) -> bool {
         match self {
-            ArrowLook::Reply | ArrowLook::Error | ArrowLook::Redirect | ArrowLook::Bounce => true,
-            ArrowLook::Request | ArrowLook::Handshake | ArrowLook::Connect => false,
+            ArrowStyle::Reply | ArrowStyle::Error | ArrowStyle::Redirect | ArrowStyle::Bounce => {
+                true
+            }
+            ArrowStyle::Request | ArrowStyle::Handshake | ArrowStyle::Connect => false,
         }
     }
 }
 
-/// Something that happens to one who takes part, or is true of the whole run.
+/// An event on one lifeline, or a remark about the whole run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
-    /// Its column; none if it concerns all.
+    /// The host's column, or `None` if the note spans the diagram.
     pub column: Option<usize>,
-    /// In a few words.
+    /// A short label.
     pub label: String,
-    /// In full.
+    /// The full description.
     pub detail: String,
-    /// What it means.
-    pub look: NoteLook,
+    /// The kind of event, for styling.
+    pub look: NoteStyle,
 }
 
-/// What a note means.
+/// The kind of a note, which decides how it is drawn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum NoteLook {
-    /// A role, a link or a failover's state changes, or something happens in the cluster.
+pub enum NoteStyle {
+    /// A change of role, link or failover state, or a cluster event.
     State,
-    /// An operator or Sentinel acts.
+    /// An action of the operator or a Sentinel.
     Operator,
     /// A fault begins.
     Fault,
     /// A fault ends.
     Healed,
-    /// Commands are held, or let go.
+    /// Commands are postponed or released.
     Held,
-    /// A command ends well, after all.
+    /// A failover succeeds, or a delayed command is served.
     Good,
-    /// A command ends badly, or a connection does.
+    /// A command, connection or failover fails.
     Bad,
-    /// A check has found something.
+    /// A finding of a check.
     Finding,
 }
 
-/// Much that is alike, in one row.
+/// One row that stands for many similar ones.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fold {
-    /// The columns concerned, in order.
+    /// The columns involved, in ascending order.
     pub columns: Vec<usize>,
-    /// What was left out.
+    /// A summary of the omitted rows.
     pub label: String,
-    /// When the last of it happened.
+    /// The time of the last omitted row.
     pub until: Time,
-    /// Whether these are redirects that lead back.
+    /// `true` if the omitted rows are all bounces.
     pub bounces: bool,
 }

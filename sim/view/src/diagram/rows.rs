@@ -1,52 +1,52 @@
-//! Puts what is to be drawn into rows.
+//! Layout of condensed entries as rows and columns.
 
+use super::builder::{DiagramBuilder, EntryContent};
 use super::columns::columns;
-use super::condense::{Folded, Item, condense, is_slow, shown_at};
-use super::recorder::{Drawn, Recorder};
-use super::{Arrow, Column, Diagram, Fate, Fold, Life, Note, Row, What};
+use super::condense::{CondensedItem, FoldGroup, condense, is_slow, shown_at};
+use super::{Arrow, ArrowOutcome, Column, Diagram, Fold, HostStatus, Note, Row, RowContent};
 use rebound_engine::Time;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::HostRole;
 
-/// A row to be.
-struct Draft {
+/// A row that still has its sort key.
+struct DraftRow {
     at: Time,
     order: u64,
-    what: What,
+    what: RowContent,
 }
 
-/// The diagram of what was recorded.
-pub(super) fn build(recorder: &Recorder, report: &RunReport, limit: Option<usize>) -> Diagram {
-    let items = condense(recorder);
-    let hosts = columns(recorder, &items);
-    let place = |host: HostRole| hosts.iter().position(|h| *h == host);
+pub(super) fn build(builder: &DiagramBuilder, report: &RunReport, limit: Option<usize>) -> Diagram {
+    let items = condense(builder);
+    let hosts = columns(builder, &items);
+    let column_of = |host: HostRole| hosts.iter().position(|h| *h == host);
     let mut arrows = Vec::new();
     let mut drafts = Vec::new();
     for item in items {
         match item {
-            Item::Fold(fold) => drafts.push(folded(fold, &place)),
-            Item::Entry(entry) => {
-                let entry = &recorder.entries[entry];
+            CondensedItem::Fold(fold) => drafts.push(folded(fold, &column_of)),
+            CondensedItem::Entry(entry) => {
+                let entry = &builder.entries[entry];
                 let (at, order) = (shown_at(entry), entry.order);
                 match &entry.what {
-                    Drawn::Note {
+                    EntryContent::Note {
                         who,
                         label,
                         detail,
                         look,
                         ..
-                    } => drafts.push(Draft {
+                    } => drafts.push(DraftRow {
                         at,
                         order,
-                        what: What::Note(Note {
-                            column: place(*who),
+                        what: RowContent::Note(Note {
+                            column: column_of(*who),
                             label: label.clone(),
                             detail: detail.clone(),
                             look: *look,
                         }),
                     }),
-                    Drawn::Arrow(arrow) => {
-                        let (Some(from), Some(to)) = (place(arrow.from), place(arrow.to)) else {
+                    EntryContent::Arrow(arrow) => {
+                        let (Some(from), Some(to)) = (column_of(arrow.from), column_of(arrow.to))
+                        else {
                             continue;
                         };
                         let index = arrows.len();
@@ -59,22 +59,22 @@ pub(super) fn build(recorder: &Recorder, report: &RunReport, limit: Option<usize
                             detail: arrow.detail.clone(),
                             look: arrow.look,
                         });
-                        let arrived = matches!(arrow.fate, Fate::Arrived(_));
+                        let arrived = matches!(arrow.fate, ArrowOutcome::Arrived(_));
                         if !(arrived && is_slow(arrow)) {
-                            let what = What::Arrow(index);
-                            drafts.push(Draft { at, order, what });
+                            let what = RowContent::Arrow(index);
+                            drafts.push(DraftRow { at, order, what });
                             continue;
                         }
-                        if arrow.sent >= recorder.filter.from {
-                            drafts.push(Draft {
+                        if arrow.sent >= builder.filter.from {
+                            drafts.push(DraftRow {
                                 at: arrow.sent,
                                 order: arrow.sent_order,
-                                what: What::Departs(index),
+                                what: RowContent::Departs(index),
                             });
                         }
-                        if at < recorder.filter.until {
-                            let what = What::Arrives(index);
-                            drafts.push(Draft { at, order, what });
+                        if at < builder.filter.until {
+                            let what = RowContent::Arrives(index);
+                            drafts.push(DraftRow { at, order, what });
                         }
                     }
                 }
@@ -88,7 +88,7 @@ pub(super) fn build(recorder: &Recorder, report: &RunReport, limit: Option<usize
     drafts.truncate(most);
     let columns = hosts
         .iter()
-        .map(|host| column(recorder, *host, &drafts))
+        .map(|host| column(builder, *host, &drafts))
         .collect();
     Diagram {
         title: format!(
@@ -111,29 +111,33 @@ pub(super) fn build(recorder: &Recorder, report: &RunReport, limit: Option<usize
     }
 }
 
-/// An arrow needs two rows only if there is something between them.
-fn join(drafts: &mut Vec<Draft>) {
-    let mut place = 0;
-    while place + 1 < drafts.len() {
-        if let (What::Departs(one), What::Arrives(other)) =
-            (&drafts[place].what, &drafts[place + 1].what)
+/// Merges an arrow's departure and arrival into one row if no row lies between them.
+fn join(drafts: &mut Vec<DraftRow>) {
+    let mut index = 0;
+    while index + 1 < drafts.len() {
+        if let (RowContent::Departs(one), RowContent::Arrives(other)) =
+            (&drafts[index].what, &drafts[index + 1].what)
             && one == other
         {
             let arrow = *one;
-            drafts[place + 1].what = What::Arrow(arrow);
-            drafts.remove(place);
+            drafts[index + 1].what = RowContent::Arrow(arrow);
+            drafts.remove(index);
         }
-        place += 1;
+        index += 1;
     }
 }
 
-fn folded(fold: Folded, place: &impl Fn(HostRole) -> Option<usize>) -> Draft {
-    let mut columns: Vec<_> = fold.hosts.iter().filter_map(|host| place(*host)).collect();
+fn folded(fold: FoldGroup, column_of: &impl Fn(HostRole) -> Option<usize>) -> DraftRow {
+    let mut columns: Vec<_> = fold
+        .hosts
+        .iter()
+        .filter_map(|host| column_of(*host))
+        .collect();
     columns.sort_unstable();
-    Draft {
+    DraftRow {
         at: fold.at,
         order: fold.order,
-        what: What::Fold(Fold {
+        what: RowContent::Fold(Fold {
             columns,
             label: fold.label,
             until: fold.until,
@@ -142,19 +146,19 @@ fn folded(fold: Folded, place: &impl Fn(HostRole) -> Option<usize>) -> Draft {
     }
 }
 
-fn column(recorder: &Recorder, host: HostRole, drafts: &[Draft]) -> Column {
+fn column(builder: &DiagramBuilder, host: HostRole, drafts: &[DraftRow]) -> Column {
     let name = match host {
-        HostRole::Node(node) => recorder.run.names().node(node).to_owned(),
-        HostRole::Client(client) => recorder.run.names().client(client),
+        HostRole::Node(node) => builder.run.names().node(node).to_owned(),
+        HostRole::Client(client) => builder.run.names().client(client),
         HostRole::Operator => "operator".to_owned(),
-        HostRole::Sentinel(sentinel) => recorder.run.names().sentinel(sentinel),
+        HostRole::Sentinel(sentinel) => builder.run.names().sentinel(sentinel),
     };
     let lives = match host {
-        HostRole::Client(_) | HostRole::Operator => vec![(0, Life::Client)],
-        HostRole::Sentinel(_) => vec![(0, Life::Sentinel)],
+        HostRole::Client(_) | HostRole::Operator => vec![(0, HostStatus::Client)],
+        HostRole::Sentinel(_) => vec![(0, HostStatus::Sentinel)],
         HostRole::Node(node) => {
-            let mut lives: Vec<(usize, Life)> = Vec::new();
-            let own = recorder.lives.iter();
+            let mut lives: Vec<(usize, HostStatus)> = Vec::new();
+            let own = builder.lives.iter();
             for (at, order, life) in own
                 .filter(|(n, ..)| *n == node)
                 .map(|(_, c, l)| (c.0, c.1, *l))
@@ -167,7 +171,7 @@ fn column(recorder: &Recorder, host: HostRole, drafts: &[Draft]) -> Column {
                     None if lives.is_empty() => 0,
                     None => continue,
                 };
-                // Of several changes before one row the last one counts.
+                // If the status changes several times before one row, the last change wins.
                 if lives.last().is_some_and(|(last, _)| *last == row) {
                     lives.pop();
                 }

@@ -1,7 +1,7 @@
 //! Diagrams of small runs made by hand.
 
 use super::*;
-use crate::Filter;
+use crate::StoryFilter;
 use rebound_engine::Duration;
 use rebound_net::{ConnId, HostId, Note as NetNote};
 use rebound_sim::client::{
@@ -62,7 +62,7 @@ fn report() -> RunReport {
 
 /// Hands a recorder what happens, a millisecond apart.
 struct Bench {
-    recorder: Recorder,
+    builder: DiagramBuilder,
     at: Time,
 }
 
@@ -74,12 +74,12 @@ impl Bench {
 
     fn record(&mut self, event: Event) {
         let at = self.step();
-        self.recorder.record(&Record { at, event });
+        self.builder.record(&Record { at, event });
     }
 
     fn send(&mut self, conn: ConnId, (from, to): (HostId, HostId), message: Message) -> Time {
         let at = self.step();
-        self.recorder.sent(&Sending {
+        self.builder.sent(&Sending {
             at,
             conn,
             from,
@@ -189,31 +189,31 @@ fn drawn(play: impl Fn(&mut Bench)) -> Vec<String> {
     let plan = std::sync::Arc::new(plan);
     let behaviour = Behaviour::named("8.0.1").expect("a behaviour");
     let mut bench = Bench {
-        recorder: Recorder::new(&plan, behaviour, Filter::story(vec![CLIENT])),
+        builder: DiagramBuilder::new(&plan, behaviour, StoryFilter::story(vec![CLIENT])),
         at: Time::ZERO,
     };
     play(&mut bench);
-    let diagram = bench.recorder.finish(&report(), None);
+    let diagram = bench.builder.finish(&report(), None);
     let name = |column: usize| diagram.columns[column].name.clone();
     let arrow = |part: &str, place: usize| {
         let arrow = &diagram.arrows[place];
         let (from, to) = (name(arrow.from), name(arrow.to));
         let lost = match arrow.fate {
-            Fate::Arrived(_) => "",
-            Fate::Lost => " lost",
-            Fate::UnderWay => " under way",
+            ArrowOutcome::Arrived(_) => "",
+            ArrowOutcome::Lost => " lost",
+            ArrowOutcome::UnderWay => " under way",
         };
         format!("{part}{from} -> {to}: {}{lost}", arrow.label)
     };
     let row = |row: &Row| match &row.what {
-        What::Arrow(place) => arrow("", *place),
-        What::Departs(place) => arrow("departs ", *place),
-        What::Arrives(place) => arrow("arrives ", *place),
-        What::Note(note) => {
+        RowContent::Arrow(place) => arrow("", *place),
+        RowContent::Departs(place) => arrow("departs ", *place),
+        RowContent::Arrives(place) => arrow("arrives ", *place),
+        RowContent::Note(note) => {
             let column = note.column.map_or("all".to_owned(), name);
             format!("{column}: {}", note.label)
         }
-        What::Fold(fold) => fold.label.clone(),
+        RowContent::Fold(fold) => fold.label.clone(),
     };
     diagram.rows.iter().map(row).collect()
 }

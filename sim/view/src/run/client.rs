@@ -1,24 +1,24 @@
-//! What is known of a client.
+//! A client's state, reconstructed from the trace.
 
 use std::collections::BTreeMap;
 
-use super::command::{Command, Whereabouts};
-use super::state::{ClientState, CommandState, Doing};
-use super::wire::Connection;
+use super::command::{CommandStatus, CommandView};
+use super::network::Connection;
+use super::state::{ClientState, ClientSummary, CommandState};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::{ClientId, CommandOutcome};
 use rebound_sim::scenario::Names;
 use rebound_sim::valkey::{CommandKind, NodeId};
 
-/// A client.
+/// A client's connections, open commands and counters.
 #[derive(Clone, Debug, Default)]
-pub struct Client {
-    /// How many connections there are to each host: open, and being dialled.
+pub struct ClientView {
+    /// Connection counts per host, indexed by `OPEN` and `DIALLING`.
     hosts: BTreeMap<HostId, [u64; 2]>,
-    /// By number.
-    commands: BTreeMap<u32, Command>,
-    /// How many of them have no end.
+    /// Keyed by command number.
+    commands: BTreeMap<u32, CommandView>,
+    /// The number of commands without an outcome.
     open: u64,
     served: u64,
     failed: u64,
@@ -26,42 +26,41 @@ pub struct Client {
     bounces: u64,
 }
 
-/// Places in the counts of connections.
 const OPEN: usize = 0;
 const DIALLING: usize = 1;
 
-impl Client {
-    /// A command that has no end, or whose end is the record in hand.
-    pub fn command(&self, number: u32) -> Option<&Command> {
+impl ClientView {
+    /// Returns a command that is open or that the latest record ends.
+    pub fn command(&self, number: u32) -> Option<&CommandView> {
         self.commands.get(&number)
     }
 
-    /// The commands that have no end, oldest first.
-    pub fn open(&self) -> impl Iterator<Item = &Command> {
-        let has_no_end = |command: &&Command| command.outcome.is_none();
-        self.commands.values().filter(has_no_end)
+    /// Returns the open commands, oldest first.
+    pub fn open(&self) -> impl Iterator<Item = &CommandView> {
+        let is_open = |command: &&CommandView| command.outcome.is_none();
+        self.commands.values().filter(is_open)
     }
 
-    /// The client's oldest command to which nothing has happened for a while, and since when.
-    pub(crate) fn stalled(&self, since: Time) -> Option<&Command> {
+    /// Returns the oldest command that has made no progress after `since`.
+    pub(crate) fn stalled(&self, since: Time) -> Option<&CommandView> {
         self.commands.values().find(|command| command.last <= since)
     }
 
-    pub(super) fn command_mut(&mut self, number: u32) -> Option<&mut Command> {
+    pub(super) fn command_mut(&mut self, number: u32) -> Option<&mut CommandView> {
         self.commands.get_mut(&number)
     }
 
-    pub(super) fn dials(&mut self, to: HostId) {
+    pub(super) fn on_dial(&mut self, to: HostId) {
         self.hosts.entry(to).or_default()[DIALLING] += 1;
     }
 
-    pub(super) fn is_connected(&mut self, to: HostId) {
+    pub(super) fn on_connect(&mut self, to: HostId) {
         let counts = self.hosts.entry(to).or_default();
         counts[DIALLING] -= 1;
         counts[OPEN] += 1;
     }
 
-    pub(super) fn is_disconnected(&mut self, connection: Connection) {
+    pub(super) fn on_disconnect(&mut self, connection: Connection) {
         let which = if connection.established {
             OPEN
         } else {
@@ -70,19 +69,19 @@ impl Client {
         self.hosts.entry(connection.to).or_default()[which] -= 1;
     }
 
-    pub(super) fn issues(&mut self, number: u32, kind: CommandKind, at: Time) {
-        let command = Command::issued(number, kind, at);
+    pub(super) fn on_issue(&mut self, number: u32, kind: CommandKind, at: Time) {
+        let command = CommandView::issued(number, kind, at);
         if self.commands.insert(number, command).is_none() {
             self.open += 1;
         }
     }
 
-    pub(super) fn follows(&mut self, bounce: bool) {
+    pub(super) fn on_hop(&mut self, bounce: bool) {
         self.hops += 1;
         self.bounces += u64::from(bounce);
     }
 
-    pub(super) fn ends(&mut self, number: u32, outcome: CommandOutcome) {
+    pub(super) fn on_end(&mut self, number: u32, outcome: CommandOutcome) {
         match outcome {
             CommandOutcome::Served => self.served += 1,
             CommandOutcome::Error(_)
@@ -125,18 +124,18 @@ impl Client {
         }
     }
 
-    /// What its state says in words, for as little work as that is: a client may have thousands of
-    /// open commands, of which the words name one.
-    pub(super) fn words(&self, names: Names<'_>) -> String {
+    /// Returns the text of [`ClientState`] without building it. A client can have thousands of open
+    /// commands, and the text names only the first.
+    pub(super) fn describe(&self, names: Names<'_>) -> String {
         let first = self.open().next().map(|command| command.state(names));
-        let doing = Doing {
+        let summary = ClientSummary {
             connected_to: &self.connected_to(names, OPEN),
             connections: self.connections(),
             dialling: &self.connected_to(names, DIALLING),
             first: first.as_ref(),
             open: self.open,
         };
-        doing.to_string()
+        summary.to_string()
     }
 
     fn connected_to(&self, names: Names<'_>, which: usize) -> Vec<String> {
@@ -152,29 +151,29 @@ impl Client {
     }
 }
 
-impl Command {
+impl CommandView {
     fn state(&self, names: Names<'_>) -> CommandState {
         let now = match self.now {
-            Whereabouts::Issued => "issued".to_owned(),
-            Whereabouts::Passed(node) => format!("passed all gates of {}", names.node(node)),
-            Whereabouts::Postponed(node, gate) => {
+            CommandStatus::Issued => "issued".to_owned(),
+            CommandStatus::Passed(node) => format!("passed all gates of {}", names.node(node)),
+            CommandStatus::Postponed(node, gate) => {
                 format!("postponed by {} ({})", names.node(node), gate.name())
             }
-            Whereabouts::Redirected(node, gate, to) => format!(
+            CommandStatus::Redirected(node, gate, to) => format!(
                 "redirected by {} to {} ({})",
                 names.node(node),
                 names.listener(to),
                 gate.name()
             ),
-            Whereabouts::Rejected(node, gate) => {
+            CommandStatus::Rejected(node, gate) => {
                 format!("rejected by {} ({})", names.node(node), gate.name())
             }
-            Whereabouts::Follows(from, to) => format!(
+            CommandStatus::Follows(from, to) => format!(
                 "follows a redirect of {} to {}",
                 names.node(from),
                 names.listener(to)
             ),
-            Whereabouts::Ignores(from) => {
+            CommandStatus::Ignores(from) => {
                 format!("ignores a redirect of {} as out of date", names.node(from))
             }
         };

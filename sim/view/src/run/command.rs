@@ -1,97 +1,95 @@
-//! What is known of a command that a client has issued.
+//! A client command's state, reconstructed from the trace.
 
 use std::collections::VecDeque;
 
-use super::wire::FlightId;
+use super::network::FlightId;
 use rebound_engine::Time;
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::valkey::{Addr, CommandKind, Gate, GateVerdict, NodeId};
 
-/// Redirects of a command that are kept one by one.
+/// The maximum length of [`CommandView::path`].
 const HOPS_KEPT: usize = 12;
 
 /// A redirect that a client has followed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Hop {
-    /// When.
+    /// The time at which the client followed the redirect.
     pub at: Time,
-    /// Who redirected it.
+    /// The node that sent the redirect.
     pub from: NodeId,
-    /// Where to.
+    /// The redirect's target.
     pub to: Addr,
 }
 
-/// What became of a command last.
+/// The latest event in a command's life.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Whereabouts {
+pub(crate) enum CommandStatus {
     Issued,
-    /// It passed all gates: its reply is on its way, or it blocks, or it is queued in a
+    /// The command passed all gates. Its reply is in flight, or it blocks, or it is queued in a
     /// transaction.
     Passed(NodeId),
     Postponed(NodeId, Gate),
     Redirected(NodeId, Gate, Addr),
     Rejected(NodeId, Gate),
-    /// The client goes where a redirect led.
+    /// The client follows a redirect.
     Follows(NodeId, Addr),
-    /// The client does not believe a redirect.
+    /// The client ignores a stale redirect.
     Ignores(NodeId),
 }
 
-/// What a server's looking at a command means to the command.
+/// The reason that a command is at a server's gates.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Ask {
-    /// It was to be expected: the command is new, or a redirect was followed.
+pub(crate) enum AttemptKind {
+    /// The command is new, or the client followed a redirect.
     First,
-    /// The client has sent it again.
+    /// The client resent the command.
     Again,
-    /// The server had postponed it.
+    /// The server retries a command that it postponed.
     Resumed,
-    /// It is asked a part of a transaction.
+    /// The server handles one part of a transaction.
     Part,
 }
 
-/// A message that arrived: the record of its arrival, by number, and the message, if its sending
-/// was seen.
+/// A delivery: its record number, and the message's ID if its sending was observed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Arrival {
     pub record: u64,
     pub flight: Option<FlightId>,
 }
 
-/// A command, from its issue to the record after its end.
+/// A command, tracked from its issue until the record after its end.
 #[derive(Clone, Debug)]
-pub struct Command {
-    /// Its number with its client.
+pub struct CommandView {
+    /// The client's sequence number for the command.
     pub number: u32,
-    /// What it is.
+    /// The command's kind.
     pub kind: CommandKind,
-    /// When it was issued.
+    /// The time of issue.
     pub issued_at: Time,
-    /// Redirects that it has met.
+    /// The number of redirects followed.
     pub hops: u32,
-    /// Those that led back.
+    /// The number of those redirects that were bounces.
     pub bounces: u32,
-    /// The first redirects.
+    /// The first 12 redirects.
     pub path: Vec<Hop>,
-    /// How it has ended, if it has: with the record in hand.
+    /// The outcome, if the latest record ends the command.
     pub outcome: Option<CommandOutcome>,
-    /// Whether a server has postponed it at some time.
+    /// `true` if a server has ever postponed the command.
     pub postponed: bool,
-    /// When anything last happened to it.
+    /// The time of the latest progress.
     pub(crate) last: Time,
-    pub(crate) now: Whereabouts,
-    /// The redirect that has reached the client last, unless that has followed it.
+    pub(crate) now: CommandStatus,
+    /// The latest redirect that the client has received but not followed.
     pub(super) redirect: Option<Arrival>,
-    /// How often a server was asked.
-    asks: u32,
-    /// What servers have decided about it, by the number of the record, and the client has not
-    /// heard: each decision is a reply.
+    /// The number of first attempts seen. An attempt beyond `hops + 1` is a resend.
+    attempts: u32,
+    /// The gate decisions whose replies have not arrived, with their record numbers.
     decisions: VecDeque<(NodeId, u64)>,
 }
 
-impl Command {
-    pub(super) fn issued(number: u32, kind: CommandKind, at: Time) -> Command {
-        Command {
+impl CommandView {
+    pub(super) fn issued(number: u32, kind: CommandKind, at: Time) -> CommandView {
+        CommandView {
             number,
             kind,
             issued_at: at,
@@ -101,40 +99,40 @@ impl Command {
             outcome: None,
             postponed: false,
             last: at,
-            now: Whereabouts::Issued,
+            now: CommandStatus::Issued,
             redirect: None,
-            asks: 0,
+            attempts: 0,
             decisions: VecDeque::new(),
         }
     }
 
-    /// A server's gates have looked at it, or at a part of it.
-    pub(super) fn judged(
+    /// Applies a gate decision about the command or a part of it.
+    pub(super) fn on_gate(
         &mut self,
         (at, record): (Time, u64),
         node: NodeId,
         kind: CommandKind,
         verdict: GateVerdict,
-    ) -> Ask {
-        let resumed = matches!(self.now, Whereabouts::Postponed(by, _) if by == node);
+    ) -> AttemptKind {
+        let resumed = matches!(self.now, CommandStatus::Postponed(by, _) if by == node);
         let ask = if resumed {
-            Ask::Resumed
+            AttemptKind::Resumed
         } else if self.kind != kind {
-            Ask::Part
-        } else if self.asks > self.hops {
-            Ask::Again
+            AttemptKind::Part
+        } else if self.attempts > self.hops {
+            AttemptKind::Again
         } else {
-            Ask::First
+            AttemptKind::First
         };
-        if matches!(ask, Ask::First | Ask::Again) {
-            self.asks = self.hops + 1;
+        if matches!(ask, AttemptKind::First | AttemptKind::Again) {
+            self.attempts = self.hops + 1;
         }
         self.last = at;
         self.now = match verdict {
-            GateVerdict::Passed => Whereabouts::Passed(node),
-            GateVerdict::Postponed(gate) => Whereabouts::Postponed(node, gate),
-            GateVerdict::Redirected(gate, to) => Whereabouts::Redirected(node, gate, to),
-            GateVerdict::Rejected(gate, _) => Whereabouts::Rejected(node, gate),
+            GateVerdict::Passed => CommandStatus::Passed(node),
+            GateVerdict::Postponed(gate) => CommandStatus::Postponed(node, gate),
+            GateVerdict::Redirected(gate, to) => CommandStatus::Redirected(node, gate, to),
+            GateVerdict::Rejected(gate, _) => CommandStatus::Rejected(node, gate),
         };
         match verdict {
             GateVerdict::Postponed(_) => self.postponed = true,
@@ -145,19 +143,19 @@ impl Command {
         ask
     }
 
-    /// A reply of a server arrives: the record of the decision that it tells, if that is known.
-    pub(super) fn answered(&mut self, node: NodeId) -> Option<u64> {
+    /// Matches a reply from `node` to its gate decision, and returns that record's number.
+    pub(super) fn on_reply(&mut self, node: NodeId) -> Option<u64> {
         let first = self.decisions.iter().position(|(by, _)| *by == node)?;
         self.decisions.remove(first).map(|(_, record)| record)
     }
 
-    /// A connection with a server is over: what that has decided on it is not heard any more.
+    /// Discards the pending decisions of `node`, whose replies are lost with the connection.
     pub(super) fn cut_off(&mut self, node: NodeId) {
         self.decisions.retain(|(by, _)| *by != node);
     }
 
-    /// The client follows a redirect: the one that has just arrived.
-    pub(super) fn followed(
+    /// Applies a hop, and returns the delivery of the redirect that caused it.
+    pub(super) fn on_hop(
         &mut self,
         at: Time,
         (from, to): (NodeId, Addr),
@@ -167,16 +165,15 @@ impl Command {
         self.last = at;
         self.hops = hops;
         self.bounces += u32::from(bounce);
-        self.now = Whereabouts::Follows(from, to);
+        self.now = CommandStatus::Follows(from, to);
         if self.path.len() < HOPS_KEPT {
             self.path.push(Hop { at, from, to });
         }
         self.redirect.take()
     }
 
-    /// The client does not believe a redirect.
-    pub(super) fn ignored(&mut self, at: Time, from: NodeId) {
+    pub(super) fn on_ignored_redirect(&mut self, at: Time, from: NodeId) {
         self.last = at;
-        self.now = Whereabouts::Ignores(from);
+        self.now = CommandStatus::Ignores(from);
     }
 }

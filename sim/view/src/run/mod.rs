@@ -1,30 +1,31 @@
-//! A run at any of its records: what every node and client is and does, which commands are open and
-//! what became of them, and what is on its way between hosts, as far as the trace tells.
+//! The state of a run at any record, reconstructed from its trace: nodes, clients, open commands
+//! and messages in flight.
 //!
-//! Whoever reads a run reads it here: the story, the diagram, the picture, a debugger of runs, and
-//! what is seen of real servers.
+//! The story, the diagram, the timeline, the TUI and the comparison with real servers all read a
+//! run through [`RunState`].
 
 mod client;
+mod cluster;
 mod command;
-mod member;
+mod network;
 mod node;
 mod state;
 #[cfg(test)]
 mod tests;
-mod wire;
 
-pub use client::Client;
-pub use command::{Command, Hop};
-pub use member::MemberState;
-pub use node::{Node, Said};
+pub use client::ClientView;
+pub use cluster::MemberState;
+pub use command::{CommandView, Hop};
+pub use node::{NodeView, RoleStatus};
 pub use state::{ClientState, CommandState, FaultState, NodeState, StateReport};
 
-pub(crate) use command::{Arrival, Ask};
-pub(crate) use wire::{DialId, Flight, FlightId};
+pub(crate) use command::{Arrival, AttemptKind};
+pub(crate) use network::{DialId, FlightId, SentMessage};
 
 use std::sync::{Arc, OnceLock};
 
-use member::Opinion;
+use cluster::PeerDecision;
+use network::NetworkView;
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnId, HostId, Note as NetNote};
 use rebound_sim::client::{ClientId, Note as ClientNote};
@@ -33,30 +34,31 @@ use rebound_sim::trace::{Event, FaultKind, Record, Sending};
 use rebound_sim::valkey::{
     Behaviour, CommandKind, GateVerdict, Message, NodeId, Note as NodeNote, Reply,
 };
-use wire::Wire;
 
-/// How long a command goes without anything happening to it before that is worth mentioning.
+/// A command counts as stalled after this long without progress.
 const STALLED: Duration = Duration::millis(100);
 
-/// A run, folded up to a record. It is handed every record in order; messages that are on their
-/// way are known if it is handed every sending as well.
+/// The state of a run after some prefix of its trace.
+///
+/// Pass every record to [`observe`](Self::observe), in order. Messages in flight are tracked only
+/// by the builders in this crate, which also report each sending.
 #[derive(Clone, Debug)]
-pub struct Run {
+pub struct RunState {
     plan: Arc<Plan>,
-    /// By host, once they are asked for. Copies of a run share them.
+    /// Indexed by host, built on first use and shared between clones.
     host_names: Arc<OnceLock<Vec<String>>>,
     behaviour: &'static Behaviour,
     at: Time,
     records: u64,
-    nodes: Vec<Node>,
-    clients: Vec<Client>,
+    nodes: Vec<NodeView>,
+    clients: Vec<ClientView>,
     paths: Vec<PathFault>,
-    wire: Wire,
-    changed: Vec<Changed>,
-    step: Step,
+    network: NetworkView,
+    changed: Vec<ChangedHost>,
+    links: RecordLinks,
 }
 
-/// A fault of the path between two hosts that has not ended.
+/// An active fault on the path between two hosts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 struct PathFault {
     kind: FaultKind,
@@ -65,86 +67,86 @@ struct PathFault {
     since: Time,
 }
 
-/// Of whom the latest record says something new.
+/// A host whose state the latest record changed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Changed {
+pub enum ChangedHost {
     /// A node.
     Node(NodeId),
     /// A client.
     Client(ClientId),
 }
 
-/// An application's command that a server looks at.
+/// An application's command at a server's gates.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Asked {
+pub(crate) struct GateAttempt {
     pub number: u32,
     pub hops: u32,
-    pub ask: Ask,
+    pub ask: AttemptKind,
 }
 
-/// What the latest record is to what was before it.
+/// Links from the latest record to earlier records. Reset for every record.
 #[derive(Copy, Clone, Debug, Default)]
-struct Step {
-    /// For a gate: the command that it looks at.
-    asked: Option<Asked>,
+struct RecordLinks {
+    /// For a gate decision: the command.
+    attempt: Option<GateAttempt>,
     /// For a delivery: the message.
     arrived: Option<FlightId>,
-    /// For the beginning or the end of an attempt to connect: the attempt.
+    /// For the start or end of a connection attempt: the attempt.
     dial: Option<DialId>,
-    /// For the end of a connection or of a process: how many messages are lost by it.
+    /// For a closed connection or a dead process: the number of messages lost.
     lost: usize,
-    /// For a reply: the record of the decision that it tells.
+    /// For a reply: the record number of the gate decision that produced it.
     decided_by: Option<u64>,
-    /// For a redirect that is followed: its arrival.
+    /// For a hop: the delivery of its redirect.
     redirect: Option<Arrival>,
-    /// For the end of a command: whose it is, and its number.
+    /// For the end of a command: its client and number, so that the next record can remove it.
     ended: Option<(ClientId, u32)>,
 }
 
-impl Run {
-    /// A run of `plan` under `behaviour` before anything has happened.
-    pub fn new(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> Run {
+impl RunState {
+    /// Returns the initial state of a run of `plan` under `behaviour`.
+    pub fn new(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> RunState {
         let names = plan.names();
         let nodes = plan.nodes.iter().zip(0..).map(|(node, id)| {
             let primary = names.first_primary(NodeId(id));
-            Node::at_start(primary, node.behaviour.unwrap_or(behaviour))
+            NodeView::at_start(primary, node.behaviour.unwrap_or(behaviour))
         });
-        Run {
+        RunState {
             plan: plan.clone(),
             host_names: Arc::default(),
             behaviour,
             at: Time::ZERO,
             records: 0,
             nodes: nodes.collect(),
-            clients: (0..plan.clients()).map(|_| Client::default()).collect(),
+            clients: (0..plan.clients()).map(|_| ClientView::default()).collect(),
             paths: Vec::new(),
-            wire: Wire::default(),
+            network: NetworkView::default(),
             changed: Vec::new(),
-            step: Step::default(),
+            links: RecordLinks::default(),
         }
     }
 
-    /// The time of the latest record.
+    /// Returns the time of the latest record.
     pub fn at(&self) -> Time {
         self.at
     }
 
-    /// How many records there have been.
+    /// Returns the number of records observed.
     pub fn records(&self) -> u64 {
         self.records
     }
 
-    /// Of whom the latest record says something new; each at most once.
-    pub fn changed(&self) -> &[Changed] {
+    /// Returns the hosts whose state the latest record changed, each at most once.
+    pub fn changed(&self) -> &[ChangedHost] {
         &self.changed
     }
 
-    /// What its hosts are called.
+    /// Returns the names of the plan's hosts.
     pub fn names(&self) -> Names<'_> {
         self.plan.names()
     }
 
-    /// [`Names::host`], without making the name anew.
+    /// Returns [`Names::host`] from a cache, without allocating.
     pub(crate) fn host_name(&self, host: HostId) -> &str {
         let name = |host| self.names().host(HostId(host));
         let all = || (0..self.plan.hosts()).map(name).collect();
@@ -152,96 +154,94 @@ impl Run {
         name.map_or(Names::OPERATOR, String::as_str)
     }
 
-    /// What is run.
+    /// Returns the plan being run.
     pub fn plan(&self) -> &Arc<Plan> {
         &self.plan
     }
 
-    /// A node.
-    pub fn node(&self, node: NodeId) -> &Node {
+    /// Returns a node's state. Panics if the plan has no such node.
+    pub fn node(&self, node: NodeId) -> &NodeView {
         &self.nodes[usize::from(node.0)]
     }
 
-    /// All nodes, in order.
-    pub(crate) fn nodes(&self) -> impl Iterator<Item = (NodeId, &Node)> {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = (NodeId, &NodeView)> {
         (0..).map(NodeId).zip(&self.nodes)
     }
 
-    /// A client.
-    pub fn client(&self, client: ClientId) -> &Client {
+    /// Returns a client's state. Panics if the plan has no such client.
+    pub fn client(&self, client: ClientId) -> &ClientView {
         &self.clients[client.0 as usize]
     }
 
-    /// All clients, in order.
-    pub fn clients(&self) -> impl Iterator<Item = (ClientId, &Client)> {
+    /// Returns all clients, in ID order.
+    pub fn clients(&self) -> impl Iterator<Item = (ClientId, &ClientView)> {
         (0..).map(ClientId).zip(&self.clients)
     }
 
-    /// The client of a host, if it is one's.
     pub(crate) fn client_at(&self, host: HostId) -> Option<ClientId> {
         self.plan.client_at(host)
     }
 
-    /// The client's oldest command to which nothing has happened for a while.
-    pub(crate) fn stalled(&self, client: ClientId) -> Option<&Command> {
+    /// Returns the client's oldest command that has made no progress for [`STALLED`].
+    pub(crate) fn stalled(&self, client: ClientId) -> Option<&CommandView> {
         let since = self.at.0.checked_sub(STALLED.0)?;
         self.client(client).stalled(Time(since))
     }
 
-    /// The application's command that the latest record is about, if it is a gate's.
-    pub(crate) fn asked(&self) -> Option<Asked> {
-        self.step.asked
+    /// Returns the application's command, if the latest record is a gate decision about one.
+    pub(crate) fn attempt(&self) -> Option<GateAttempt> {
+        self.links.attempt
     }
 
-    /// The message that the latest record says has arrived, if its sending was seen.
+    /// Returns the message that the latest record delivers, if its sending was observed.
     pub(crate) fn arrived(&self) -> Option<FlightId> {
-        self.step.arrived
+        self.links.arrived
     }
 
-    /// The attempt to connect that the latest record says has begun or ended.
+    /// Returns the connection attempt that the latest record starts or ends.
     pub(crate) fn dial(&self) -> Option<DialId> {
-        self.step.dial
+        self.links.dial
     }
 
-    /// The messages that will never arrive because of the latest record.
-    pub(crate) fn lost(&self) -> &[Flight] {
-        self.wire.lost(self.step.lost)
+    /// Returns the messages that are lost because of the latest record.
+    pub(crate) fn lost(&self) -> &[SentMessage] {
+        self.network.lost(self.links.lost)
     }
 
-    /// If the latest record is a reply's arrival: the record of the decision that it tells.
+    /// If the latest record delivers a reply, returns the record number of its gate decision.
     pub(crate) fn decided_by(&self) -> Option<u64> {
-        self.step.decided_by
+        self.links.decided_by
     }
 
-    /// If with the latest record a client follows a redirect: that redirect's arrival.
+    /// If the latest record is a hop, returns the delivery of its redirect.
     pub(crate) fn redirect(&self) -> Option<Arrival> {
-        self.step.redirect
+        self.links.redirect
     }
 
-    /// Messages that have not arrived so far, in the order of sending, and whether they are lost;
-    /// otherwise they are on their way.
+    /// Returns the undelivered messages in send order, with `true` for those that are lost rather
+    /// than in flight.
     pub(crate) fn undelivered(&self) -> Vec<(Sending, bool)> {
-        self.wire.undelivered()
+        self.network.undelivered()
     }
 
-    /// Takes note that a message is sent. Its number, and whether it can still arrive.
+    /// Tracks a sent message. Returns its ID, and `false` if it is already known to be lost.
     pub(crate) fn sent(&mut self, sending: &Sending) -> (FlightId, bool) {
-        self.wire.send(sending)
+        self.network.send(sending)
     }
 
-    /// Takes note of the run's next record.
+    /// Applies the run's next record.
     pub fn observe(&mut self, record: &Record) {
         self.at = record.at;
         self.records += 1;
         self.changed.clear();
-        let before = std::mem::take(&mut self.step);
+        let before = std::mem::take(&mut self.links);
         if let Some((client, number)) = before.ended {
             self.clients[client.0 as usize].forget(number);
         }
         match record.event {
             Event::Net(ref note) => self.net(note),
-            Event::Node(node, note) => self.at_node(node, note),
-            Event::Client(client, note) => self.at_client(client, note),
+            Event::Node(node, note) => self.on_node(node, note),
+            Event::Client(client, note) => self.on_client(client, note),
             Event::Fault { kind, of, from, to } => self.fault(kind, of, (from, to)),
             Event::Sentinel { .. } => {}
         }
@@ -250,29 +250,29 @@ impl Run {
     fn net(&mut self, note: &NetNote<Message>) {
         match *note {
             NetNote::Dialled { conn, from, to } => {
-                self.step.dial = Some(self.wire.dial(conn, from, to));
+                self.links.dial = Some(self.network.dial(conn, from, to));
                 if let Some(client) = self.client_mut_at(from) {
-                    client.dials(to);
-                    self.change_client_at(from);
+                    client.on_dial(to);
+                    self.mark_client_changed(from);
                 }
             }
             NetNote::Connected { conn, from, .. } => {
-                if let Some(connection) = self.wire.connect(conn, from) {
-                    self.step.dial = Some(connection.dial);
+                if let Some(connection) = self.network.connect(conn, from) {
+                    self.links.dial = Some(connection.dial);
                     if let Some(client) = self.client_mut_at(from) {
-                        client.is_connected(connection.to);
+                        client.on_connect(connection.to);
                     }
                 }
-                self.change_client_at(from);
+                self.mark_client_changed(from);
             }
             NetNote::ConnectFailed { from, to, .. } => {
-                if let Some(connection) = self.wire.fail(from, to) {
-                    self.step.dial = Some(connection.dial);
+                if let Some(connection) = self.network.fail(from, to) {
+                    self.links.dial = Some(connection.dial);
                     if let Some(client) = self.client_mut_at(from) {
-                        client.is_disconnected(connection);
+                        client.on_disconnect(connection);
                     }
                 }
-                self.change_client_at(from);
+                self.mark_client_changed(from);
             }
             NetNote::Closed { conn, from, to, .. } => self.closed(conn, from, to),
             NetNote::Delivered {
@@ -286,53 +286,53 @@ impl Run {
     }
 
     fn closed(&mut self, conn: ConnId, from: HostId, to: HostId) {
-        let (connection, lost) = self.wire.close(conn, (from, to));
-        self.step.lost = lost;
-        // Whichever end learns of it first: nothing travels any more.
+        let (connection, lost) = self.network.close(conn, (from, to));
+        self.links.lost = lost;
+        // The connection counts as closed at both ends as soon as one end notices.
         for (end, other) in [(from, to), (to, from)] {
             let other_node = self.plan.node_at(other);
             if let Some(client) = self.client_mut_at(end) {
                 if let Some(connection) = connection {
-                    client.is_disconnected(connection);
+                    client.on_disconnect(connection);
                 }
                 if let Some(node) = other_node {
                     client.cut_off(node);
                 }
-                self.change_client_at(end);
+                self.mark_client_changed(end);
             }
             if let HostRole::Node(node) = self.names().role(end)
-                && self.nodes[usize::from(node.0)].drops(other)
+                && self.nodes[usize::from(node.0)].drop_postponed(other)
             {
-                self.change(Changed::Node(node));
+                self.mark_changed(ChangedHost::Node(node));
             }
         }
     }
 
     fn delivered(&mut self, conn: ConnId, (from, to): (HostId, HostId), message: Message) {
-        let flight = self.wire.arrive(conn, from);
+        let flight = self.network.arrive(conn, from);
         debug_assert!(
             flight.is_none_or(|flight| flight.sending.message == message),
             "messages of one sender arrive in the order of sending"
         );
-        self.step.arrived = flight.map(|flight| flight.id);
+        self.links.arrived = flight.map(|flight| flight.id);
         self.follow_offsets((from, to), &message);
         let Message::Reply { reply, .. } = message else {
             return;
         };
         let arrival = Arrival {
             record: self.records,
-            flight: self.step.arrived,
+            flight: self.links.arrived,
         };
         let (node, number) = (self.plan.node_at(from), message.number());
         if let (Some(node), Some(number)) = (node, number)
             && let Some(client) = self.client_mut_at(to)
             && let Some(command) = client.command_mut(number)
         {
-            let decided_by = command.answered(node);
+            let decided_by = command.on_reply(node);
             if let Reply::Redirect(_) = reply {
                 command.redirect = Some(arrival);
             }
-            self.step.decided_by = decided_by;
+            self.links.decided_by = decided_by;
         }
     }
 
@@ -352,11 +352,11 @@ impl Run {
             | Message::Bus(_) => return,
         };
         for node in self.plan.node_at(from).into_iter().chain(receiver) {
-            self.nodes[usize::from(node.0)].reaches(offset.bytes());
+            self.nodes[usize::from(node.0)].advance_offset(offset.bytes());
         }
     }
 
-    fn at_node(&mut self, node: NodeId, note: NodeNote) {
+    fn on_node(&mut self, node: NodeId, note: NodeNote) {
         let own = &mut self.nodes[usize::from(node.0)];
         let changed = match note {
             NodeNote::Gate {
@@ -366,12 +366,12 @@ impl Run {
                 verdict,
                 ..
             } => {
-                let changed = own.judges(peer, verdict);
-                self.judged(peer, number, node, command, verdict);
+                let changed = own.on_gate(peer, verdict);
+                self.on_gate(peer, number, node, command, verdict);
                 changed
             }
             NodeNote::Released { .. } => {
-                own.releases();
+                own.on_release();
                 true
             }
             NodeNote::Role {
@@ -382,25 +382,25 @@ impl Run {
                 offset,
                 claim,
             } => {
-                let said = Said {
+                let status = RoleStatus {
                     role,
                     primary,
                     link,
                 };
-                own.says(said, (replid, offset));
-                own.member.claims(claim);
+                own.on_role(status, (replid, offset));
+                own.membership.update_claim(claim);
                 true
             }
             NodeNote::Failover { state, target, .. } => {
-                own.fails_over(state, target);
+                own.on_failover(state, target);
                 true
             }
             NodeNote::Cluster(what) => {
-                let changed = own.member.experiences(node, what);
-                if let Some((other, opinion)) = Opinion::of(what) {
+                let changed = own.membership.on_event(node, what);
+                if let Some((other, decision)) = PeerDecision::of(what) {
                     let other_node = &mut self.nodes[usize::from(other.0)];
-                    if other_node.member.is_judged(node, opinion) {
-                        self.change(Changed::Node(other));
+                    if other_node.membership.on_peer_decision(node, decision) {
+                        self.mark_changed(ChangedHost::Node(other));
                     }
                 }
                 changed
@@ -408,15 +408,15 @@ impl Run {
             NodeNote::Repeated { .. } | NodeNote::Published { .. } | NodeNote::Resync { .. } => {
                 false
             }
-            NodeNote::Process(what) => own.goes_through(what),
-            NodeNote::Operator { claim, .. } => own.member.claims(claim),
+            NodeNote::Process(what) => own.on_process_event(what),
+            NodeNote::Operator { claim, .. } => own.membership.update_claim(claim),
         };
         if changed {
-            self.change(Changed::Node(node));
+            self.mark_changed(ChangedHost::Node(node));
         }
     }
 
-    fn judged(
+    fn on_gate(
         &mut self,
         peer: HostId,
         number: Option<u32>,
@@ -429,21 +429,21 @@ impl Run {
             && let Some(number) = number
             && let Some(command) = client.command_mut(number)
         {
-            let ask = command.judged(now, node, kind, verdict);
-            self.step.asked = Some(Asked {
+            let ask = command.on_gate(now, node, kind, verdict);
+            self.links.attempt = Some(GateAttempt {
                 number,
                 hops: command.hops,
                 ask,
             });
         }
-        self.change_client_at(peer);
+        self.mark_client_changed(peer);
     }
 
-    fn at_client(&mut self, client: ClientId, note: ClientNote) {
+    fn on_client(&mut self, client: ClientId, note: ClientNote) {
         let at = self.at;
         let own = &mut self.clients[client.0 as usize];
         match note {
-            ClientNote::Issued { command, kind, .. } => own.issues(command, kind, at),
+            ClientNote::Issued { command, kind, .. } => own.on_issue(command, kind, at),
             ClientNote::Hop {
                 command,
                 from,
@@ -452,39 +452,39 @@ impl Run {
                 bounce,
                 ..
             } => {
-                own.follows(bounce);
+                own.on_hop(bounce);
                 let command = own.command_mut(command);
-                self.step.redirect =
-                    command.and_then(|command| command.followed(at, (from, to), hops, bounce));
+                self.links.redirect =
+                    command.and_then(|command| command.on_hop(at, (from, to), hops, bounce));
             }
             ClientNote::Ignored { command, from, .. } => {
                 if let Some(command) = own.command_mut(command) {
-                    command.ignored(at, from);
+                    command.on_ignored_redirect(at, from);
                 }
             }
             ClientNote::Ended {
                 command, outcome, ..
             } => {
-                own.ends(command, outcome);
-                self.step.ended = Some((client, command));
+                own.on_end(command, outcome);
+                self.links.ended = Some((client, command));
             }
             ClientNote::Element { .. }
             | ClientNote::Heard { .. }
             | ClientNote::SubscriptionLost { .. } => return,
         }
-        self.change(Changed::Client(client));
+        self.mark_changed(ChangedHost::Client(client));
     }
 
     fn fault(&mut self, kind: FaultKind, of: FaultKind, (from, to): (HostId, HostId)) {
         if from == to {
             if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
-                self.step.lost = self.wire.lose_all_to(from);
+                self.links.lost = self.network.lose_all_to(from);
             }
             if let HostRole::Node(node) = self.names().role(from) {
-                self.nodes[usize::from(node.0)].suffers(kind, of, self.at);
-                self.change(Changed::Node(node));
+                self.nodes[usize::from(node.0)].on_fault(kind, of, self.at);
+                self.mark_changed(ChangedHost::Node(node));
                 if !self.nodes[usize::from(node.0)].up {
-                    self.forget_opinions(node);
+                    self.clear_flags_of(node);
                 }
             }
             return;
@@ -518,34 +518,37 @@ impl Run {
         }
         for host in [from, to] {
             match self.names().role(host) {
-                HostRole::Client(client) => self.change(Changed::Client(client)),
-                HostRole::Node(node) => self.change(Changed::Node(node)),
+                HostRole::Client(client) => self.mark_changed(ChangedHost::Client(client)),
+                HostRole::Node(node) => self.mark_changed(ChangedHost::Node(node)),
                 HostRole::Operator | HostRole::Sentinel(_) => {}
             }
         }
     }
 
-    /// A process that is gone doubts nobody.
-    fn forget_opinions(&mut self, of: NodeId) {
+    /// Clears the failure flags that a dead node held for the others.
+    fn clear_flags_of(&mut self, of: NodeId) {
         for index in 0..self.nodes.len() {
-            if self.nodes[index].member.is_judged(of, Opinion::None) {
-                self.change(Changed::Node(NodeId(index as u16)));
+            if self.nodes[index]
+                .membership
+                .on_peer_decision(of, PeerDecision::None)
+            {
+                self.mark_changed(ChangedHost::Node(NodeId(index as u16)));
             }
         }
     }
 
-    fn client_mut_at(&mut self, host: HostId) -> Option<&mut Client> {
+    fn client_mut_at(&mut self, host: HostId) -> Option<&mut ClientView> {
         let client = self.client_at(host)?;
         self.clients.get_mut(client.0 as usize)
     }
 
-    fn change_client_at(&mut self, host: HostId) {
+    fn mark_client_changed(&mut self, host: HostId) {
         if let Some(client) = self.client_at(host) {
-            self.change(Changed::Client(client));
+            self.mark_changed(ChangedHost::Client(client));
         }
     }
 
-    fn change(&mut self, changed: Changed) {
+    fn mark_changed(&mut self, changed: ChangedHost) {
         if !self.changed.contains(&changed) {
             self.changed.push(changed);
         }

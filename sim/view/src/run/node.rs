@@ -1,8 +1,8 @@
-//! What is known of a node.
+//! A node's state, reconstructed from the trace.
 
-use super::member::Member;
+use super::cluster::Membership;
 use super::state::{FaultState, NodeState};
-use crate::words;
+use crate::format;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::scenario::Names;
@@ -11,71 +11,68 @@ use rebound_sim::valkey::{
     Addr, Behaviour, FailoverState, GateVerdict, LinkState, NodeId, ProcessEvent, ReplId, Role,
 };
 
-/// What a node says of itself.
+/// A node's replication role and link, as its latest role record reports them.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Said {
-    /// Its role.
+pub struct RoleStatus {
+    /// The node's role.
     pub role: Role,
-    /// Its primary.
+    /// The address of its primary, if it is a replica.
     pub primary: Option<Addr>,
-    /// Its link to that.
+    /// The state of its replication link.
     pub link: LinkState,
 }
 
-/// A node.
+/// A node's role, failover state, postponed commands and active faults.
 #[derive(Clone, Debug)]
-pub struct Node {
-    /// Whether its process runs and its machine is on the network.
+pub struct NodeView {
+    /// `true` if the process runs and its host is on the network.
     pub up: bool,
-    /// What it is: what it said last, be that of a process that is dead by now, or else what the
-    /// scenario makes it.
-    pub is: Said,
-    /// Its failover.
+    /// The last reported role, which outlives the process. Before the first report, the scenario's.
+    pub is: RoleStatus,
+    /// The state of its `FAILOVER` command.
     pub failover: FailoverState,
     /// The failover's target.
     pub target: Option<Addr>,
-    /// What it is in its cluster.
-    pub(super) member: Member,
-    /// Whose commands it has postponed, one entry a command.
+    pub(super) membership: Membership,
+    /// The sender of each postponed command.
     pub held: Vec<HostId>,
-    /// Whether it is to shut down, and holds writes until its replicas have everything.
+    /// `true` while a shutdown pauses writes until the replicas have caught up.
     pub shuts_down: bool,
-    /// Whether it loads its data, and answers `-LOADING`.
+    /// `true` while it loads data and answers `-LOADING`.
     pub loading: bool,
-    /// The faults of its process and machine that have not ended, and since when.
+    /// The active faults of its process and host, with their start times.
     pub faults: Vec<(FaultKind, Time)>,
-    /// Whether its link was up at some time, or it was a primary.
+    /// `true` once it has been a primary or had its link up.
     pub linked: bool,
-    /// The behaviour that it follows.
     pub(crate) behaviour: &'static Behaviour,
-    history: Option<(ReplId, u64)>,
-    /// Whether this process has said anything.
-    spoken: bool,
-    /// What this process had said before it said what it is.
-    before: Option<Said>,
+    replication: Option<(ReplId, u64)>,
+    /// `true` once the current process has reported its role.
+    has_reported: bool,
+    /// The current process's previous report.
+    before: Option<RoleStatus>,
 }
 
-impl Node {
-    pub(super) fn at_start(primary: Option<Addr>, behaviour: &'static Behaviour) -> Node {
+impl NodeView {
+    pub(super) fn at_start(primary: Option<Addr>, behaviour: &'static Behaviour) -> NodeView {
         let (role, link) = match primary {
             Some(_) => (Role::Replica, LinkState::Down),
             None => (Role::Primary, LinkState::None),
         };
-        Node {
+        NodeView {
             up: true,
-            is: Said {
+            is: RoleStatus {
                 role,
                 primary,
                 link,
             },
             linked: false,
             behaviour,
-            history: None,
-            spoken: false,
+            replication: None,
+            has_reported: false,
             before: None,
             failover: FailoverState::NoFailover,
             target: None,
-            member: Member::default(),
+            membership: Membership::default(),
             held: Vec::new(),
             shuts_down: false,
             loading: false,
@@ -83,47 +80,46 @@ impl Node {
         }
     }
 
-    /// Whether a manual failover of the cluster pauses writes here.
+    /// Returns `true` while a manual cluster failover pauses writes on this node.
     pub fn manual_failover(&self) -> bool {
-        self.member.manual_failover
+        self.membership.manual_failover
     }
 
-    /// What its process has said of itself, if it has said anything.
-    pub fn said(&self) -> Option<Said> {
-        self.spoken.then_some(self.is)
+    /// Returns the role that the current process last reported, if it has reported one.
+    pub fn reported(&self) -> Option<RoleStatus> {
+        self.has_reported.then_some(self.is)
     }
 
-    /// What its process had said before that.
-    pub(crate) fn said_before(&self) -> Option<Said> {
+    /// Returns the current process's report before the latest one.
+    pub(crate) fn previously_reported(&self) -> Option<RoleStatus> {
         self.before
     }
 
-    /// Whether a fault of this kind has not ended.
-    pub(crate) fn suffers_from(&self, kind: FaultKind) -> bool {
+    pub(crate) fn has_fault(&self, kind: FaultKind) -> bool {
         self.faults.iter().any(|(fault, _)| *fault == kind)
     }
 
-    pub(super) fn says(&mut self, said: Said, history: (ReplId, u64)) {
-        self.before = self.said();
-        if (self.is.role, self.is.primary) != (said.role, said.primary) {
-            self.member.changes_role();
+    pub(super) fn on_role(&mut self, status: RoleStatus, replication: (ReplId, u64)) {
+        self.before = self.reported();
+        if (self.is.role, self.is.primary) != (status.role, status.primary) {
+            self.membership.on_role_change();
         }
         self.up = true;
         self.loading = false;
-        self.is = said;
-        self.spoken = true;
-        self.linked |= said.link == LinkState::Up || said.role == Role::Primary;
-        self.history = Some(history);
+        self.is = status;
+        self.has_reported = true;
+        self.linked |= status.link == LinkState::Up || status.role == Role::Primary;
+        self.replication = Some(replication);
     }
 
     /// Records that the node's replication offset is at least `offset`.
-    pub(super) fn reaches(&mut self, offset: u64) {
-        if let (true, Some((_, known))) = (self.spoken, &mut self.history) {
+    pub(super) fn advance_offset(&mut self, offset: u64) {
+        if let (true, Some((_, known))) = (self.has_reported, &mut self.replication) {
             *known = offset.max(*known);
         }
     }
 
-    pub(super) fn fails_over(&mut self, state: FailoverState, target: Option<Addr>) {
+    pub(super) fn on_failover(&mut self, state: FailoverState, target: Option<Addr>) {
         self.failover = state;
         self.target = match state {
             FailoverState::NoFailover => None,
@@ -131,8 +127,8 @@ impl Node {
         };
     }
 
-    /// Whether something has changed.
-    pub(super) fn goes_through(&mut self, what: ProcessEvent) -> bool {
+    /// Applies a process event. Returns `true` if the state changed.
+    pub(super) fn on_process_event(&mut self, what: ProcessEvent) -> bool {
         match what {
             ProcessEvent::Loads { .. } => {
                 self.loading = true;
@@ -146,8 +142,8 @@ impl Node {
         }
     }
 
-    /// Its gates decide about a command. Whether something has changed.
-    pub(super) fn judges(&mut self, peer: HostId, verdict: GateVerdict) -> bool {
+    /// Applies a gate decision. Returns `true` if the state changed.
+    pub(super) fn on_gate(&mut self, peer: HostId, verdict: GateVerdict) -> bool {
         match verdict {
             GateVerdict::Postponed(_) => {
                 self.held.push(peer);
@@ -157,24 +153,24 @@ impl Node {
         }
     }
 
-    /// All that it held is run again; what it postpones anew comes anew.
-    pub(super) fn releases(&mut self) {
+    /// Releases all postponed commands. Any that is postponed again gets a new gate record.
+    pub(super) fn on_release(&mut self) {
         self.held.clear();
     }
 
-    /// A peer's connection is gone, and what was held of it. Whether anything was.
-    pub(super) fn drops(&mut self, peer: HostId) -> bool {
+    /// Drops the postponed commands of a disconnected peer. Returns `true` if there were any.
+    pub(super) fn drop_postponed(&mut self, peer: HostId) -> bool {
         let before = self.held.len();
         self.held.retain(|held| *held != peer);
         self.held.len() != before
     }
 
-    pub(super) fn suffers(&mut self, kind: FaultKind, of: FaultKind, at: Time) {
+    pub(super) fn on_fault(&mut self, kind: FaultKind, of: FaultKind, at: Time) {
         match kind {
-            FaultKind::Crash | FaultKind::Shutdown => self.dies(),
+            FaultKind::Crash | FaultKind::Shutdown => self.on_death(),
             FaultKind::Restart => self.up = true,
             FaultKind::HostDown => {
-                self.dies();
+                self.on_death();
                 self.faults.push((kind, at));
             }
             FaultKind::Pause | FaultKind::Refuse | FaultKind::Slow => self.faults.push((kind, at)),
@@ -183,7 +179,7 @@ impl Node {
                     self.faults.remove(index);
                 }
             }
-            // Of paths only.
+            // These affect only paths.
             FaultKind::Cut
             | FaultKind::Clog
             | FaultKind::Spike
@@ -192,17 +188,17 @@ impl Node {
         }
     }
 
-    /// The process is gone, and what it had in mind.
-    fn dies(&mut self) {
+    /// Clears the state that dies with the process.
+    fn on_death(&mut self) {
         self.up = false;
-        self.spoken = false;
+        self.has_reported = false;
         self.failover = FailoverState::NoFailover;
         self.target = None;
-        self.member.dies();
+        self.membership.on_death();
         self.held.clear();
         self.shuts_down = false;
         self.loading = false;
-        // A stopped or slow process is no more; refused connections outlive it.
+        // `Pause` and `Slow` end with the process; `Refuse` outlives it.
         self.faults
             .retain(|(kind, _)| !matches!(kind, FaultKind::Pause | FaultKind::Slow));
     }
@@ -215,12 +211,12 @@ impl Node {
             role: self.is.role.name().to_owned(),
             replica_of: self.is.primary.map(|primary| names.listener(primary)),
             link: link.map(str::to_owned),
-            replid: self.history.map(|(replid, _)| words::replid(replid)),
-            offset: self.history.map_or(0, |(_, offset)| offset),
+            replid: self.replication.map(|(replid, _)| format::replid(replid)),
+            offset: self.replication.map_or(0, |(_, offset)| offset),
             failover: self.failover.name().to_owned(),
             target: self.target.map(|target| names.listener(target)),
             manual_failover: self.manual_failover(),
-            cluster: self.member.state(names),
+            cluster: self.membership.state(names),
             postponed: self.held.len() as u64,
             loading: self.loading,
             faults: self
@@ -228,7 +224,7 @@ impl Node {
                 .iter()
                 .map(|(kind, since)| FaultState {
                     since_ns: since.nanos(),
-                    words: words::fault(*kind, None),
+                    words: format::fault(*kind, None),
                 })
                 .collect(),
         }

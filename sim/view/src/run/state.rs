@@ -1,19 +1,19 @@
-//! What nodes and clients are and do, as it is printed.
+//! Printable snapshots of nodes and clients, for `rebound replay --state`.
 
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{MemberState, Run};
-use crate::words;
+use super::{MemberState, RunState};
+use crate::format;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::NodeId;
 
-/// A run at an instant: `rebound replay --state --format json`.
+/// The state of a run at one instant: `rebound replay --state --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StateReport {
@@ -25,13 +25,13 @@ pub struct StateReport {
     pub behaviour: String,
     /// The seed, as a decimal string.
     pub seed: String,
-    /// The instant: when the latest event happened, in nanoseconds of virtual time.
+    /// The time of the latest event, in nanoseconds of virtual time.
     pub at_ns: u64,
-    /// How many records the trace has until then.
+    /// The number of trace records up to that time.
     pub records: u64,
     /// All nodes.
     pub nodes: Vec<NodeState>,
-    /// The clients chosen.
+    /// The selected clients.
     pub clients: Vec<ClientState>,
 }
 
@@ -40,64 +40,64 @@ impl StateReport {
     pub const SCHEMA: &str = "rebound.state/1";
 }
 
-/// What a node is and does.
+/// The state of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NodeState {
-    /// Its name.
+    /// The node's name.
     pub node: String,
-    /// Whether its process runs and its machine is on the network.
+    /// True if the process runs and its host is on the network.
     pub up: bool,
-    /// `primary` or `replica`; what it was last, if it is not up.
+    /// `primary` or `replica`. For a node that is down, its last role.
     pub role: String,
-    /// Whose replica it is.
+    /// The name of its primary, if it is a replica.
     pub replica_of: Option<String>,
     /// The link to its primary: `down`, `synchronizing` or `up`.
     pub link: Option<String>,
-    /// Its replication id; absent before it has said so.
+    /// Its replication ID. Absent until the node has reported one.
     pub replid: Option<String>,
-    /// Its replication offset when it last said something of itself.
+    /// Its latest known replication offset.
     pub offset: u64,
     /// `no-failover`, `waiting-for-sync` or `failover-in-progress`.
     pub failover: String,
     /// The failover's target.
     pub target: Option<String>,
-    /// Whether a manual failover of the cluster pauses writes here.
+    /// True while a manual cluster failover pauses writes on this node.
     pub manual_failover: bool,
-    /// What it is in its cluster; absent without one, and on real servers.
+    /// Its cluster state. Absent outside cluster mode and for real servers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<MemberState>,
-    /// Commands that it holds postponed.
+    /// The number of commands that it has postponed.
     pub postponed: u64,
-    /// Whether it loads its data, and answers `-LOADING`.
+    /// True while it loads data and answers `-LOADING`.
     pub loading: bool,
-    /// Faults that it suffers from.
+    /// Its active faults.
     pub faults: Vec<FaultState>,
 }
 
-/// A fault that has not ended.
+/// An active fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FaultState {
-    /// Since when, in nanoseconds of virtual time.
+    /// The start, in nanoseconds of virtual time.
     pub since_ns: u64,
-    /// What it is.
+    /// A description of the fault.
     pub words: String,
 }
 
-/// What a client does.
+/// The state of a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClientState {
-    /// Its name, as `group/number`.
+    /// The client's name, as `group/number`.
     pub client: String,
     /// The nodes to which it has a connection.
     pub connected_to: Vec<String>,
-    /// How many connections those are. Some libraries leave one behind at every redirect.
+    /// The number of open connections. Some libraries leave one behind at every redirect.
     pub connections: u64,
-    /// The nodes that it dials.
+    /// The nodes to which it is connecting.
     pub dialling: Vec<String>,
-    /// Its commands without an end, oldest first.
+    /// Its unfinished commands, oldest first.
     pub open: Vec<CommandState>,
     /// Commands served so far.
     pub served: u64,
@@ -105,28 +105,28 @@ pub struct ClientState {
     pub failed: u64,
     /// Redirects followed so far.
     pub hops: u64,
-    /// Those that led back.
+    /// Redirects that were bounces.
     pub bounces: u64,
 }
 
-/// A command without an end.
+/// An unfinished command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CommandState {
-    /// The command, as `NAME #number of the client's`.
+    /// The command's name and the client's number for it, such as `GET #131`.
     pub command: String,
-    /// When it was issued, in nanoseconds of virtual time.
+    /// The time of issue, in nanoseconds of virtual time.
     pub issued_at_ns: u64,
-    /// Redirects that it has met.
+    /// Redirects followed so far.
     pub hops: u32,
-    /// Those that led back.
+    /// Redirects that were bounces.
     pub bounces: u32,
-    /// What became of it last.
+    /// A description of its latest progress.
     pub now: String,
 }
 
-impl Run {
-    /// What a node is and does, in words.
+impl RunState {
+    /// Returns a printable snapshot of a node.
     pub fn node_state(&self, node: NodeId) -> NodeState {
         let host = HostId(u32::from(node.0));
         let names = self.names();
@@ -135,7 +135,7 @@ impl Run {
         state
     }
 
-    /// The faults of a host's paths, those that began together as one.
+    /// Returns the active faults of a host's paths, merging those of one kind and start time.
     fn faults_of_paths(&self, host: HostId) -> impl Iterator<Item = FaultState> {
         let mut alike: Vec<(FaultKind, Time, Vec<HostId>)> = Vec::new();
         let own = self.plan.node_at(host);
@@ -152,21 +152,21 @@ impl Run {
         let names = self.names();
         alike.into_iter().map(move |(kind, since, to)| FaultState {
             since_ns: since.nanos(),
-            words: words::fault(kind, Some(&words::ends(names, &to))),
+            words: format::fault(kind, Some(&format::ends(names, &to))),
         })
     }
 
-    /// What a client does, in words.
+    /// Returns a printable snapshot of a client.
     pub fn client_state(&self, client: ClientId) -> ClientState {
         self.client(client).state(self.names(), client)
     }
 
-    /// The words on what a client does: what [`ClientState`] is printed as.
-    pub(crate) fn client_words(&self, client: ClientId) -> String {
-        self.client(client).words(self.names())
+    /// Returns the text of [`client_state`](Self::client_state), more cheaply.
+    pub(crate) fn describe_client(&self, client: ClientId) -> String {
+        self.client(client).describe(self.names())
     }
 
-    /// All nodes, and the clients chosen.
+    /// Returns a snapshot of all nodes and of `clients`.
     pub fn report(&self, seed: u64, clients: impl Iterator<Item = ClientId>) -> StateReport {
         StateReport {
             schema: StateReport::SCHEMA.to_owned(),
@@ -227,29 +227,29 @@ impl fmt::Display for NodeState {
 impl fmt::Display for ClientState {
     /// `connected to old; GET #131: 12 redirects, 11 bounces, redirected by old to new`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let doing = Doing {
+        let summary = ClientSummary {
             connected_to: &self.connected_to,
             connections: self.connections,
             dialling: &self.dialling,
             first: self.open.first(),
             open: self.open.len() as u64,
         };
-        doing.fmt(f)
+        summary.fmt(f)
     }
 }
 
-/// What the words on a client's state are made of.
-pub(super) struct Doing<'a> {
+/// The part of a [`ClientState`] that its text shows.
+pub(super) struct ClientSummary<'a> {
     pub(super) connected_to: &'a [String],
     pub(super) connections: u64,
     pub(super) dialling: &'a [String],
-    /// The oldest command without an end.
+    /// The oldest open command.
     pub(super) first: Option<&'a CommandState>,
-    /// How many there are.
+    /// The number of open commands.
     pub(super) open: u64,
 }
 
-impl fmt::Display for Doing<'_> {
+impl fmt::Display for ClientSummary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
         if !self.connected_to.is_empty() {

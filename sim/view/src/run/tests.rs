@@ -26,8 +26,8 @@ fn trace(plan: &Arc<Plan>, behaviour: &'static Behaviour, seed: u64) -> Vec<Reco
 }
 
 /// The run right after the first record that `wanted` admits.
-fn after(plan: &Arc<Plan>, records: &[Record], wanted: impl Fn(&Event) -> bool) -> Run {
-    let mut run = Run::new(plan, plan.behaviour);
+fn after(plan: &Arc<Plan>, records: &[Record], wanted: impl Fn(&Event) -> bool) -> RunState {
+    let mut run = RunState::new(plan, plan.behaviour);
     for record in records {
         run.observe(record);
         if wanted(&record.event) {
@@ -55,7 +55,7 @@ fn between_demotion_and_promotion_both_are_replicas() {
         new.to_string().starts_with("replica of old, link up"),
         "{new}"
     );
-    let Some(Changed::Client(client)) = run.changed().first().copied() else {
+    let Some(ChangedHost::Client(client)) = run.changed().first().copied() else {
         panic!("a client follows a redirect");
     };
     let client = run.client_state(client);
@@ -70,7 +70,7 @@ fn between_demotion_and_promotion_both_are_replicas() {
 fn all_is_quiet_at_the_end() {
     let plan = plan("handover-slow.json");
     let records = trace(&plan, plan.behaviour, 1);
-    let mut run = Run::new(&plan, plan.behaviour);
+    let mut run = RunState::new(&plan, plan.behaviour);
     for record in &records {
         run.observe(record);
     }
@@ -90,7 +90,7 @@ fn postponed_commands_are_counted_until_they_are_released() {
     let plan = plan("handover-slow.json");
     let behaviour = rebound_sim::scenario::behaviour_named("8.0.1").expect("a version");
     let records = trace(&plan, behaviour, 1);
-    let mut run = Run::new(&plan, behaviour);
+    let mut run = RunState::new(&plan, behaviour);
     let mut most = 0;
     for record in &records {
         run.observe(record);
@@ -125,7 +125,7 @@ fn postponed_commands_are_counted_until_they_are_released() {
 fn a_fault_ends_when_that_fault_ends() {
     let plan = plan("handover-slow.json");
     let records = trace(&plan, plan.behaviour, 1);
-    let mut run = Run::new(&plan, plan.behaviour);
+    let mut run = RunState::new(&plan, plan.behaviour);
     let mut began = None;
     for record in &records {
         run.observe(record);
@@ -147,14 +147,14 @@ fn a_fault_ends_when_that_fault_ends() {
 }
 
 /// Two nodes and a client, before anything has happened.
-fn small() -> Run {
+fn small() -> RunState {
     let text = r#"{
         "name": "small",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "clients": [{"name": "app"}]
     }"#;
     let plan = rebound_sim::scenario::parse(text, "small.json").expect("a scenario");
-    Run::new(
+    RunState::new(
         &Arc::new(plan),
         Behaviour::named("8.0.1").expect("a version"),
     )
@@ -168,7 +168,7 @@ const CONN: ConnId = ConnId {
 };
 
 /// Hands a run what happens, a millisecond apart.
-fn play(run: &mut Run, events: &[Event]) {
+fn play(run: &mut RunState, events: &[Event]) {
     for event in events {
         let at = Time(run.at().0 + 1_000_000);
         run.observe(&Record { at, event: *event });
@@ -226,7 +226,7 @@ fn arrives(message: Message) -> Event {
     })
 }
 
-fn follows(command: u32) -> Event {
+fn on_hop(command: u32) -> Event {
     Event::Client(
         ClientId(0),
         ClientNote::Hop {
@@ -263,9 +263,9 @@ fn of_a_pipeline_each_command_has_its_own_decision_and_redirect() {
     assert_eq!(run.decided_by(), Some(3));
     play(&mut run, &[arrives(redirect(8))]);
     assert_eq!(run.decided_by(), Some(4));
-    play(&mut run, &[follows(7)]);
+    play(&mut run, &[on_hop(7)]);
     assert_eq!(run.redirect().map(|arrival| arrival.record), Some(5));
-    play(&mut run, &[follows(8)]);
+    play(&mut run, &[on_hop(8)]);
     assert_eq!(run.redirect().map(|arrival| arrival.record), Some(6));
 }
 
@@ -288,14 +288,14 @@ fn what_a_server_decided_is_not_heard_once_its_connection_is_over() {
 fn only_who_has_postponed_a_command_resumes_it() {
     let mut run = small();
     let held = GateVerdict::Postponed(Gate::ClientPause);
-    let ask = |run: &Run| run.asked().map(|asked| asked.ask);
+    let ask = |run: &RunState| run.attempt().map(|attempt| attempt.ask);
     play(&mut run, &[issued(7), gate(0, 7, held)]);
-    assert_eq!(ask(&run), Some(Ask::First));
+    assert_eq!(ask(&run), Some(AttemptKind::First));
     // The client has not waited, and asks the other.
     play(&mut run, &[gate(1, 7, held)]);
-    assert_eq!(ask(&run), Some(Ask::Again));
+    assert_eq!(ask(&run), Some(AttemptKind::Again));
     play(&mut run, &[gate(1, 7, GateVerdict::Passed)]);
-    assert_eq!(ask(&run), Some(Ask::Resumed));
+    assert_eq!(ask(&run), Some(AttemptKind::Resumed));
 }
 
 #[test]
@@ -364,8 +364,8 @@ fn a_command_is_there_until_the_record_after_its_end() {
 fn slots_that_are_moved_are_counted_at_both_ends() {
     let plan = plan("cluster-resharding.json");
     let records = trace(&plan, plan.behaviour, 1);
-    let mut run = Run::new(&plan, plan.behaviour);
-    let claimed = |run: &Run| -> Vec<u16> {
+    let mut run = RunState::new(&plan, plan.behaviour);
+    let claimed = |run: &RunState| -> Vec<u16> {
         let states = (0..3).map(|node| run.node_state(NodeId(node)).cluster);
         states
             .map(|cluster| cluster.map_or(0, |cluster| cluster.slots))
@@ -385,9 +385,9 @@ fn who_is_gone_doubts_nobody() {
     let plan = plan("cluster-partition.json");
     let records = trace(&plan, plan.behaviour, 1);
     let (a, b) = (NodeId(0), NodeId(1));
-    let doubts = |event: &Event| matches!(event, Event::Node(node, NodeNote::Cluster(ClusterEvent::PossiblyFailing { peer })) if (*node, *peer) == (a, b));
-    let mut run = after(&plan, &records, doubts);
-    let failing_for = |run: &Run| {
+    let describe_flags = |event: &Event| matches!(event, Event::Node(node, NodeNote::Cluster(ClusterEvent::PossiblyFailing { peer })) if (*node, *peer) == (a, b));
+    let mut run = after(&plan, &records, describe_flags);
+    let failing_for = |run: &RunState| {
         let cluster = run.node_state(b).cluster.expect("it is in a cluster");
         cluster.possibly_failing_for
     };
@@ -403,5 +403,5 @@ fn who_is_gone_doubts_nobody() {
         }],
     );
     assert_eq!(failing_for(&run), [""; 0]);
-    assert!(run.changed().contains(&Changed::Node(b)));
+    assert!(run.changed().contains(&ChangedHost::Node(b)));
 }

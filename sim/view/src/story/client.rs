@@ -1,25 +1,25 @@
-//! What clients note, in words.
+//! Story sentences for client events.
 
-use crate::words::{self, Phrase, Text, say};
+use crate::format::{self, Describe, TextWriter, append};
 use rebound_sim::client::Note as ClientNote;
 
-/// What happens, to be read after the client's name.
-impl Phrase for ClientNote {
-    fn say(self, text: &mut Text<'_>) {
+/// The sentence after the client's name.
+impl Describe for ClientNote {
+    fn append_to(self, text: &mut TextWriter<'_>) {
         let names = text.names;
         match self {
-            ClientNote::Heard { .. } => say!(text, "receives a message"),
+            ClientNote::Heard { .. } => append!(text, "receives a message"),
             ClientNote::SubscriptionLost { channel, again } => {
                 let then = match again {
                     true => "its library subscribes again",
                     false if names.visit().is_some() => "it does not resubscribe",
                     false => "the application is told",
                 };
-                say!(text, "has lost its subscription to channel ");
-                say!(text, names.channel(channel), "; ", then);
+                append!(text, "has lost its subscription to channel ");
+                append!(text, names.channel(channel), "; ", then);
             }
             ClientNote::Issued { command, kind, .. } => {
-                say!(text, "issues ", kind.name(), " #", command)
+                append!(text, "issues ", kind.name(), " #", command)
             }
             ClientNote::Element {
                 command,
@@ -28,8 +28,8 @@ impl Phrase for ClientNote {
                 value,
                 ..
             } => {
-                say!(text, "is told by ", names.listener(from), ", for MGET #");
-                say!(text, command, ": key ", key, " has ", words::value(value));
+                append!(text, "is told by ", names.listener(from), ", for MGET #");
+                append!(text, command, ": key ", key, " has ", format::value(value));
             }
             ClientNote::Hop {
                 command,
@@ -42,16 +42,16 @@ impl Phrase for ClientNote {
                 ..
             } => {
                 let (from, to) = (names.node(from), &*names.listener(to));
-                say!(text, "follows ");
+                append!(text, "follows ");
                 if via.slot().is_some() {
-                    say!(text, via, ", ");
+                    append!(text, via, ", ");
                 }
-                say!(text, "redirect ", hops, " of ", kind.name(), " #", command);
+                append!(text, "redirect ", hops, " of ", kind.name(), " #", command);
                 if bounce {
-                    say!(text, " from ", from, " back to ", to);
-                    say!(text, ": BOUNCE (", to, " had already redirected it)");
+                    append!(text, " from ", from, " back to ", to);
+                    append!(text, ": BOUNCE (", to, " had already redirected it)");
                 } else {
-                    say!(text, " from ", from, " to ", to);
+                    append!(text, " from ", from, " to ", to);
                 }
             }
             ClientNote::Ignored {
@@ -74,7 +74,7 @@ impl Phrase for ClientNote {
                     "ignores the redirect of {what} #{command} from {from} to {to}: its epoch \
                      {said} {why} the {known} that the client knows; it will ask {from} again"
                 );
-                say!(text, words);
+                append!(text, words);
             }
             ClientNote::Ended {
                 command,
@@ -85,11 +85,11 @@ impl Phrase for ClientNote {
                 took,
                 ..
             } => {
-                say!(text, kind.name(), " #", command, " ", outcome);
-                say!(text, ", ", took, " after it was issued");
+                append!(text, kind.name(), " #", command, " ", outcome);
+                append!(text, ", ", took, " after it was issued");
                 if hops > 0 {
-                    say!(text, ", after ", words::count(u64::from(hops), "redirect"));
-                    say!(text, " and ", words::count(u64::from(bounces), "bounce"));
+                    append!(text, ", after ", format::count(u64::from(hops), "redirect"));
+                    append!(text, " and ", format::count(u64::from(bounces), "bounce"));
                 }
             }
         }

@@ -1,12 +1,12 @@
-//! What happens in a cluster, in words.
+//! Story sentences for cluster events.
 
-use crate::words;
+use crate::format;
 use rebound_sim::scenario::Names;
 use rebound_sim::valkey::{
     ClusterEvent, ClusterHealth, ErrorKind, ManualEnd, MigrationStep, NodeId, SlotRange,
 };
 
-/// What a node does or learns, to be read after its name.
+/// Returns the sentence that follows the node's name.
 pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> String {
     match what {
         ClusterEvent::PossiblyFailing { peer } => {
@@ -33,7 +33,7 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
             rank,
             primaries,
         } => {
-            let first = go_first(rank, primaries);
+            let first = rank_remark(rank, primaries);
             format!("will stand for election in {delay}{first}")
         }
         ClusterEvent::ElectionMoved { delay } => {
@@ -72,7 +72,7 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
         ClusterEvent::SlotsMoved {
             to, epoch, count, ..
         } => {
-            let slots = words::count(u64::from(count), "slot");
+            let slots = format::count(u64::from(count), "slot");
             if to == node {
                 format!("takes {slots} under epoch {epoch}")
             } else {
@@ -95,7 +95,7 @@ pub(super) fn event(names: Names<'_>, node: NodeId, what: ClusterEvent) -> Strin
     }
 }
 
-/// How far a slot migration is at one of its ends.
+/// Describes a step of a slot migration, seen from one end.
 fn migration(slots: SlotRange, peer: &str, step: MigrationStep) -> String {
     match step {
         MigrationStep::Exports => format!("starts exporting slots {slots} to {peer}"),
@@ -117,8 +117,8 @@ fn migration(slots: SlotRange, peer: &str, step: MigrationStep) -> String {
     }
 }
 
-/// Who stands for election before a replica does, if anybody.
-fn go_first(replicas: u64, primaries: u64) -> String {
+/// Explains an election delay by the replicas that rank ahead. Empty if there are none.
+fn rank_remark(replicas: u64, primaries: u64) -> String {
     let replicas = match replicas {
         0 => None,
         1 => Some("a replica ranks better".to_owned()),
@@ -146,7 +146,7 @@ fn health(state: ClusterHealth) -> &'static str {
     }
 }
 
-/// Why the cluster's gate has stopped a command.
+/// Explains an error of the cluster gate.
 pub(super) fn why_rejected(error: ErrorKind) -> &'static str {
     if error == ErrorKind::CrossSlot {
         "its keys are in several slots"

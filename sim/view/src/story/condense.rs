@@ -1,17 +1,17 @@
-//! How a story is kept short: what is routine is left out, and long runs become a line.
+//! Folding rules that keep a story short. They work while the run streams by.
 //!
-//! Three things are routine. A command that is served soon is not interesting on its own: its
-//! lines are held back until something is shown, and if it ends before, it is only counted. After
-//! the first redirects of a command, those that lead back are only counted. And some records never
-//! say anything new: acknowledgements between nodes, a gate that lets a node's message pass, a
-//! client's greeting on its second connection.
+//! - A command's lines are deferred until another line is shown. If the command is served quickly
+//!   before that, it is only counted.
+//! - After the first redirects of a command, its bounces are only counted.
+//! - Some records are always omitted: acknowledgements between nodes, a gate passing a node's
+//!   message, and a client's handshake on later connections.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::phrases::SLOW;
+use super::sentences::SLOW;
 use super::{StoryKind, StoryLine};
-use crate::run::{Ask, Run};
-use crate::words;
+use crate::format;
+use crate::run::{AttemptKind, RunState};
 use rebound_engine::{Duration, Time};
 use rebound_net::{Closing, Note as NetNote};
 use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
@@ -19,67 +19,64 @@ use rebound_sim::scenario::Names;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Addr, CommandKind, GateVerdict, NodeId, Note as NodeNote};
 
-/// Redirects of a command that are shown one by one.
-pub(super) const REDIRECTS_TOLD: u32 = 4;
+/// The number of redirects at the start of a chain that stories and diagrams show individually.
+pub(crate) const REDIRECTS_SHOWN: u32 = 4;
 
-/// What a condensed story does with a record.
-pub(super) enum Treatment {
-    /// Tells it.
-    Tell,
-    /// Leaves it out.
-    Leave,
-    /// Holds it back until the command ends or something is shown.
-    Hold(ClientId, u32),
+/// The folding decision for one record.
+pub(super) enum RecordAction {
+    Show,
+    Omit,
+    /// Defers the line until the command ends or another line is shown.
+    Defer(ClientId, u32),
     /// Counts a command that was served without being shown.
     CountServed(ClientId, u32),
     /// Counts a redirect.
     CountRedirect(ClientId, u32, NodeId, Addr),
 }
 
-/// Redirects of one command that were left out.
+/// The folded redirects of one command.
 #[derive(Clone, Default)]
-struct Skipped {
+struct FoldedRedirects {
     count: u64,
     last: Time,
     between: BTreeSet<String>,
-    /// The line of the first of them.
+    /// The line of the first folded redirect.
     line: Option<StoryLine>,
 }
 
-/// Commands of one client that were left out.
+/// The folded commands of one client.
 #[derive(Clone)]
-struct Quiet {
+struct FoldedCommands {
     count: u64,
     first: Time,
     last: Time,
-    /// How long one of them took at most.
+    /// The highest latency among them.
     slowest: Duration,
 }
 
-/// Who waits for longer than this is told of one by one.
+/// A command that takes longer than this is never folded.
 const LONG: Duration = Duration::secs(1);
 
-/// Whether a command took long. A blocking pop waits for its list, which says nothing.
+/// Returns `true` for a slow command. Blocking pops are exempt, since they wait by design.
 fn is_long(kind: CommandKind, took: Duration) -> bool {
     took > LONG && !kind.is_blocking_pop()
 }
 
-/// What was left out or held back so far.
+/// The deferred lines and the counts of folded events.
 #[derive(Clone, Default)]
 pub(super) struct Condenser {
-    /// Commands that were redirected so often that their redirects are counted.
-    chains: BTreeMap<(ClientId, u32), Skipped>,
-    quiet: BTreeMap<ClientId, Quiet>,
+    /// Commands whose redirects have begun to be folded.
+    chains: BTreeMap<(ClientId, u32), FoldedRedirects>,
+    served: BTreeMap<ClientId, FoldedCommands>,
     held: BTreeMap<(ClientId, u32), Vec<StoryLine>>,
     greeted: BTreeSet<(ClientId, CommandKind)>,
 }
 
 impl Condenser {
-    /// What to do with a record.
-    pub(super) fn treatment(&mut self, record: &Record, run: &Run) -> Treatment {
+    pub(super) fn action(&mut self, record: &Record, run: &RunState) -> RecordAction {
         match record.event {
             Event::Client(client, ClientNote::Issued { command, .. }) => {
-                Treatment::Hold(client, command)
+                RecordAction::Defer(client, command)
             }
             Event::Client(
                 client,
@@ -92,7 +89,7 @@ impl Condenser {
                     ..
                 },
             ) if self.held.contains_key(&(client, command)) && !is_long(kind, took) => {
-                Treatment::CountServed(client, command)
+                RecordAction::CountServed(client, command)
             }
             Event::Client(
                 client,
@@ -104,7 +101,7 @@ impl Condenser {
                     bounce: true,
                     ..
                 },
-            ) if hops > REDIRECTS_TOLD => Treatment::CountRedirect(client, command, from, to),
+            ) if hops > REDIRECTS_SHOWN => RecordAction::CountRedirect(client, command, from, to),
             Event::Node(
                 _,
                 NodeNote::Gate {
@@ -115,14 +112,14 @@ impl Condenser {
                 },
             ) => match run.client_at(peer) {
                 Some(client) => self.client_gate(client, command, verdict, run),
-                None if verdict == GateVerdict::Passed => Treatment::Leave,
-                None => Treatment::Tell,
+                None if verdict == GateVerdict::Passed => RecordAction::Omit,
+                None => RecordAction::Show,
             },
             Event::Net(NetNote::Dialled { from, .. } | NetNote::Connected { from, .. }) => {
                 if self.in_chain(run.client_at(from)) {
-                    Treatment::Leave
+                    RecordAction::Omit
                 } else {
-                    Treatment::Tell
+                    RecordAction::Show
                 }
             }
             Event::Net(NetNote::Closed {
@@ -130,11 +127,11 @@ impl Condenser {
                 how: Closing::Fin,
                 ..
             }) => match run.client_at(from) {
-                Some(client) if run.stalled(client).is_none() => Treatment::Leave,
-                Some(_) | None => Treatment::Tell,
+                Some(client) if run.stalled(client).is_none() => RecordAction::Omit,
+                Some(_) | None => RecordAction::Show,
             },
             Event::Client(_, ClientNote::Element { .. } | ClientNote::Heard { .. })
-            | Event::Node(_, NodeNote::Published { .. }) => Treatment::Leave,
+            | Event::Node(_, NodeNote::Published { .. }) => RecordAction::Omit,
             Event::Client(
                 _,
                 ClientNote::Ended { .. }
@@ -157,7 +154,7 @@ impl Condenser {
                 | NodeNote::Operator { .. },
             )
             | Event::Sentinel { .. }
-            | Event::Fault { .. } => Treatment::Tell,
+            | Event::Fault { .. } => RecordAction::Show,
         }
     }
 
@@ -166,32 +163,34 @@ impl Condenser {
         client: ClientId,
         kind: CommandKind,
         verdict: GateVerdict,
-        run: &Run,
-    ) -> Treatment {
-        match (verdict, run.asked()) {
-            (GateVerdict::Passed, Some(asked)) => {
-                let held = self.held.contains_key(&(client, asked.number));
-                match asked.ask {
-                    Ask::First | Ask::Part if asked.hops == 0 && held => {
-                        Treatment::Hold(client, asked.number)
+        run: &RunState,
+    ) -> RecordAction {
+        match (verdict, run.attempt()) {
+            (GateVerdict::Passed, Some(attempt)) => {
+                let held = self.held.contains_key(&(client, attempt.number));
+                match attempt.ask {
+                    AttemptKind::First | AttemptKind::Part if attempt.hops == 0 && held => {
+                        RecordAction::Defer(client, attempt.number)
                     }
-                    Ask::Part => Treatment::Leave,
-                    Ask::First | Ask::Again | Ask::Resumed => Treatment::Tell,
+                    AttemptKind::Part => RecordAction::Omit,
+                    AttemptKind::First | AttemptKind::Again | AttemptKind::Resumed => {
+                        RecordAction::Show
+                    }
                 }
             }
-            // A greeting.
+            // Not an application's command, so it is part of the connection handshake.
             (GateVerdict::Passed, None) => {
                 if self.greeted.insert((client, kind)) {
-                    Treatment::Tell
+                    RecordAction::Show
                 } else {
-                    Treatment::Leave
+                    RecordAction::Omit
                 }
             }
-            (GateVerdict::Redirected(..), _) if self.in_chain(Some(client)) => Treatment::Leave,
+            (GateVerdict::Redirected(..), _) if self.in_chain(Some(client)) => RecordAction::Omit,
             (
                 GateVerdict::Redirected(..) | GateVerdict::Postponed(_) | GateVerdict::Rejected(..),
                 _,
-            ) => Treatment::Tell,
+            ) => RecordAction::Show,
         }
     }
 
@@ -202,12 +201,11 @@ impl Condenser {
         })
     }
 
-    /// Keeps a line back.
-    pub(super) fn hold(&mut self, client: ClientId, command: u32, line: StoryLine) {
+    pub(super) fn defer(&mut self, client: ClientId, command: u32, line: StoryLine) {
         self.held.entry((client, command)).or_default().push(line);
     }
 
-    /// A command was served while nothing was shown.
+    /// Replaces the deferred lines of a served command with a count.
     pub(super) fn count_served(&mut self, client: ClientId, command: u32, at: Time) {
         let held = self.held.remove(&(client, command));
         let first = held
@@ -215,19 +213,19 @@ impl Condenser {
             .flatten()
             .next()
             .map_or(at, |line| Time(line.at_ns));
-        let quiet = self.quiet.entry(client).or_insert(Quiet {
+        let served = self.served.entry(client).or_insert(FoldedCommands {
             count: 0,
             first,
             last: at,
             slowest: Duration::ZERO,
         });
-        quiet.slowest = quiet.slowest.max(at.since(first));
-        quiet.count += 1;
-        quiet.first = quiet.first.min(first);
-        quiet.last = at;
+        served.slowest = served.slowest.max(at.since(first));
+        served.count += 1;
+        served.first = served.first.min(first);
+        served.last = at;
     }
 
-    /// A redirect that is not shown.
+    /// Counts a folded redirect. `line` is called only for the first one.
     pub(super) fn count_redirect(
         &mut self,
         (client, command): (ClientId, u32),
@@ -247,33 +245,30 @@ impl Condenser {
         if !skipped.between.contains(node) {
             skipped.between.insert(node.to_owned());
         }
-        let to = names.listener(to);
-        if !skipped.between.contains(&to) {
-            skipped.between.insert(to);
-        }
+        skipped.between.insert(names.listener(to));
     }
 
-    /// Whether a command's next redirects are counted instead of shown; `hops` have been met.
+    /// Starts folding a command's redirects once `hops` reaches [`REDIRECTS_SHOWN`].
     pub(super) fn begin_chain(&mut self, client: ClientId, command: u32, hops: u32) {
-        if hops >= REDIRECTS_TOLD {
+        if hops >= REDIRECTS_SHOWN {
             self.chains.entry((client, command)).or_default();
         }
     }
 
-    /// Whether there are counted redirects of this command that have not been shown yet.
-    pub(super) fn owes(&self, client: ClientId, command: u32) -> bool {
+    /// Returns `true` if this command has folded redirects that are not reported yet.
+    pub(super) fn has_unreported_redirects(&self, client: ClientId, command: u32) -> bool {
         let skipped = self.chains.get(&(client, command));
         skipped.is_some_and(|skipped| skipped.count > 0)
     }
 
-    /// A command has ended, shown or not.
+    /// Drops the state of a command that has ended.
     pub(super) fn forget(&mut self, client: ClientId, command: u32) {
         self.chains.remove(&(client, command));
         self.held.remove(&(client, command));
     }
 
-    /// Everything that has to be shown before the next line, in order of time.
-    pub(super) fn flush(&mut self, run: &Run) -> Vec<StoryLine> {
+    /// Returns the deferred lines and the summaries of folded events, in time order.
+    pub(super) fn flush(&mut self, run: &RunState) -> Vec<StoryLine> {
         let names = run.names();
         let mut lines: Vec<StoryLine> = Vec::new();
         for ((client, command), skipped) in &mut self.chains {
@@ -290,7 +285,7 @@ impl Condenser {
             let between: Vec<_> = skipped.between.iter().map(String::as_str).collect();
             let words = format!(
                 "… {} of {name} #{command} between {} until {}, each a BOUNCE",
-                words::count(count, "more redirect"),
+                format::count(count, "more redirect"),
                 between.join(" and "),
                 skipped.last
             );
@@ -300,9 +295,9 @@ impl Condenser {
                 ..line
             });
         }
-        for (client, quiet) in std::mem::take(&mut self.quiet) {
+        for (client, served) in std::mem::take(&mut self.served) {
             lines.push(StoryLine {
-                at_ns: quiet.first.nanos(),
+                at_ns: served.first.nanos(),
                 kind: StoryKind::Command,
                 who: names.client(client),
                 other: None,
@@ -310,13 +305,13 @@ impl Condenser {
                 bounce: false,
                 words: format!(
                     "… {} served {} until {}",
-                    words::count(quiet.count, "command"),
-                    if quiet.slowest < SLOW {
+                    format::count(served.count, "command"),
+                    if served.slowest < SLOW {
                         "at once".to_owned()
                     } else {
-                        format!("within {}", quiet.slowest)
+                        format!("within {}", served.slowest)
                     },
-                    quiet.last
+                    served.last
                 ),
             });
         }

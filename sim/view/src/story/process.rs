@@ -1,9 +1,9 @@
-//! What a node's process goes through, in words.
+//! Story sentences for process events: loading, shutdown and address changes.
 
 use rebound_sim::scenario::Names;
 use rebound_sim::valkey::{LoadedFrom, ProcessEvent};
 
-/// What happens, to be read after the node's name.
+/// Returns the sentence that follows the node's name.
 pub(super) fn event(names: Names<'_>, what: ProcessEvent) -> String {
     match what {
         ProcessEvent::Loads { from, takes } => {

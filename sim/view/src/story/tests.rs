@@ -35,7 +35,7 @@ fn plan() -> rebound_sim::scenario::Plan {
 }
 
 /// The lines of a story of events that are a millisecond apart, as `who words`.
-fn told_by(behaviour: &str, filter: &Filter, events: &[Event]) -> Vec<String> {
+fn told_by(behaviour: &str, filter: &StoryFilter, events: &[Event]) -> Vec<String> {
     let records = events.iter().zip(1_u64..).map(|(event, ms)| Record {
         at: Time(ms * 1_000_000),
         event: *event,
@@ -43,14 +43,14 @@ fn told_by(behaviour: &str, filter: &Filter, events: &[Event]) -> Vec<String> {
     told_records(behaviour, filter, &records.collect::<Vec<_>>())
 }
 
-fn told_records(behaviour: &str, filter: &Filter, records: &[Record]) -> Vec<String> {
+fn told_records(behaviour: &str, filter: &StoryFilter, records: &[Record]) -> Vec<String> {
     let behaviour = Behaviour::named(behaviour).expect("a behaviour");
-    let mut run = Run::new(&Arc::new(plan()), behaviour);
+    let mut run = RunState::new(&Arc::new(plan()), behaviour);
     let mut story = Story::default();
     let mut lines = Vec::new();
     for record in records {
         run.observe(record);
-        lines.extend(story.tell(&run, record, filter));
+        lines.extend(story.render(&run, record, filter));
     }
     lines.extend(story.finish(&run));
     assert!(lines.windows(2).all(|pair| pair[0].at_ns <= pair[1].at_ns));
@@ -59,7 +59,7 @@ fn told_records(behaviour: &str, filter: &Filter, records: &[Record]) -> Vec<Str
 }
 
 fn told(events: &[Event]) -> Vec<String> {
-    told_by("8.0.0-rc1", &Filter::story(vec![APP]), events)
+    told_by("8.0.0-rc1", &StoryFilter::story(vec![APP]), events)
 }
 
 fn belief(role: Role, failover: FailoverState, link: LinkState) -> Belief {
@@ -242,7 +242,7 @@ fn a_redirect_names_its_gate_and_why() {
         ]
     );
     // Where the pause has been looked at before, nothing is said of it.
-    let lines = told_by("pause-first", &Filter::story(vec![APP]), &events);
+    let lines = told_by("pause-first", &StoryFilter::story(vec![APP]), &events);
     assert!(lines[4].ends_with("CLIENT CAPA redirect"), "{}", lines[4]);
 }
 
@@ -281,7 +281,7 @@ fn long_runs_of_redirects_become_a_line() {
     assert_eq!(lines.iter().filter(|line| line.contains('…')).count(), 2);
     // Everything is everything.
     assert_eq!(
-        told_by("8.0.1", &Filter::all(), &events).len(),
+        told_by("8.0.1", &StoryFilter::all(), &events).len(),
         events.len()
     );
 }
@@ -411,7 +411,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
         ]
     );
     assert_eq!(
-        told_by("8.0.1", &Filter::all(), &events).len(),
+        told_by("8.0.1", &StoryFilter::all(), &events).len(),
         events.len()
     );
 }
@@ -451,7 +451,7 @@ fn the_operator_is_told_of() {
              PAUSE (old is a primary)",
         ]
     );
-    let all = told_by("8.0.1", &Filter::all(), &events);
+    let all = told_by("8.0.1", &StoryFilter::all(), &events);
     assert_eq!(
         all[0],
         "old handles REPLICAOF from the operator: it passes all gates (old is a primary)"
@@ -476,13 +476,13 @@ fn what_a_client_does_about_silence_is_told() {
         to: OLD_HOST,
         how: Closing::Fin,
     });
-    let asked = gate(OLD, (0, CommandKind::Get), GateVerdict::Passed, primary);
+    let attempt = gate(OLD, (0, CommandKind::Get), GateVerdict::Passed, primary);
     let records = [
         at(0, issued(0, CommandKind::Get)),
-        at(1, asked),
+        at(1, attempt),
         at(5_001, dialled),
         at(5_002, closed),
-        at(5_003, asked),
+        at(5_003, attempt),
         at(
             5_004,
             ended(0, CommandKind::Get, 0, CommandOutcome::TimedOut),
@@ -490,7 +490,7 @@ fn what_a_client_does_about_silence_is_told() {
         at(5_005, closed),
     ];
     assert_eq!(
-        told_records("8.0.1", &Filter::story(vec![APP]), &records),
+        told_records("8.0.1", &StoryFilter::story(vec![APP]), &records),
         [
             "app/0 issues GET #0",
             "old handles GET #0 from app/0: it passes all gates (old is a primary)",
@@ -516,14 +516,14 @@ fn a_gate_knows_which_command_it_looks_at() {
         gate(OLD, (2, CommandKind::Multi), GateVerdict::Passed, waiting),
         gate(OLD, (2, CommandKind::Exec), postponed, waiting),
     ];
-    let lines = told_by("8.0.1", &Filter::all(), &events);
-    let asked: Vec<_> = lines
+    let lines = told_by("8.0.1", &StoryFilter::all(), &events);
+    let attempt: Vec<_> = lines
         .iter()
         .filter_map(|line| line.strip_prefix("old handles "))
         .filter_map(|line| line.split_once(" from app/0"))
         .map(|(what, _)| what)
         .collect();
-    assert_eq!(asked, ["SET #1", "MULTI of #2", "EXEC #2"]);
+    assert_eq!(attempt, ["SET #1", "MULTI of #2", "EXEC #2"]);
 }
 
 #[test]
@@ -567,8 +567,8 @@ fn filters_choose() {
         hop(1),
         ended(0, CommandKind::Set, 1, CommandOutcome::Served),
     ]);
-    let with = |change: &dyn Fn(&mut Filter)| {
-        let mut filter = Filter::story(vec![APP]);
+    let with = |change: &dyn Fn(&mut StoryFilter)| {
+        let mut filter = StoryFilter::story(vec![APP]);
         change(&mut filter);
         told_by("8.0.1", &filter, &events).len()
     };

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use super::texts::spelt;
+use super::templates::fill_template;
 use super::*;
 use rebound_sim::world::Runner;
 
-const WHOLE: Window = Window {
+const WHOLE: TimeWindow = TimeWindow {
     from: 0,
     until: None,
 };
@@ -18,24 +18,24 @@ fn plan(name: &str) -> Arc<Plan> {
     Arc::new(rebound_sim::scenario::load(&path).expect("a shipped scenario"))
 }
 
-fn picture(name: &str, seed: u64, window: Window) -> (Picture, Vec<Record>, RunReport) {
+fn timeline(name: &str, seed: u64, window: TimeWindow) -> (Timeline, Vec<Record>, RunReport) {
     let plan = plan(name);
-    let mut painter = Painter::new(&plan, plan.behaviour, window);
+    let mut builder = TimelineBuilder::new(&plan, plan.behaviour, window);
     let mut runner = Runner::new(plan.clone(), plan.behaviour);
-    let report = runner.run(seed, &mut painter);
+    let report = runner.run(seed, &mut builder);
     let mut records = Vec::new();
     runner.run(seed, &mut records);
-    (painter.finish(&report), records, report)
+    (builder.finish(&report), records, report)
 }
 
 #[test]
 fn every_record_is_an_event_in_its_own_words() {
-    let (picture, records, _) = picture("handover-slow.json", 1, WHOLE);
-    let events = &picture.events;
+    let (timeline, records, _) = timeline("handover-slow.json", 1, WHOLE);
+    let events = &timeline.events;
     assert_eq!(events.len() as usize, records.len());
-    assert_eq!(picture.left_out, 0);
+    assert_eq!(timeline.left_out, 0);
     let plan = plan("handover-slow.json");
-    let mut run = Run::new(&plan, plan.behaviour);
+    let mut run = RunState::new(&plan, plan.behaviour);
     let mut numbers = events.numbers.iter();
     let mut at = 0;
     for (index, record) in records.iter().enumerate() {
@@ -43,14 +43,14 @@ fn every_record_is_an_event_in_its_own_words() {
         assert_eq!(at, record.at.nanos());
         run.observe(record);
         let line = story::line(&run, record);
-        let text = spelt(
-            &picture.texts.sentences[events.sentence[index] as usize],
+        let text = fill_template(
+            &timeline.texts.sentences[events.sentence[index] as usize],
             &mut numbers,
         );
         assert_eq!(text, line.words);
-        assert_eq!(picture.lanes[events.lane[index] as usize].name, line.who);
+        assert_eq!(timeline.lanes[events.lane[index] as usize].name, line.who);
         let other = events.other[index].checked_sub(1);
-        let other = other.map(|lane| picture.lanes[lane as usize].name.clone());
+        let other = other.map(|lane| timeline.lanes[lane as usize].name.clone());
         assert_eq!(other, line.other);
     }
     assert_eq!(numbers.next(), None);
@@ -58,30 +58,30 @@ fn every_record_is_an_event_in_its_own_words() {
 
 #[test]
 fn each_redirect_that_is_followed_is_an_arrow_with_its_number_and_its_gate() {
-    let (picture, _, report) = picture("handover-slow.json", 1, WHOLE);
-    let events = &picture.events;
+    let (timeline, _, report) = timeline("handover-slow.json", 1, WHOLE);
+    let events = &timeline.events;
     let (mut arrows, mut bounces) = (0, 0);
     for index in 0..events.len() as usize {
-        if events.class[index] == Class::Redirect && events.hop[index] > 0 {
+        if events.class[index] == MessageClass::Redirect && events.hop[index] > 0 {
             arrows += 1;
             bounces += events.hop[index] & 1;
             let gate = index - events.decided[index] as usize;
             assert_ne!(events.decided[index], 0);
-            let sentence = &picture.texts.sentences[events.sentence[gate] as usize];
+            let sentence = &timeline.texts.sentences[events.sentence[gate] as usize];
             assert!(sentence.contains("StandaloneRedirect"), "{sentence}");
             assert_eq!(events.lane[gate] + 1, events.other[index]);
         }
     }
     assert_eq!((arrows, bounces), (report.hops.total, report.bounces.total));
-    let flagged = picture.lanes.iter().filter(|lane| lane.flagged.is_some());
+    let flagged = timeline.lanes.iter().filter(|lane| lane.flagged.is_some());
     assert!(flagged.count() > 3);
 }
 
 #[test]
 fn bands_show_the_failover_and_its_fault() {
-    let (picture, records, _) = picture("handover-slow.json", 1, WHOLE);
+    let (timeline, records, _) = timeline("handover-slow.json", 1, WHOLE);
     let of = |kind| {
-        let bands = picture.bands.iter().filter(move |band| band.kind == kind);
+        let bands = timeline.bands.iter().filter(move |band| band.kind == kind);
         bands.collect::<Vec<_>>()
     };
     let [waiting] = of(BandKind::WaitingForSync)[..] else {
@@ -103,38 +103,38 @@ fn bands_show_the_failover_and_its_fault() {
     // Each node is something at every instant, and one thing at a time.
     for node in 0..2 {
         let mut at = 0;
-        for band in &picture.bands {
+        for band in &timeline.bands {
             let role = band.kind <= BandKind::Absent;
             if band.lane == node && role {
                 assert_eq!(band.from, at);
                 at = band.until;
             }
         }
-        assert_eq!(at, picture.end);
+        assert_eq!(at, timeline.end);
     }
 }
 
 #[test]
 fn what_is_lost_is_shown_and_what_arrives_is_not() {
-    let (picture, ..) = picture("psync-reply-lost.json", 1, WHOLE);
-    let [lost] = &picture.undelivered[..] else {
+    let (timeline, ..) = timeline("psync-reply-lost.json", 1, WHOLE);
+    let [lost] = &timeline.undelivered[..] else {
         panic!("one message is lost");
     };
     assert!(lost.lost);
-    let name = |lane: u32| picture.lanes[lane as usize].name.as_str();
+    let name = |lane: u32| timeline.lanes[lane as usize].name.as_str();
     assert_eq!((name(lost.from), name(lost.to)), ("new", "old"));
-    let text = &picture.texts.sentences[lost.text as usize];
+    let text = &timeline.texts.sentences[lost.text as usize];
     assert!(text.starts_with("+CONTINUE"), "{text}");
 }
 
 #[test]
 fn a_window_keeps_the_states_of_what_is_before_it() {
-    let window = Window {
+    let window = TimeWindow {
         from: 2_000_000_000,
         until: Some(2_100_000_000),
     };
-    let (part, ..) = picture("handover-slow.json", 1, window);
-    let (whole, ..) = picture("handover-slow.json", 1, WHOLE);
+    let (part, ..) = timeline("handover-slow.json", 1, window);
+    let (whole, ..) = timeline("handover-slow.json", 1, WHOLE);
     assert!(part.events.len() > 100 && part.events.len() < whole.events.len());
     assert!(part.events.since_last[0] >= window.from);
     assert_eq!(part.bands, {
@@ -150,28 +150,28 @@ fn a_window_keeps_the_states_of_what_is_before_it() {
 
 #[test]
 fn commands_are_followed_to_their_ends() {
-    let (picture, _, report) = picture("canary.json", 1, WHOLE);
-    let events = &picture.events;
+    let (timeline, _, report) = timeline("canary.json", 1, WHOLE);
+    let events = &timeline.events;
     let count = |wanted| {
         let progress = events.progress.iter();
         progress.filter(|progress| wanted == **progress).count() as u64
     };
-    assert_eq!(count(Progress::Issued), report.commands.issued);
-    assert_eq!(count(Progress::Failed), report.commands.failed);
-    let served = count(Progress::Read) + count(Progress::Written);
+    assert_eq!(count(CommandProgress::Issued), report.commands.issued);
+    assert_eq!(count(CommandProgress::Failed), report.commands.failed);
+    let served = count(CommandProgress::Read) + count(CommandProgress::Written);
     assert_eq!(served, report.commands.served);
     let ends = events.progress.iter().zip(&events.took);
-    let took = ends.filter(|(progress, _)| **progress == Progress::Written);
+    let took = ends.filter(|(progress, _)| **progress == CommandProgress::Written);
     assert!(took.clone().count() > 0 && took.clone().all(|(_, took)| *took > 0));
 }
 
 /// The bands of a kind, each with its node and what it says.
-fn bands(picture: &Picture, kind: BandKind) -> Vec<(&str, &str, [u64; 2])> {
-    let bands = picture.bands.iter().filter(|band| band.kind == kind);
+fn bands(timeline: &Timeline, kind: BandKind) -> Vec<(&str, &str, [u64; 2])> {
+    let bands = timeline.bands.iter().filter(|band| band.kind == kind);
     let told = bands.map(|band| {
         (
-            picture.lanes[band.lane as usize].name.as_str(),
-            picture.texts.sentences[band.text as usize].as_str(),
+            timeline.lanes[band.lane as usize].name.as_str(),
+            timeline.texts.sentences[band.text as usize].as_str(),
             [band.from, band.until],
         )
     });
@@ -180,8 +180,8 @@ fn bands(picture: &Picture, kind: BandKind) -> Vec<(&str, &str, [u64; 2])> {
 
 #[test]
 fn two_that_accept_writes_are_marked_for_as_long_as_they_do() {
-    let (picture, _, report) = picture("two-primaries-amplified.json", 1, WHOLE);
-    let [(old, new_too, one), (new, old_too, other)] = bands(&picture, BandKind::TwoPrimaries)[..]
+    let (timeline, _, report) = timeline("two-primaries-amplified.json", 1, WHOLE);
+    let [(old, new_too, one), (new, old_too, other)] = bands(&timeline, BandKind::TwoPrimaries)[..]
     else {
         panic!("there are two once");
     };
@@ -191,15 +191,15 @@ fn two_that_accept_writes_are_marked_for_as_long_as_they_do() {
     let found = report.findings.iter();
     let mut found = found.filter(|finding| finding.check.name() == "two-primaries");
     assert!(found.all(|finding| (one[0]..=one[1]).contains(&finding.at_ns)));
-    let (clean, ..) = self::picture("clean-failover.json", 1, WHOLE);
+    let (clean, ..) = self::timeline("clean-failover.json", 1, WHOLE);
     assert_eq!(bands(&clean, BandKind::TwoPrimaries), []);
 }
 
 #[test]
 fn a_cluster_that_is_cut_shows_who_holds_whom_for_failed() {
-    let (picture, ..) = picture("cluster-partition.json", 1, WHOLE);
+    let (timeline, ..) = timeline("cluster-partition.json", 1, WHOLE);
     let of_a = |kind| {
-        let bands = bands(&picture, kind).into_iter();
+        let bands = bands(&timeline, kind).into_iter();
         bands.filter(|(node, ..)| *node == "a").collect::<Vec<_>>()
     };
     let [(_, down, [from, until])] = of_a(BandKind::PrimaryDown)[..] else {
@@ -212,9 +212,9 @@ fn a_cluster_that_is_cut_shows_who_holds_whom_for_failed() {
         .find(|(_, words, _)| *words == "b, c, a2, b2 and c2 mark it as failed (FAIL)");
     let (.., [marked, reached]) = all.expect("all others agree");
     assert!(*marked > from && *reached > until - 1_000_000_000);
-    let elected = bands(&picture, BandKind::Election);
+    let elected = bands(&timeline, BandKind::Election);
     assert!(elected.iter().all(|(node, ..)| *node == "a2") && !elected.is_empty());
-    let primaries = bands(&picture, BandKind::Primary);
+    let primaries = bands(&timeline, BandKind::Primary);
     let (.., [promoted, _]) = primaries
         .iter()
         .find(|(node, words, _)| *node == "a2" && words.starts_with("primary, 5,461 slots, epoch "))
@@ -227,13 +227,13 @@ fn runs_part_where_their_rules_differ() {
     let plan = plan("handover-slow.json");
     let under = |name: &str| {
         let behaviour = Behaviour::named(name).expect("a behaviour");
-        let mut painter = Painter::new(&plan, behaviour, WHOLE);
-        let report = Runner::new(plan.clone(), behaviour).run(1, &mut painter);
-        painter.finish(&report)
+        let mut builder = TimelineBuilder::new(&plan, behaviour, WHOLE);
+        let report = Runner::new(plan.clone(), behaviour).run(1, &mut builder);
+        builder.finish(&report)
     };
     let [broken, cured] = ["8.0.0-rc1", "merged"].map(under);
-    assert_eq!(Parting::of(&broken, &under("8.0.0-rc1")), None);
-    let parting = Parting::of(&broken, &cured).expect("a difference");
+    assert_eq!(Divergence::find(&broken, &under("8.0.0-rc1")), None);
+    let parting = Divergence::find(&broken, &cured).expect("a difference");
     let (one, other) = (parting.one.expect("more"), parting.other.expect("more"));
     assert_eq!((&*one.who, one.at), ("old", parting.at));
     assert_eq!((&*other.who, other.at), ("old", parting.at));
@@ -251,9 +251,9 @@ fn runs_part_where_their_rules_differ() {
 
 #[test]
 fn a_sentinel_shows_whom_it_takes_for_down_and_what_it_does_about_it() {
-    let (picture, ..) = picture("sentinel-classic-crash.json", 1, WHOLE);
+    let (timeline, ..) = timeline("sentinel-classic-crash.json", 1, WHOLE);
     let of = |node: &str, kind| -> Vec<String> {
-        let bands = bands(&picture, kind).into_iter();
+        let bands = bands(&timeline, kind).into_iter();
         let own = bands.filter(|(name, ..)| *name == node);
         own.map(|(_, words, _)| words.to_owned()).collect()
     };

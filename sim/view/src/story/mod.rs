@@ -1,24 +1,24 @@
-//! The story of a run, event by event, in words.
+//! The story of a run: its trace as English sentences, one line per event.
 //!
-//! The [`Run`] knows what nodes last said of themselves and what commands are called; a [`Filter`]
-//! selects which records are shown.
+//! A [`StoryFilter`] selects the records, and the [`RunState`] supplies the context, such as a
+//! node's previous role. [`StorySink`] connects the three to a run.
 
 mod client;
 mod cluster;
 mod condense;
-mod phrases;
 mod process;
+mod sentences;
+mod sink;
 #[cfg(test)]
 mod tests;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::run::Run;
-use crate::words::Text;
-use condense::{Condenser, Treatment};
-use phrases::Phrases;
-pub(super) use phrases::is_handshake;
+use crate::format::TextWriter;
+use crate::run::RunState;
+pub(crate) use condense::REDIRECTS_SHOWN;
+use condense::{Condenser, RecordAction};
 use rebound_engine::Time;
 use rebound_net::{HostId, Note as NetNote};
 use rebound_sim::client::{ClientId, Note as ClientNote};
@@ -26,9 +26,12 @@ use rebound_sim::scenario::{HostRole, Names, plain};
 use rebound_sim::sentinel::Party;
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{NodeId, Note as NodeNote};
+use sentences::SentenceWriter;
+pub(crate) use sentences::is_handshake;
+pub use sink::{LineSink, StorySink};
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
-/// What a line of a story is about.
+/// The category of a story line.
 #[derive(
     Copy,
     Clone,
@@ -51,19 +54,19 @@ pub enum StoryKind {
     Node,
     /// Messages of replication handshakes and hand-overs.
     Handshake,
-    /// The operator's commands, and what Sentinel sees and decides.
+    /// The operator's commands, and Sentinel's observations and decisions.
     Operator,
     /// Faults.
     Fault,
-    /// What applications ask for, and what becomes of it.
+    /// Applications' commands, redirects and outcomes.
     Command,
-    /// Whether each server check passed, redirected, held or rejected a command.
+    /// A server's decision to pass, redirect, postpone or reject a command.
     Gate,
     /// Connections.
     Connection,
     /// Every other message.
     Message,
-    /// What the run's cause says of an instant.
+    /// A turning point found by `rebound cause`.
     Cause,
     /// A line of a real server's log.
     Log,
@@ -73,34 +76,34 @@ impl StoryKind {
     /// Every kind.
     pub const ALL: [StoryKind; StoryKind::COUNT] = *StoryKind::VARIANTS.first_chunk().unwrap();
 
-    /// The kind's name, as in JSON and on the command line.
+    /// Returns the name used in JSON and on the command line.
     pub fn name(self) -> &'static str {
         self.into()
     }
 }
 
-/// Which records are shown.
+/// A selection of the records that a story or diagram shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Filter {
+pub struct StoryFilter {
     /// Clients whose events are shown; absent for all. Events between nodes are shown whichever
     /// clients are selected.
     pub clients: Option<Vec<ClientId>>,
-    /// Only what concerns one of these nodes; absent for all.
+    /// Shows only events that involve one of these nodes; `None` for all.
     pub nodes: Option<Vec<NodeId>>,
-    /// Nothing earlier.
+    /// The inclusive start of the time window.
     pub from: Time,
-    /// Nothing as late or later.
+    /// The exclusive end of the time window.
     pub until: Time,
-    /// Only these kinds.
+    /// The kinds to show.
     pub kinds: Vec<StoryKind>,
-    /// Whether what is routine is left out and long runs of redirects become a line.
+    /// Omits routine events and folds long redirect chains into one line.
     pub condensed: bool,
 }
 
-impl Filter {
-    /// Everything.
-    pub fn all() -> Filter {
-        Filter {
+impl StoryFilter {
+    /// Returns a filter that shows every record.
+    pub fn all() -> StoryFilter {
+        StoryFilter {
             clients: None,
             nodes: None,
             from: Time::ZERO,
@@ -110,25 +113,25 @@ impl Filter {
         }
     }
 
-    /// What nodes, operator and faults do, and what becomes of the commands of `clients`.
-    pub fn story(clients: Vec<ClientId>) -> Filter {
-        let told = |kind: &StoryKind| *kind != StoryKind::Message;
-        Filter {
+    /// Returns a condensed filter for nodes, the operator, faults and the commands of `clients`.
+    pub fn story(clients: Vec<ClientId>) -> StoryFilter {
+        let is_shown = |kind: &StoryKind| *kind != StoryKind::Message;
+        StoryFilter {
             clients: Some(clients),
-            kinds: StoryKind::ALL.into_iter().filter(told).collect(),
+            kinds: StoryKind::ALL.into_iter().filter(is_shown).collect(),
             condensed: true,
-            ..Filter::all()
+            ..StoryFilter::all()
         }
     }
 
-    fn admits(&self, at: Time, scene: &Scene, names: Names<'_>) -> bool {
-        let hosts = [Some(scene.who), scene.other];
+    fn accepts(&self, at: Time, scope: &EventScope, names: Names<'_>) -> bool {
+        let hosts = [Some(scope.who), scope.other];
         at >= self.from
             && at < self.until
-            && self.concerns(scene.kind, hosts.into_iter().flatten(), names)
+            && self.concerns(scope.kind, hosts.into_iter().flatten(), names)
     }
 
-    /// Whether events of these hosts are shown, regardless of their time.
+    /// Returns `true` if the filter shows events of this kind and these hosts, ignoring the time.
     pub(super) fn concerns(
         &self,
         kind: StoryKind,
@@ -158,39 +161,39 @@ impl Filter {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StoryLine {
-    /// When, in nanoseconds of virtual time.
+    /// The time, in nanoseconds of virtual time.
     pub at_ns: u64,
-    /// What it is about.
+    /// The line's category.
     pub kind: StoryKind,
-    /// The host that does it or whom it happens to.
+    /// The host that is the subject of the sentence.
     pub who: String,
-    /// The other host concerned.
+    /// The other host involved.
     pub other: Option<String>,
-    /// The command's number with its client.
+    /// The client's number for the command.
     pub command: Option<u32>,
-    /// Whether this is a redirect that leads back.
+    /// True for a redirect to a node that has already redirected the command.
     pub bounce: bool,
-    /// What happens, to be read after `who`.
+    /// The rest of the sentence, to be read after `who`.
     pub words: String,
 }
 
-/// What a record is about, before it is put into words.
-struct Scene {
+/// A record's category and hosts, which are enough to filter it.
+struct EventScope {
     kind: StoryKind,
     who: HostId,
     other: Option<HostId>,
 }
 
-/// A line whose memory serves the next.
+/// A story line whose allocations are reused for the next one.
 #[derive(Clone)]
-struct Slate {
+struct LineBuffer {
     line: StoryLine,
-    /// That of `other`, while the line has none.
+    /// Keeps the allocation of `other` while the line has none.
     spare: String,
 }
 
-impl Default for Slate {
-    fn default() -> Slate {
+impl Default for LineBuffer {
+    fn default() -> LineBuffer {
         let line = StoryLine {
             at_ns: 0,
             kind: StoryKind::Node,
@@ -200,30 +203,40 @@ impl Default for Slate {
             bounce: false,
             words: String::with_capacity(64),
         };
-        Slate {
+        LineBuffer {
             line,
             spare: String::new(),
         }
     }
 }
 
-/// Tells a run: what was held back or counted so far. A copy goes on from where the original was.
+/// A renderer of trace records as story lines.
+///
+/// It holds the lines that condensing has deferred or counted, so a clone continues from the same
+/// point.
 #[derive(Clone, Default)]
 pub struct Story {
     condenser: Condenser,
-    slate: Slate,
+    line_buffer: LineBuffer,
 }
 
 impl Story {
-    /// Returns the lines to print now, after `record`, the latest one of `run`: none if `filter`
-    /// does not want it, several if something was held back. Their times never go back.
-    pub fn tell(&mut self, run: &Run, record: &Record, filter: &Filter) -> Vec<StoryLine> {
-        let scene = scene(run.names(), &record.event);
-        let admitted = filter.admits(record.at, &scene, run.names());
+    /// Returns the lines for `record`, which `run` must have just observed.
+    ///
+    /// There are none if `filter` rejects or defers the record, and several if deferred lines are
+    /// due. Their times never decrease.
+    pub fn render(
+        &mut self,
+        run: &RunState,
+        record: &Record,
+        filter: &StoryFilter,
+    ) -> Vec<StoryLine> {
+        let scope = scope(run.names(), &record.event);
+        let admitted = filter.accepts(record.at, &scope, run.names());
         let lines = match (admitted, filter.condensed) {
-            (true, false) => vec![tell(run, record, &scene, false)],
-            (true, true) => self.condensed(run, record, &scene, filter),
-            (false, _) => self.debts(run, &record.event),
+            (true, false) => vec![new_line(run, record, &scope, false)],
+            (true, true) => self.condensed(run, record, &scope, filter),
+            (false, _) => self.flush_redirects(run, &record.event),
         };
         if let Event::Client(client, ClientNote::Ended { command, .. }) = record.event {
             self.condenser.forget(client, command);
@@ -231,114 +244,101 @@ impl Story {
         lines
     }
 
-    /// [`tell`](Self::tell), for who is done with a line before the next: it is faster to lend them.
-    pub fn tell_each(
+    /// Like [`render`](Self::render), but lends each line to `take`. Without condensing, this
+    /// reuses one buffer instead of allocating.
+    pub fn render_each(
         &mut self,
-        run: &Run,
+        run: &RunState,
         record: &Record,
-        filter: &Filter,
+        filter: &StoryFilter,
         mut take: impl FnMut(&StoryLine),
     ) {
         if filter.condensed {
-            return self.tell(run, record, filter).iter().for_each(take);
+            return self.render(run, record, filter).iter().for_each(take);
         }
-        let scene = scene(run.names(), &record.event);
-        if filter.admits(record.at, &scene, run.names()) {
-            write(run, record, &scene, false, &mut self.slate);
-            take(&self.slate.line);
+        let scope = scope(run.names(), &record.event);
+        if filter.accepts(record.at, &scope, run.names()) {
+            write_line(run, record, &scope, false, &mut self.line_buffer);
+            take(&self.line_buffer.line);
         }
     }
 
-    /// Returns the lines to print for a line of a real server's log.
-    pub fn tell_log(
+    /// Returns the deferred lines and a line for `text` from a real server's log.
+    fn render_log(
         &mut self,
-        run: &Run,
+        run: &RunState,
         (at, host): (Time, HostId),
         text: &str,
-        filter: &Filter,
+        filter: &StoryFilter,
     ) -> Vec<StoryLine> {
-        let scene = Scene {
+        let scope = EventScope {
             kind: StoryKind::Log,
             who: host,
             other: None,
         };
-        if !filter.admits(at, &scene, run.names()) {
+        if !filter.accepts(at, &scope, run.names()) {
             return Vec::new();
         }
         let mut lines = self.finish(run);
         lines.push(StoryLine {
             at_ns: at.nanos(),
-            kind: scene.kind,
+            kind: scope.kind,
             who: run.host_name(host).to_owned(),
             words: format!("logs: {}", plain(text)),
-            ..Slate::default().line
+            ..LineBuffer::default().line
         });
         lines
     }
 
-    /// The lines that remain to be printed when the run has ended.
-    pub fn finish(&mut self, run: &Run) -> Vec<StoryLine> {
+    /// Returns the deferred lines. Call this when the run has ended.
+    pub fn finish(&mut self, run: &RunState) -> Vec<StoryLine> {
         self.condenser.flush(run)
     }
 
-    /// What was counted of a command whose end is not shown.
-    fn debts(&mut self, run: &Run, event: &Event) -> Vec<StoryLine> {
-        match *event {
-            Event::Client(client, ClientNote::Ended { command, .. })
-                if self.condenser.owes(client, command) =>
-            {
-                self.finish(run)
-            }
-            Event::Client(
-                _,
-                ClientNote::Ended { .. }
-                | ClientNote::Issued { .. }
-                | ClientNote::Element { .. }
-                | ClientNote::Hop { .. }
-                | ClientNote::Ignored { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. },
-            )
-            | Event::Net(_)
-            | Event::Node(..)
-            | Event::Sentinel { .. }
-            | Event::Fault { .. } => Vec::new(),
+    /// Flushes the folded redirects of a command whose end is filtered out.
+    fn flush_redirects(&mut self, run: &RunState, event: &Event) -> Vec<StoryLine> {
+        if let Event::Client(client, ClientNote::Ended { command, .. }) = *event
+            && self.condenser.has_unreported_redirects(client, command)
+        {
+            self.finish(run)
+        } else {
+            Vec::new()
         }
     }
 
     fn condensed(
         &mut self,
-        run: &Run,
+        run: &RunState,
         record: &Record,
-        scene: &Scene,
-        filter: &Filter,
+        scope: &EventScope,
+        filter: &StoryFilter,
     ) -> Vec<StoryLine> {
-        let treatment = self.condenser.treatment(record, run);
-        // Counted events are shown as a line of the command; where those are not wanted, nothing is
-        // counted.
+        let action = self.condenser.action(record, run);
+        // Folded events are summarized in a `Command` line. If the filter hides those, show the
+        // events instead.
         let counts = filter.kinds.contains(&StoryKind::Command);
-        match treatment {
-            Treatment::Leave if counts || !concerns_client(run, scene) => return Vec::new(),
-            Treatment::Hold(client, command) if counts => {
-                let line = tell(run, record, scene, true);
-                self.condenser.hold(client, command, line);
+        match action {
+            RecordAction::Omit if counts || !concerns_client(run, scope) => return Vec::new(),
+            RecordAction::Defer(client, command) if counts => {
+                let line = new_line(run, record, scope, true);
+                self.condenser.defer(client, command, line);
                 return Vec::new();
             }
-            Treatment::CountServed(client, command) => {
+            RecordAction::CountServed(client, command) => {
                 self.condenser.count_served(client, command, record.at);
                 return Vec::new();
             }
-            Treatment::CountRedirect(client, command, from, to) => {
-                let line = || tell(run, record, scene, true);
+            RecordAction::CountRedirect(client, command, from, to) => {
+                let line = || new_line(run, record, scope, true);
                 let (whose, hop) = ((client, command), (from, to));
                 self.condenser
                     .count_redirect(whose, hop, record.at, run.names(), line);
                 return Vec::new();
             }
-            Treatment::Leave | Treatment::Hold(..) | Treatment::Tell => {}
+            RecordAction::Omit | RecordAction::Defer(..) | RecordAction::Show => {}
         }
         let mut lines = self.finish(run);
-        lines.push(tell(run, record, scene, true));
+        lines.push(new_line(run, record, scope, true));
         if let Event::Client(client, ClientNote::Hop { command, hops, .. }) = record.event {
             self.condenser.begin_chain(client, command, hops);
         }
@@ -346,26 +346,25 @@ impl Story {
     }
 }
 
-fn concerns_client(run: &Run, scene: &Scene) -> bool {
-    let hosts = [Some(scene.who), scene.other];
+fn concerns_client(run: &RunState, scope: &EventScope) -> bool {
+    let hosts = [Some(scope.who), scope.other];
     let mut hosts = hosts.into_iter().flatten();
     hosts.any(|host| run.client_at(host).is_some())
 }
 
-/// What a record is about.
-fn scene(names: Names<'_>, event: &Event) -> Scene {
+fn scope(names: Names<'_>, event: &Event) -> EventScope {
     let is_node = |host: HostId| matches!(names.role(host), HostRole::Node(_));
     let node_host = |node: NodeId| HostId(u32::from(node.0));
     let client_host = |client: ClientId| names.client_host(client);
-    let scene = |kind, who, other| Scene { kind, who, other };
+    let scope = |kind, who, other| EventScope { kind, who, other };
     match *event {
         Event::Net(
             NetNote::Dialled { from, to, .. }
             | NetNote::Connected { from, to, .. }
             | NetNote::ConnectFailed { from, to, .. },
-        ) => scene(StoryKind::Connection, from, Some(to)),
+        ) => scope(StoryKind::Connection, from, Some(to)),
         Event::Net(NetNote::Closed { from, to, .. }) => {
-            scene(StoryKind::Connection, to, Some(from))
+            scope(StoryKind::Connection, to, Some(from))
         }
         Event::Net(NetNote::Delivered {
             from, to, message, ..
@@ -375,16 +374,16 @@ fn scene(names: Names<'_>, event: &Event) -> Scene {
             } else {
                 StoryKind::Message
             };
-            scene(kind, to, Some(from))
+            scope(kind, to, Some(from))
         }
         Event::Node(
             node,
             NodeNote::Gate { peer, .. }
             | NodeNote::Repeated { peer, .. }
             | NodeNote::Published { peer, .. },
-        ) => scene(StoryKind::Gate, node_host(node), Some(peer)),
+        ) => scope(StoryKind::Gate, node_host(node), Some(peer)),
         Event::Node(node, NodeNote::Resync { peer, .. }) => {
-            scene(StoryKind::Node, node_host(node), Some(peer))
+            scope(StoryKind::Node, node_host(node), Some(peer))
         }
         Event::Node(
             node,
@@ -393,9 +392,9 @@ fn scene(names: Names<'_>, event: &Event) -> Scene {
             | NodeNote::Failover { .. }
             | NodeNote::Cluster(_)
             | NodeNote::Process(_),
-        ) => scene(StoryKind::Node, node_host(node), None),
+        ) => scope(StoryKind::Node, node_host(node), None),
         Event::Node(node, NodeNote::Operator { .. }) => {
-            scene(StoryKind::Operator, node_host(node), None)
+            scope(StoryKind::Operator, node_host(node), None)
         }
         Event::Sentinel {
             by, what, about, ..
@@ -406,7 +405,7 @@ fn scene(names: Names<'_>, event: &Event) -> Scene {
                 StoryKind::Operator
             };
             let sentinel = names.party_host(Party::Sentinel(by));
-            scene(kind, sentinel, Some(names.party_host(about)))
+            scope(kind, sentinel, Some(names.party_host(about)))
         }
         Event::Client(
             client,
@@ -415,45 +414,50 @@ fn scene(names: Names<'_>, event: &Event) -> Scene {
             | ClientNote::Ended { .. }
             | ClientNote::Heard { .. }
             | ClientNote::SubscriptionLost { .. },
-        ) => scene(StoryKind::Command, client_host(client), None),
+        ) => scope(StoryKind::Command, client_host(client), None),
         Event::Client(client, ClientNote::Hop { from, .. } | ClientNote::Ignored { from, .. }) => {
-            scene(
+            scope(
                 StoryKind::Command,
                 client_host(client),
                 Some(node_host(from)),
             )
         }
-        Event::Fault { from, to, .. } => scene(StoryKind::Fault, from, (from != to).then_some(to)),
+        Event::Fault { from, to, .. } => scope(StoryKind::Fault, from, (from != to).then_some(to)),
     }
 }
 
-/// The line of a record, the latest one of `run`, which no filter holds back, in the short words of
-/// a condensed story.
-pub fn line(run: &Run, record: &Record) -> StoryLine {
-    let scene = scene(run.names(), &record.event);
-    tell(run, record, &scene, true)
+/// Returns the line for `record`, which `run` must have just observed, unfiltered and in the short
+/// wording of a condensed story.
+pub fn render_line(run: &RunState, record: &Record) -> StoryLine {
+    let scope = scope(run.names(), &record.event);
+    new_line(run, record, &scope, true)
 }
 
-/// Whom an event happens to, and the other host concerned.
-pub(super) fn hosts(run: &Run, event: &Event) -> (HostId, Option<HostId>) {
-    let scene = scene(run.names(), event);
-    (scene.who, scene.other)
+/// Returns the host that is an event's subject, and the other host involved.
+pub(super) fn hosts(run: &RunState, event: &Event) -> (HostId, Option<HostId>) {
+    let scope = scope(run.names(), event);
+    (scope.who, scope.other)
 }
 
-/// The line of a record.
-fn tell(run: &Run, record: &Record, scene: &Scene, condensed: bool) -> StoryLine {
-    let mut slate = Slate::default();
-    write(run, record, scene, condensed, &mut slate);
-    slate.line
+fn new_line(run: &RunState, record: &Record, scope: &EventScope, condensed: bool) -> StoryLine {
+    let mut line_buffer = LineBuffer::default();
+    write_line(run, record, scope, condensed, &mut line_buffer);
+    line_buffer.line
 }
 
-/// Writes the line of a record over the one before.
-fn write(run: &Run, record: &Record, scene: &Scene, condensed: bool, slate: &mut Slate) {
-    let Slate { line, spare } = slate;
-    (line.at_ns, line.kind) = (record.at.nanos(), scene.kind);
+/// Overwrites `buffer` with the line for `record`.
+fn write_line(
+    run: &RunState,
+    record: &Record,
+    scope: &EventScope,
+    condensed: bool,
+    line_buffer: &mut LineBuffer,
+) {
+    let LineBuffer { line, spare } = line_buffer;
+    (line.at_ns, line.kind) = (record.at.nanos(), scope.kind);
     line.who.clear();
-    line.who.push_str(run.host_name(scene.who));
-    if let Some(host) = scene.other {
+    line.who.push_str(run.host_name(scope.who));
+    if let Some(host) = scope.other {
         let other = line.other.get_or_insert_with(|| std::mem::take(spare));
         other.clear();
         other.push_str(run.host_name(host));
@@ -474,7 +478,9 @@ fn write(run: &Run, record: &Record, scene: &Scene, condensed: bool, slate: &mut
                 command, bounce, ..
             },
         ) => (Some(command), bounce),
-        Event::Node(_, NodeNote::Gate { .. }) => (run.asked().map(|asked| asked.number), false),
+        Event::Node(_, NodeNote::Gate { .. }) => {
+            (run.attempt().map(|attempt| attempt.number), false)
+        }
         Event::Net(_)
         | Event::Node(
             _,
@@ -493,12 +499,12 @@ fn write(run: &Run, record: &Record, scene: &Scene, condensed: bool, slate: &mut
         | Event::Fault { .. } => (None, false),
     };
     let names = run.names();
-    let phrases = Phrases {
+    let writer = SentenceWriter {
         names,
         run,
         condensed,
     };
-    let so_far = &mut line.words;
-    so_far.clear();
-    phrases.say(record, &mut Text { names, so_far });
+    let buffer = &mut line.words;
+    buffer.clear();
+    writer.append_to(record, &mut TextWriter { names, buffer });
 }

@@ -1,84 +1,82 @@
-//! What a node is to its cluster, and what the others think of it.
+//! A node's cluster state and the failure flags that other nodes hold for it.
 
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::words;
+use crate::format;
 use rebound_sim::scenario::Names;
 use rebound_sim::valkey::{Claim, ClusterEvent, ClusterHealth, ManualEnd, NodeId};
 
-/// What is known of a node as a member of its cluster.
+/// A node's cluster state, reconstructed from the trace.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Member {
-    /// What it claims; unknown outside of clusters, and on real servers.
+pub(crate) struct Membership {
+    /// Its slots and epoch. `None` outside cluster mode and for real servers.
     claim: Option<Claim>,
-    /// What it takes the cluster for.
+    /// Its view of `cluster_state`.
     health: ClusterHealth,
-    /// Whether a manual failover pauses writes here.
+    /// `true` while a manual failover pauses writes on this node.
     pub manual_failover: bool,
-    election: Option<Election>,
-    /// Who has not heard of it for the node time-out, and who has marked it as failed.
-    doubted_by: Vec<(NodeId, Doubt)>,
+    election: Option<ElectionPhase>,
+    /// The nodes that mark it `PFAIL` or `FAIL`, sorted by ID.
+    flagged_by: Vec<(NodeId, FailureFlag)>,
 }
 
-/// How far a replica is with its election.
+/// The phase of a replica's election.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Election {
-    /// It waits for its turn.
+enum ElectionPhase {
+    /// The replica waits for its election delay.
     Planned,
-    /// It has asked for votes. `votes` counts those that were given to it.
+    /// The replica has requested votes. `votes` counts those granted so far.
     Asks { epoch: u64, votes: u64 },
 }
 
-/// What a node thinks of another.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Doubt {
+enum FailureFlag {
     PossiblyFailing,
     Failed,
 }
 
-/// Something that a node decides about another.
+/// One node's decision about another.
 #[derive(Copy, Clone, Debug)]
-pub(super) enum Opinion {
-    /// It has not heard of it for the node time-out (`PFAIL`).
+pub(super) enum PeerDecision {
+    /// The node timeout has passed without contact (`PFAIL`).
     PossiblyFailing,
-    /// It marks it as failed (`FAIL`).
+    /// The peer is marked `FAIL`.
     Failed,
-    /// It reaches it, no longer knows it, or has no opinion any more.
+    /// The flags are cleared: the peer is reachable or forgotten, or the deciding node has died.
     None,
-    /// It votes for it under this epoch.
+    /// A vote for the peer in this epoch.
     Vote(u64),
 }
 
-impl Opinion {
-    /// What an event says of another node, if it does.
-    pub(super) fn of(what: ClusterEvent) -> Option<(NodeId, Opinion)> {
+impl PeerDecision {
+    /// Returns the peer that an event is about and the decision, if the event is one.
+    pub(super) fn of(what: ClusterEvent) -> Option<(NodeId, PeerDecision)> {
         if let ClusterEvent::PossiblyFailing { peer } = what {
-            Some((peer, Opinion::PossiblyFailing))
+            Some((peer, PeerDecision::PossiblyFailing))
         } else if let ClusterEvent::Failed { peer } = what {
-            Some((peer, Opinion::Failed))
+            Some((peer, PeerDecision::Failed))
         } else if let ClusterEvent::Reachable { peer } | ClusterEvent::NodeForgotten { peer } = what
         {
-            Some((peer, Opinion::None))
+            Some((peer, PeerDecision::None))
         } else if let ClusterEvent::Voted { to, epoch } = what {
-            Some((to, Opinion::Vote(epoch)))
+            Some((to, PeerDecision::Vote(epoch)))
         } else {
             None
         }
     }
 }
 
-impl Member {
-    /// Something happens to the node, `own`, in its cluster. Whether anything is said of it for
-    /// which that matters.
-    pub(super) fn experiences(&mut self, own: NodeId, what: ClusterEvent) -> bool {
+impl Membership {
+    /// Applies a cluster event of node `own`. Returns `true` if the printed state may have changed.
+    pub(super) fn on_event(&mut self, own: NodeId, what: ClusterEvent) -> bool {
         match what {
             ClusterEvent::State { state } => self.health = state,
-            ClusterEvent::ElectionPlanned { .. } => self.election = Some(Election::Planned),
+            ClusterEvent::ElectionPlanned { .. } => self.election = Some(ElectionPhase::Planned),
             ClusterEvent::ElectionStarted { epoch } => {
-                self.election = Some(Election::Asks { epoch, votes: 0 });
+                self.election = Some(ElectionPhase::Asks { epoch, votes: 0 });
             }
             ClusterEvent::ElectionWon { .. }
             | ClusterEvent::ElectionReset { .. }
@@ -94,7 +92,7 @@ impl Member {
                 }
             }
             ClusterEvent::EpochTaken { claim, .. } | ClusterEvent::SlotsMoved { claim, .. } => {
-                return self.claims(claim);
+                return self.update_claim(claim);
             }
             ClusterEvent::PossiblyFailing { .. }
             | ClusterEvent::Failed { .. }
@@ -110,54 +108,54 @@ impl Member {
         true
     }
 
-    /// What it serves from now on, if that is known. Whether that is new.
-    pub(super) fn claims(&mut self, claim: Option<Claim>) -> bool {
+    /// Updates the slots and epoch if `claim` has them. Returns `true` if they changed.
+    pub(super) fn update_claim(&mut self, claim: Option<Claim>) -> bool {
         let before = self.claim;
         self.claim = claim.or(before);
         self.claim != before
     }
 
-    /// Its role or its primary is another: the election is over.
-    pub(super) fn changes_role(&mut self) {
+    /// Ends the election, as any change of role or primary does.
+    pub(super) fn on_role_change(&mut self) {
         self.election = None;
     }
 
-    /// Another node makes up its mind about this one. Whether that is new.
-    pub(super) fn is_judged(&mut self, by: NodeId, opinion: Opinion) -> bool {
-        let doubt = match opinion {
-            Opinion::PossiblyFailing => Some(Doubt::PossiblyFailing),
-            Opinion::Failed => Some(Doubt::Failed),
-            Opinion::None => None,
-            Opinion::Vote(under) => {
-                if let Some(Election::Asks { epoch, votes }) = &mut self.election {
+    /// Applies node `by`'s decision about this node. Returns `true` if the state changed.
+    pub(super) fn on_peer_decision(&mut self, by: NodeId, decision: PeerDecision) -> bool {
+        let flag = match decision {
+            PeerDecision::PossiblyFailing => Some(FailureFlag::PossiblyFailing),
+            PeerDecision::Failed => Some(FailureFlag::Failed),
+            PeerDecision::None => None,
+            PeerDecision::Vote(under) => {
+                if let Some(ElectionPhase::Asks { epoch, votes }) = &mut self.election {
                     *votes += u64::from(*epoch == under);
                 }
                 return true;
             }
         };
-        let before = self.doubted_by.iter().find(|(node, _)| *node == by);
-        if before.map(|(_, doubt)| *doubt) == doubt {
+        let before = self.flagged_by.iter().find(|(node, _)| *node == by);
+        if before.map(|(_, flag)| *flag) == flag {
             return false;
         }
-        self.doubted_by.retain(|(node, _)| *node != by);
-        self.doubted_by.extend(doubt.map(|doubt| (by, doubt)));
-        self.doubted_by.sort_unstable_by_key(|(node, _)| *node);
+        self.flagged_by.retain(|(node, _)| *node != by);
+        self.flagged_by.extend(flag.map(|flag| (by, flag)));
+        self.flagged_by.sort_unstable_by_key(|(node, _)| *node);
         true
     }
 
-    /// Its process is gone; what others think of it stays.
-    pub(super) fn dies(&mut self) {
-        *self = Member {
-            doubted_by: std::mem::take(&mut self.doubted_by),
-            ..Member::default()
+    /// Resets the state after the process dies. The other nodes' flags survive.
+    pub(super) fn on_death(&mut self) {
+        *self = Membership {
+            flagged_by: std::mem::take(&mut self.flagged_by),
+            ..Membership::default()
         };
     }
 
     pub(super) fn state(&self, names: Names<'_>) -> Option<MemberState> {
         let claim = self.claim?;
         let by = |wanted| {
-            let those = self.doubted_by.iter();
-            let those = those.filter(|(_, doubt)| *doubt == wanted);
+            let those = self.flagged_by.iter();
+            let those = those.filter(|(_, flag)| *flag == wanted);
             those
                 .map(|(node, _)| names.node(*node).to_owned())
                 .collect()
@@ -174,42 +172,46 @@ impl Member {
                 }
             },
             election: self.election.map(|election| match election {
-                Election::Planned => "waits to ask for votes".to_owned(),
-                Election::Asks { epoch, votes: 0 } => format!("asks for votes in epoch {epoch}"),
-                Election::Asks { epoch, votes } => {
+                ElectionPhase::Planned => "waits to ask for votes".to_owned(),
+                ElectionPhase::Asks { epoch, votes: 0 } => {
+                    format!("asks for votes in epoch {epoch}")
+                }
+                ElectionPhase::Asks { epoch, votes } => {
                     format!("asks for votes in epoch {epoch}: {votes} given")
                 }
             }),
-            possibly_failing_for: by(Doubt::PossiblyFailing),
-            failed_for: by(Doubt::Failed),
+            possibly_failing_for: by(FailureFlag::PossiblyFailing),
+            failed_for: by(FailureFlag::Failed),
         })
     }
 }
 
-/// A node as a member of its cluster.
+/// A node's cluster state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MemberState {
-    /// How many slots it claims.
+    /// The number of slots that it claims.
     pub slots: u16,
     /// Its `configEpoch`.
     pub epoch: u32,
-    /// Why it takes the cluster for down, and answers `-CLUSTERDOWN`; absent while it does not.
+    /// The reason that it considers the cluster down and answers `-CLUSTERDOWN`. Absent while the
+    /// cluster is up.
     pub down: Option<String>,
-    /// How far it is with its election; absent if it holds none.
+    /// The progress of its election. Absent if it has none.
     pub election: Option<String>,
-    /// The nodes that have not heard of it for the node time-out (`PFAIL`).
+    /// The nodes that have not heard from it within the node timeout (`PFAIL`).
     pub possibly_failing_for: Vec<String>,
     /// The nodes that have marked it as failed (`FAIL`).
     pub failed_for: Vec<String>,
 }
 
 impl MemberState {
-    /// `b has not heard of it (PFAIL); c and c2 mark it as failed (FAIL)`; nothing if nobody doubts it.
-    pub(crate) fn doubts(&self) -> Option<String> {
+    /// Describes the failure flags, if there are any: `b cannot reach it (PFAIL); c and c2 mark it
+    /// as failed (FAIL)`.
+    pub(crate) fn describe_flags(&self) -> Option<String> {
         let say = |nodes: &[String], one: &str, several: &str| {
-            let says = if nodes.len() == 1 { one } else { several };
-            (!nodes.is_empty()).then(|| format!("{} {says}", words::listed(nodes)))
+            let verb = if nodes.len() == 1 { one } else { several };
+            (!nodes.is_empty()).then(|| format!("{} {verb}", format::join_names(nodes)))
         };
         let possibly = say(
             &self.possibly_failing_for,
@@ -231,13 +233,13 @@ impl fmt::Display for MemberState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
         if self.slots > 0 {
-            parts.push(words::count(self.slots.into(), "slot"));
+            parts.push(format::count(self.slots.into(), "slot"));
             parts.push(format!("epoch {}", self.epoch));
         }
         parts.extend(self.election.clone());
         let down = self.down.as_ref();
         parts.extend(down.map(|why| format!("considers the cluster down, because {why}")));
-        parts.extend(self.doubts());
+        parts.extend(self.describe_flags());
         f.write_str(&parts.join(", "))
     }
 }

@@ -1,62 +1,64 @@
-//! What a picture consists of. It is written as JSON for the scripts of a page, of the same build
-//! only: it is no format to read elsewhere.
+//! The data types of a timeline.
+//!
+//! They are serialized as JSON for the scripts of a page from the same build. The format is not
+//! stable.
 
 use serde::Serialize;
 
-use super::texts::Text;
-use crate::StoryKind;
+use super::templates::InternedText;
+use crate::story::StoryKind;
 use rebound_engine::Time;
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
-/// A run laid out.
+/// A run laid out for drawing. All times are nanoseconds of virtual time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Picture {
-    /// When the run ended, in nanoseconds of virtual time, as all times here.
+pub struct Timeline {
+    /// The end of the run.
     pub end: u64,
-    /// The part of the run whose events are here.
-    pub window: Window,
-    /// Events in the window that are not here, because there are too many.
+    /// The interval whose events are included.
+    pub window: TimeWindow,
+    /// The number of events in the window that were dropped by the size limit.
     pub left_out: u64,
     /// Nodes, then clients, then Sentinels, then the operator.
     pub lanes: Vec<Lane>,
-    /// The names of kinds of events, in the order of their numbers.
+    /// The names of event kinds, indexed by [`EventColumns::kind`].
     pub kinds: Vec<&'static str>,
-    /// The names of classes of messages, in the order of their numbers.
+    /// The names of message classes, indexed by [`EventColumns::class`].
     pub classes: Vec<&'static str>,
-    /// The sentences that texts refer to.
+    /// The text templates that events, states and bands refer to.
     pub texts: TextTable,
     /// All events in the window.
-    pub events: Events,
-    /// What every lane's host is and does.
-    pub states: States,
-    /// What nodes and Sentinels are over time.
+    pub events: EventColumns,
+    /// The state of each host over time, as text.
+    pub states: StateColumns,
+    /// The state intervals of nodes and Sentinels.
     pub bands: Vec<Band>,
     /// Messages that never arrived.
     pub undelivered: Vec<Undelivered>,
-    /// What checks found, the most important first.
-    pub findings: Vec<Mark>,
+    /// The findings, most important first.
+    pub findings: Vec<FindingMark>,
 }
 
-/// Where something was found.
+/// The position of a finding on the timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Mark {
-    /// The instant at which to look at it.
+pub struct FindingMark {
+    /// The time at which the finding is best seen.
     pub at: u64,
-    /// The lane of the client that it is about, if it is about one.
+    /// The lane of the affected client, if there is one.
     pub lane: Option<u32>,
 }
 
-/// A part of a run's time.
+/// A half-open interval of virtual time, in nanoseconds.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Window {
-    /// Nothing earlier.
+pub struct TimeWindow {
+    /// The inclusive start.
     pub from: u64,
-    /// Nothing as late or later; absent for all that comes.
+    /// The exclusive end, or `None` for the rest of the run.
     pub until: Option<u64>,
 }
 
-impl Window {
-    pub(super) fn admits(self, at: Time) -> bool {
+impl TimeWindow {
+    pub(super) fn contains(self, at: Time) -> bool {
         at.nanos() >= self.from && !self.is_over(at)
     }
 
@@ -65,19 +67,18 @@ impl Window {
     }
 }
 
-/// Whose time runs along a line.
+/// The horizontal track of one host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Lane {
     /// The host's name.
     pub name: String,
-    /// What it is.
+    /// The host's kind.
     pub kind: LaneKind,
-    /// For a client that a finding names, the place of the first that does, of all findings with the
-    /// most important and the worst first.
+    /// For a flagged client, the index of its first finding in [`Timeline::findings`].
     pub flagged: Option<u32>,
 }
 
-/// What a lane's host is.
+/// The kind of host that a lane shows.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LaneKind {
@@ -91,104 +92,103 @@ pub enum LaneKind {
     Operator,
 }
 
-/// What a message is, or that an event is not a message.
+/// The class of a message, which decides how its arrow is drawn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray, IntoStaticStr)]
 #[repr(u8)]
 #[strum(serialize_all = "kebab-case")]
-pub enum Class {
-    /// No message.
+pub enum MessageClass {
+    /// An event that is not a message.
     Point,
     /// A request of a client, Sentinel or the operator.
     Request,
-    /// A reply to one.
+    /// A successful reply to such a request.
     Reply,
-    /// A reply that is an error.
+    /// An error reply.
     Error,
-    /// A reply that sends a client on.
+    /// A redirect.
     Redirect,
     /// Messages of replication handshakes and hand-overs.
     Handshake,
-    /// Everything else between nodes.
+    /// All other traffic between nodes.
     Replication,
 }
 
-impl Class {
-    /// Every class, in the order of their numbers.
-    pub const ALL: [Class; Class::COUNT] = *Class::VARIANTS.first_chunk().unwrap();
+impl MessageClass {
+    /// Every class, in discriminant order.
+    pub const ALL: [MessageClass; MessageClass::COUNT] =
+        *MessageClass::VARIANTS.first_chunk().unwrap();
 
-    /// Its name.
+    /// Returns the name in kebab case.
     pub fn name(self) -> &'static str {
         self.into()
     }
 }
 
-impl Serialize for Class {
+impl Serialize for MessageClass {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_u8(*self as u8)
     }
 }
 
-/// How far an event brings an application's command.
+/// The effect of an event on an application's command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub enum Progress {
+pub enum CommandProgress {
     /// Any event that neither issues nor ends a command.
     Other,
     /// The command is issued.
     Issued,
-    /// It has read.
+    /// A read command is served.
     Read,
-    /// It has written.
+    /// A write command is served.
     Written,
-    /// The application has got an error.
+    /// The command fails.
     Failed,
 }
 
-impl Serialize for Progress {
+impl Serialize for CommandProgress {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_u8(*self as u8)
     }
 }
 
-/// Sentences, in which U+0001 stands for a number.
+/// Text templates, in which U+0001 is the placeholder for a number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct TextTable {
-    /// The sentences.
+    /// The templates, in order of first use.
     pub sentences: Vec<String>,
 }
 
-/// Events as columns: the same place in each is one event. They are in the order in which they
-/// happened.
+/// Events in columnar form, in time order. Index `i` of each column describes event `i`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Events {
-    /// When, each as the time since the one before.
+pub struct EventColumns {
+    /// The time, delta-encoded.
     pub since_last: Vec<u64>,
-    /// Its number in the whole run's trace, each as the difference from the one before.
+    /// The record number in the trace, delta-encoded.
     pub number: Vec<u64>,
-    /// Which kind of event.
+    /// The discriminant of the [`StoryKind`].
     pub kind: Vec<u8>,
-    /// Which class of message.
-    pub class: Vec<Class>,
-    /// To whom it happens: for a message, its receiver.
+    /// The message class.
+    pub class: Vec<MessageClass>,
+    /// The host's lane. For a message, this is the receiver.
     pub lane: Vec<u32>,
-    /// One more than the lane of the other host concerned, for a message its sender; zero if
-    /// there is none.
+    /// The other host's lane plus one, or zero if there is none. For a message, this is the sender.
     pub other: Vec<u32>,
-    /// How long a message travelled, or how long a command that ends took.
+    /// The latency of a message, or of a command that ends.
     pub took: Vec<u64>,
-    /// What it is to a command.
-    pub progress: Vec<Progress>,
-    /// One more than the command's number with its client; zero if it is about none.
+    /// The effect on a command.
+    pub progress: Vec<CommandProgress>,
+    /// The command number plus one, or zero if the event is not about a command.
     pub command: Vec<u64>,
-    /// How many rows before this one is that of the decision or the redirect that led to it;
-    /// zero if it is unknown.
+    /// The distance in rows back to the gate decision or redirect that caused the event, or zero if
+    /// it is unknown.
     pub decided: Vec<u32>,
-    /// For a redirect and its following: twice its number with the command, and one more if it
-    /// leads back; zero for anything else.
+    /// For a redirect and the hop that follows it: `2 * hop number`, plus one for a bounce.
+    /// Otherwise zero.
     pub hop: Vec<u64>,
-    /// Its sentence.
+    /// The index of the text template.
     pub sentence: Vec<u32>,
-    /// The numbers of all sentences, one after the other.
+    /// The numbers that fill the templates of all events, concatenated.
     pub numbers: Vec<u64>,
     #[serde(skip)]
     last_at: u64,
@@ -196,29 +196,29 @@ pub struct Events {
     last_number: u64,
 }
 
-/// An event as it is added.
-pub(super) struct Row {
+/// One event, before it is split into columns.
+pub(super) struct EventRow {
     pub at: u64,
     pub number: u64,
     pub kind: StoryKind,
-    pub class: Class,
+    pub class: MessageClass,
     pub lane: u32,
     pub other: Option<u32>,
     pub took: u64,
-    pub progress: Progress,
+    pub progress: CommandProgress,
     pub command: Option<u32>,
     pub decided_by: Option<u32>,
-    pub text: Text,
+    pub text: InternedText,
 }
 
-impl Events {
-    /// How many there are.
-    #[allow(clippy::len_without_is_empty)] // nobody asks
+impl EventColumns {
+    /// Returns the number of events.
+    #[allow(clippy::len_without_is_empty)] // no caller needs it
     pub fn len(&self) -> u32 {
         self.kind.len() as u32
     }
 
-    pub(super) fn push(&mut self, row: Row) {
+    pub(super) fn push(&mut self, row: EventRow) {
         let index = self.len();
         self.since_last.push(row.at - self.last_at);
         self.last_at = row.at;
@@ -243,23 +243,23 @@ impl Events {
     }
 }
 
-/// States as columns, in the order in which they began.
+/// Host states in columnar form, ordered by their start.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct States {
-    /// Whose.
+pub struct StateColumns {
+    /// The host's lane.
     pub lane: Vec<u32>,
-    /// How many events were before it, each as the difference from the one before.
+    /// The number of events before the state begins, delta-encoded.
     pub after: Vec<u32>,
-    /// Its sentence.
+    /// The index of the text template.
     pub sentence: Vec<u32>,
-    /// The numbers of all sentences, one after the other.
+    /// The numbers that fill the templates of all states, concatenated.
     pub numbers: Vec<u64>,
     #[serde(skip)]
     last_after: u32,
 }
 
-impl States {
-    pub(super) fn push(&mut self, lane: u32, after: u32, text: &Text) {
+impl StateColumns {
+    pub(super) fn push(&mut self, lane: u32, after: u32, text: &InternedText) {
         self.lane.push(lane);
         self.after.push(after - self.last_after);
         self.last_after = after;
@@ -268,71 +268,71 @@ impl States {
     }
 }
 
-/// What a node is for a while.
+/// An interval during which a node or Sentinel is in one state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Band {
-    /// The node's lane.
+    /// The host's lane.
     pub lane: u32,
-    /// What it is.
+    /// The state.
     pub kind: BandKind,
-    /// Since when.
+    /// The start, in nanoseconds.
     pub from: u64,
-    /// Until when.
+    /// The end, in nanoseconds.
     pub until: u64,
-    /// What it is, in words; a whole sentence without numbers taken out.
+    /// The index of the label in the [`TextTable`]. It has no placeholders.
     pub text: u32,
 }
 
-/// What a node or a Sentinel is for a while.
+/// The state that a [`Band`] shows.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BandKind {
     /// A primary.
     Primary,
-    /// A primary that takes its cluster for down, and answers `-CLUSTERDOWN`.
+    /// A primary that considers its cluster down and answers `-CLUSTERDOWN`.
     PrimaryDown,
     /// A replica whose link is up.
     Replica,
     /// A replica whose link is down.
     LinkDown,
-    /// A replica that gets a snapshot.
+    /// A replica in a full resync.
     Synchronizing,
-    /// Its process or its machine is not there.
+    /// The process or its host is down.
     Absent,
     /// `FAILOVER_WAIT_FOR_SYNC`: writes are paused.
     WaitingForSync,
-    /// `FAILOVER_IN_PROGRESS`: it has demoted itself, writes are paused.
+    /// `FAILOVER_IN_PROGRESS`: the node has demoted itself, and writes are paused.
     InProgress,
     /// A manual failover of the cluster pauses writes.
     ManualFailover,
-    /// It is about to hold an election, or holds it.
+    /// An election is scheduled or running.
     Election,
     /// Another node accepts writes to the same data.
     TwoPrimaries,
-    /// It is failing for others (`PFAIL`, `FAIL`).
+    /// Other nodes mark the node `PFAIL` or `FAIL`.
     Doubted,
-    /// A Sentinel takes others for down.
+    /// A Sentinel considers other hosts down.
     SeesDown,
-    /// It holds postponed commands.
+    /// The node holds postponed commands.
     Holding,
-    /// It suffers from a fault.
+    /// A fault is active.
     Fault,
 }
 
 /// A message that never arrived.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Undelivered {
-    /// When it was sent.
+    /// The send time, in nanoseconds.
     pub at: u64,
     /// The sender's lane.
     pub from: u32,
     /// The receiver's lane.
     pub to: u32,
-    /// What it is.
-    pub class: Class,
-    /// Whether its connection is over, so that it is lost; else it was on its way when the run
+    /// The message class.
+    pub class: MessageClass,
+    /// `true` if the message was lost with its connection, `false` if it was in flight when the run
     /// ended.
     pub lost: bool,
-    /// What it says; a whole sentence without numbers taken out.
+    /// The index of the description in the [`TextTable`]. It has no placeholders.
     pub text: u32,
 }

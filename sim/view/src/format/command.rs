@@ -1,6 +1,6 @@
 //! Commands as they appear in a story.
 
-use super::{Phrase, Text, epoch, replid, say};
+use super::{Describe, TextWriter, append, epoch, replid};
 use rebound_sim::scenario::{MONITORED, Names};
 use rebound_sim::sentinel::{self, HELLO};
 use rebound_sim::valkey::codec::{self, CommandToken};
@@ -11,27 +11,27 @@ fn host_and_port(names: Names<'_>, addr: Addr) -> String {
 }
 
 /// Formats a command as an operator would type it, without its values.
-impl Phrase for Command {
-    fn say(self, text: &mut Text<'_>) {
+impl Describe for Command {
+    fn append_to(self, text: &mut TextWriter<'_>) {
         let names = text.names;
-        if let Some(description) = describe(self, names) {
-            return say!(text, description);
+        if let Some(description) = describe_special(self, names) {
+            return append!(text, description);
         }
         let mut separator = "";
         let printed = codec::print(self, |token| {
             let gap = std::mem::replace(&mut separator, " ");
             match token {
-                CommandToken::Keywords(words) => say!(text, gap, words),
-                CommandToken::Number(number) => say!(text, gap, number),
-                CommandToken::Key(key) => say!(text, " key:", key),
-                CommandToken::Channel(channel) => say!(text, " channel:", channel),
-                CommandToken::Address(addr) => say!(text, gap, host_and_port(names, addr)),
-                CommandToken::Node(node) => say!(text, gap, names.node(node)),
+                CommandToken::Keywords(words) => append!(text, gap, words),
+                CommandToken::Number(number) => append!(text, gap, number),
+                CommandToken::Key(key) => append!(text, " key:", key),
+                CommandToken::Channel(channel) => append!(text, " channel:", channel),
+                CommandToken::Address(addr) => append!(text, gap, host_and_port(names, addr)),
+                CommandToken::Node(node) => append!(text, gap, names.node(node)),
                 _ => {}
             }
         });
         if printed.is_err() {
-            say!(text, self.kind().name());
+            append!(text, self.kind().name());
         }
     }
 }
@@ -42,7 +42,7 @@ impl Phrase for Command {
     clippy::wildcard_enum_match_arm,
     reason = "the codec prints all other commands"
 )]
-fn describe(command: Command, names: Names<'_>) -> Option<String> {
+fn describe_special(command: Command, names: Names<'_>) -> Option<String> {
     let name = command.kind().name();
     Some(match command {
         Command::MGet(key, more) => format!("MGET key:{key} and {more} more"),

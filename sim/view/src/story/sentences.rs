@@ -1,8 +1,8 @@
-//! A record in words, with what is remembered of the run.
+//! Story sentences for network, node and fault events.
 
 use super::{cluster, process};
-use crate::run::{Ask, Asked, Node, Run, Said};
-use crate::words::{self, Believes, Is, Phrase, Text, say};
+use crate::format::{self, BeliefText, Describe, RoleText, TextWriter, append};
+use crate::run::{AttemptKind, GateAttempt, NodeView, RoleStatus, RunState};
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, Note as NetNote};
 use rebound_sim::scenario::{Action, Names, Plan};
@@ -12,53 +12,58 @@ use rebound_sim::valkey::{
     Message, NodeId, Note as NodeNote, ReplOp, Reply, Role,
 };
 
-/// A message that took less is not worth saying how long it took.
+/// A condensed story mentions a latency only from this value up.
 pub(super) const SLOW: Duration = Duration::millis(5);
 
-/// Puts records into words.
-pub(super) struct Phrases<'r> {
+/// The context for wording one record.
+pub(super) struct SentenceWriter<'r> {
     pub names: Names<'r>,
-    /// The run, which has the record in hand.
-    pub run: &'r Run,
-    /// Whether what says little is left out.
+    /// The state after the record.
+    pub run: &'r RunState,
+    /// Omits minor details.
     pub condensed: bool,
 }
 
-impl Phrases<'_> {
-    /// Says what happens, to be read after the name of the host that it happens to.
-    pub(super) fn say(&self, record: &Record, text: &mut Text<'_>) {
+impl SentenceWriter<'_> {
+    /// Appends the sentence that follows the subject's name.
+    pub(super) fn append_to(&self, record: &Record, text: &mut TextWriter<'_>) {
         match record.event {
-            Event::Net(ref note) => self.of_net(record.at, note, text),
-            Event::Node(node, ref note) => self.of_node(node, note, text),
-            Event::Client(_, note) => say!(text, note),
+            Event::Net(ref note) => self.append_net(record.at, note, text),
+            Event::Node(node, ref note) => self.append_node(node, note, text),
+            Event::Client(_, note) => append!(text, note),
             Event::Sentinel {
                 what, about, epoch, ..
-            } => say!(text, words::sentinel(self.names, what, about, epoch)),
+            } => append!(text, format::sentinel(self.names, what, about, epoch)),
             Event::Fault {
                 of: of @ FaultKind::Shutdown,
                 ..
-            } => say!(text, words::fault(of, None)),
+            } => append!(text, format::fault(of, None)),
             Event::Fault { kind, from, to, .. } => {
                 let to = (from != to).then(|| self.names.end(to));
-                say!(text, "FAULT: ", words::fault(kind, to.as_deref()));
+                append!(text, "FAULT: ", format::fault(kind, to.as_deref()));
             }
         }
     }
 
-    fn of_net(&self, at: Time, note: &NetNote<Message>, text: &mut Text<'_>) {
+    fn append_net(&self, at: Time, note: &NetNote<Message>, text: &mut TextWriter<'_>) {
         let host = |host| self.run.host_name(host);
         match *note {
             NetNote::Dialled { from, to, .. } => {
-                say!(text, "dials ", host(to), self.why_now(from, at))
+                append!(text, "dials ", host(to), self.stall_remark(from, at))
             }
-            NetNote::Connected { to, .. } => say!(text, "is connected to ", host(to)),
+            NetNote::Connected { to, .. } => append!(text, "is connected to ", host(to)),
             NetNote::ConnectFailed { to, why, .. } => {
-                let why = words::connect_failure(why);
-                say!(text, "cannot connect to ", host(to), ": ", why);
+                let why = format::connect_failure(why);
+                append!(text, "cannot connect to ", host(to), ": ", why);
             }
             NetNote::Closed { from, how, .. } => {
-                say!(text, "learns that its connection with ", host(from));
-                say!(text, " is ", words::closing(how), self.why_now(from, at));
+                append!(text, "learns that its connection with ", host(from));
+                append!(
+                    text,
+                    " is ",
+                    format::closing(how),
+                    self.stall_remark(from, at)
+                );
             }
             NetNote::Delivered {
                 from,
@@ -66,16 +71,16 @@ impl Phrases<'_> {
                 message,
                 ..
             } => {
-                say!(text, "receives ", message, " from ", host(from));
+                append!(text, "receives ", message, " from ", host(from));
                 let lag = at.since(sent_at);
                 if !self.condensed || lag >= SLOW {
-                    say!(text, ", sent ", lag, " before");
+                    append!(text, ", sent ", lag, " before");
                 }
             }
         }
     }
 
-    fn of_node(&self, node: NodeId, note: &NodeNote, text: &mut Text<'_>) {
+    fn append_node(&self, node: NodeId, note: &NodeNote, text: &mut TextWriter<'_>) {
         let (names, host) = (self.names, |host| self.run.host_name(host));
         match *note {
             NodeNote::Gate {
@@ -85,48 +90,49 @@ impl Phrases<'_> {
                 belief,
                 ..
             } => {
-                self.asked(command.name(), host(peer), text);
+                self.attempt(command.name(), host(peer), text);
                 self.gate(node, command, verdict, belief, text);
             }
             NodeNote::Released { commands, .. } => {
-                let commands = words::count(u64::from(commands), "command");
-                say!(text, "runs ", commands, " again that it had postponed");
+                let commands = format::count(u64::from(commands), "command");
+                append!(text, "runs ", commands, " again that it had postponed");
             }
             NodeNote::Role { replid, offset, .. } => {
-                say!(text, self.role(node), " (", words::replid(replid));
-                say!(text, ", offset ", offset, ")", self.primaries(node));
+                append!(text, self.role(node), " (", format::replid(replid));
+                append!(text, ", offset ", offset, ")", self.primaries(node));
             }
             NodeNote::Failover {
                 state, target, how, ..
-            } => say!(text, words::failover(names, state, target, how)),
+            } => append!(text, format::failover(names, state, target, how)),
             NodeNote::Repeated { peer, .. } => {
-                say!(text, "executes a write from ", host(peer));
-                say!(text, " again: its dataset already contains it");
+                append!(text, "executes a write from ", host(peer));
+                append!(text, " again: its dataset already contains it");
             }
             NodeNote::Published { peer, channel, .. } => {
-                say!(
+                append!(
                     text,
                     "publishes a message on channel ",
                     names.channel(channel)
                 );
-                say!(text, " from ", host(peer));
+                append!(text, " from ", host(peer));
             }
             NodeNote::Resync { peer, how } => match how.why_full() {
-                None => say!(text, "accepts a partial resync from ", host(peer)),
-                Some(why) => say!(text, "starts a full resync of ", host(peer), ": ", why),
+                None => append!(text, "accepts a partial resync from ", host(peer)),
+                Some(why) => append!(text, "starts a full resync of ", host(peer), ": ", why),
             },
-            NodeNote::Cluster(what) => say!(text, cluster::event(names, node, what)),
-            NodeNote::Process(what) => say!(text, process::event(names, what)),
+            NodeNote::Cluster(what) => append!(text, cluster::event(names, node, what)),
+            NodeNote::Process(what) => append!(text, process::event(names, what)),
             NodeNote::Operator { command, reply, .. } => {
-                let told = operator_command(self.run.plan(), node, command);
-                let told = told.map_or(command.name().to_owned(), |told| told.in_words(names));
-                say!(text, "answers the operator's ", told, ": ", reply);
+                let full = operator_command(self.run.plan(), node, command);
+                let full = full.map_or(command.name().to_owned(), |full| full.describe(names));
+                append!(text, "answers the operator's ", full, ": ", reply);
             }
         }
     }
 
-    /// A client that opens or closes a connection while a command waits: what waits.
-    fn why_now(&self, host: HostId, at: Time) -> String {
+    /// Returns a remark on the client's stalled command, which may explain why it opens or closes a
+    /// connection. Empty if there is none.
+    fn stall_remark(&self, host: HostId, at: Time) -> String {
         let client = self.run.client_at(host);
         let stalled = client.and_then(|client| self.run.stalled(client));
         stalled.map_or(String::new(), |command| {
@@ -139,20 +145,20 @@ impl Phrases<'_> {
         })
     }
 
-    /// What a node is now, and what has changed.
+    /// Describes a node's role, compared with its previous one.
     fn role(&self, node: NodeId) -> String {
         let node = self.run.node(node);
-        let Some(now) = node.said() else {
+        let Some(now) = node.reported() else {
             return String::new();
         };
-        let is = Is(now.role, now.primary).in_words(self.names);
+        let is = RoleText(now.role, now.primary).describe(self.names);
         let link = now
             .link
             .name()
             .map_or(String::new(), |link| format!(", link {link}"));
-        match node.said_before() {
+        match node.previously_reported() {
             None => format!("starts as {is}{link}"),
-            Some(Said { role, .. }) if role != now.role => match now.role {
+            Some(RoleStatus { role, .. }) if role != now.role => match now.role {
                 Role::Primary => format!("promotes itself: it is {is} now{link}"),
                 Role::Replica => format!("demotes itself: it is {is} now{link}"),
             },
@@ -161,31 +167,31 @@ impl Phrases<'_> {
         }
     }
 
-    /// After a change of roles, who is a primary, if it is not one node that is.
+    /// Returns a remark if a role change leaves no primary, or more than one.
     fn primaries(&self, changed: NodeId) -> String {
         let node = self.run.node(changed);
-        let role = |said: Said| said.role;
-        let before = node.said_before().map(role);
-        if before.is_none() || before == node.said().map(role) {
+        let role = |said: RoleStatus| said.role;
+        let before = node.previously_reported().map(role);
+        if before.is_none() || before == node.reported().map(role) {
             return String::new();
         }
         let mut primaries = Vec::new();
         let mut replicas = Vec::new();
         for (id, node) in self.run.nodes() {
-            match node.said() {
-                Some(Said {
+            match node.reported() {
+                Some(RoleStatus {
                     role: Role::Primary,
                     ..
                 }) => primaries.push(self.names.node(id)),
-                Some(Said {
+                Some(RoleStatus {
                     role: Role::Replica,
                     primary,
                     ..
                 }) if id != changed => {
-                    let is = Is(Role::Replica, primary).in_words(self.names);
+                    let is = RoleText(Role::Replica, primary).describe(self.names);
                     replicas.push(format!("{} is {is}", self.names.node(id)));
                 }
-                Some(Said {
+                Some(RoleStatus {
                     role: Role::Replica,
                     ..
                 })
@@ -200,66 +206,66 @@ impl Phrases<'_> {
         }
     }
 
-    /// Says that a node looks at a peer's command.
-    fn asked(&self, name: &str, peer: &str, text: &mut Text<'_>) {
-        let Some(Asked { number, ask, .. }) = self.run.asked() else {
-            return say!(text, "handles ", name, " from ", peer);
+    /// Appends the clause that introduces a gate decision.
+    fn attempt(&self, name: &str, peer: &str, text: &mut TextWriter<'_>) {
+        let Some(GateAttempt { number, ask, .. }) = self.run.attempt() else {
+            return append!(text, "handles ", name, " from ", peer);
         };
         match ask {
-            Ask::First => say!(text, "handles ", name, " #", number, " from ", peer),
-            Ask::Part => say!(text, "handles ", name, " of #", number, " from ", peer),
-            Ask::Again => say!(
+            AttemptKind::First => append!(text, "handles ", name, " #", number, " from ", peer),
+            AttemptKind::Part => append!(text, "handles ", name, " of #", number, " from ", peer),
+            AttemptKind::Again => append!(
                 text, "handles ", name, " #", number, " from ", peer, " again"
             ),
-            Ask::Resumed => say!(text, "retries ", name, " #", number, " of ", peer),
+            AttemptKind::Resumed => append!(text, "retries ", name, " #", number, " of ", peer),
         }
     }
 
-    /// Says what the node's gates make of the command, and why.
+    /// Appends a gate decision and its reason.
     fn gate(
         &self,
         id: NodeId,
         kind: CommandKind,
         verdict: GateVerdict,
         belief: Belief,
-        text: &mut Text<'_>,
+        text: &mut TextWriter<'_>,
     ) {
         let (node, name) = (self.run.node(id), self.names.node(id));
-        let is = Believes(belief, node.is.primary);
+        let is = BeliefText(belief, node.is.primary);
         match verdict {
-            GateVerdict::Passed => say!(text, ": it passes all gates"),
+            GateVerdict::Passed => append!(text, ": it passes all gates"),
             GateVerdict::Redirected(gate, to) => {
-                say!(text, ": gate ", gate.name(), " redirects it to ", to);
-                say!(text, ", because ", name, " is ", is, " and ");
+                append!(text, ": gate ", gate.name(), " redirects it to ", to);
+                append!(text, ", because ", name, " is ", is, " and ");
                 return why_redirected(gate, kind, belief, node, text);
             }
             GateVerdict::Postponed(gate) => {
-                say!(text, ": gate ", gate.name(), " postpones it");
-                say!(text, ", because ", why_postponed(gate, belief, node));
+                append!(text, ": gate ", gate.name(), " postpones it");
+                append!(text, ", because ", why_postponed(gate, belief, node));
             }
             GateVerdict::Rejected(gate, error) => {
-                say!(text, ": gate ", gate.name(), " rejects it with ");
-                say!(text, error.text(), ", because ", why_rejected(gate, error));
+                append!(text, ": gate ", gate.name(), " rejects it with ");
+                append!(text, error.text(), ", because ", why_rejected(gate, error));
             }
         }
-        say!(text, " (", name, " is ", is, ")");
+        append!(text, " (", name, " is ", is, ")");
     }
 }
 
-impl Phrase for Message {
-    fn say(self, text: &mut Text<'_>) {
+impl Describe for Message {
+    fn append_to(self, text: &mut TextWriter<'_>) {
         match self {
-            Message::Request(request) => say!(text, request.command),
-            Message::Reply { reply, .. } => say!(text, reply),
+            Message::Request(request) => append!(text, request.command),
+            Message::Reply { reply, .. } => append!(text, reply),
             Message::Stream(entry) => match entry.op {
                 ReplOp::HandOver(target) => {
                     let target = text.names.listener(target);
-                    say!(text, "\"a failover to ", target, " is in progress\"");
-                    say!(text, " in the replication stream, up to ", entry.end);
+                    append!(text, "\"a failover to ", target, " is in progress\"");
+                    append!(text, " in the replication stream, up to ", entry.end);
                 }
                 ReplOp::HandOverOff => {
-                    say!(text, "\"the failover is cancelled\"");
-                    say!(text, " in the replication stream, up to ", entry.end);
+                    append!(text, "\"the failover is cancelled\"");
+                    append!(text, " in the replication stream, up to ", entry.end);
                 }
                 ReplOp::Ping
                 | ReplOp::GetAck
@@ -277,17 +283,19 @@ impl Phrase for Message {
                 | ReplOp::Expired(_)
                 | ReplOp::ImportBegins(_)
                 | ReplOp::Import(..)
-                | ReplOp::ImportEnds(_) => say!(text, "the replication stream up to ", entry.end),
+                | ReplOp::ImportEnds(_) => {
+                    append!(text, "the replication stream up to ", entry.end)
+                }
             },
-            Message::Bytes { len, .. } => say!(text, words::count(u64::from(len), "byte")),
-            Message::Snapshot(_) => say!(text, "a snapshot"),
-            Message::Bus(message) => say!(text, message.kind.name(), " on the cluster bus"),
+            Message::Bytes { len, .. } => append!(text, format::count(u64::from(len), "byte")),
+            Message::Snapshot(_) => append!(text, "a snapshot"),
+            Message::Bus(message) => append!(text, message.kind.name(), " on the cluster bus"),
         }
     }
 }
 
-/// The operator's command of this kind to this node with its arguments, if the scenario has only
-/// one such.
+/// Recovers the arguments of an operator's command from the plan, since the trace has only its
+/// kind. Returns `None` if the plan sends different commands of that kind to the node.
 fn operator_command(plan: &Plan, node: NodeId, kind: CommandKind) -> Option<Command> {
     let timeline = plan.timeline.iter().map(|item| &item.action);
     let faults = plan.faults.specs.iter().map(|spec| &spec.action);
@@ -313,21 +321,27 @@ fn pause_comes_after(gate: Gate, behaviour: &Behaviour) -> bool {
     place(Gate::ClientPause) > place(gate)
 }
 
-/// Says the rest of why a redirect is given, after what the node is.
-fn why_redirected(gate: Gate, kind: CommandKind, belief: Belief, node: &Node, text: &mut Text<'_>) {
+/// Appends the part of a redirect's reason that follows the node's role.
+fn why_redirected(
+    gate: Gate,
+    kind: CommandKind,
+    belief: Belief,
+    node: &NodeView,
+    text: &mut TextWriter<'_>,
+) {
     if gate == Gate::ClusterRedirect {
-        return say!(text, "its slot table says so");
+        return append!(text, "its slot table says so");
     }
-    say!(text, "the client sent CLIENT CAPA redirect");
+    append!(text, "the client sent CLIENT CAPA redirect");
     if !kind.flags().any(Flags::WRITE) && kind.flags().any(Flags::READ) {
-        say!(text, " and not READONLY");
+        append!(text, " and not READONLY");
     }
     if belief.failover == FailoverState::InProgress && pause_comes_after(gate, node.behaviour) {
-        say!(text, "; the pause is checked only later");
+        append!(text, "; the pause is checked only later");
     }
 }
 
-fn why_postponed(gate: Gate, belief: Belief, node: &Node) -> &'static str {
+fn why_postponed(gate: Gate, belief: Belief, node: &NodeView) -> &'static str {
     match gate {
         Gate::StandaloneRedirect => match belief.failover {
             FailoverState::InProgress => "its failover is in progress",
@@ -373,7 +387,7 @@ fn why_rejected(gate: Gate, error: ErrorKind) -> &'static str {
     }
 }
 
-/// Whether a message between nodes is part of how one becomes the other's replica.
+/// Returns `true` if a message between nodes belongs to a replication handshake or hand-over.
 pub(crate) fn is_handshake(message: Message) -> bool {
     match message {
         Message::Request(request) => {

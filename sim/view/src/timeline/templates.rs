@@ -1,31 +1,31 @@
-//! The texts of a picture: sentences without their numbers, which differ far more often.
+//! Text interning for timelines. Most texts differ only in their numbers, so they are stored as a
+//! shared template and a list of numbers.
 
 use std::collections::BTreeMap;
 
-use super::shape::TextTable;
+use super::data::TextTable;
 
-/// Stands for a number in a sentence.
-const GAP: char = '\u{1}';
+/// The placeholder for a number in a template.
+const PLACEHOLDER: char = '\u{1}';
 
-/// A sentence: which one, and its numbers.
+/// A template index and the numbers that fill it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Text {
+pub(super) struct InternedText {
     pub sentence: u32,
     pub numbers: Vec<u64>,
 }
 
-/// A table of sentences. The order of its entries is that of their first use; the map only finds
-/// them again.
+/// A table of templates, in order of first use.
 #[derive(Default)]
-pub(super) struct Texts {
+pub(super) struct TemplateInterner {
     sentences: Vec<String>,
     places: BTreeMap<String, u32>,
 }
 
-impl Texts {
-    /// `text` with its numbers taken out. Digits that a number would not give back, such as those
-    /// of `007`, stay in the sentence.
-    pub(super) fn numbered(&mut self, text: &str) -> Text {
+impl TemplateInterner {
+    /// Splits `text` into a template and numbers. Digits that would not survive parsing, such as
+    /// `007`, stay in the template.
+    pub(super) fn intern_template(&mut self, text: &str) -> InternedText {
         let mut sentence = String::with_capacity(text.len());
         let mut numbers = Vec::new();
         let mut rest = text;
@@ -39,7 +39,7 @@ impl Texts {
             // JavaScript's numbers are exact up to 2^53.
             match digits.parse() {
                 Ok(number) if length < 16 && (length == 1 || !digits.starts_with('0')) => {
-                    sentence.push(GAP);
+                    sentence.push(PLACEHOLDER);
                     numbers.push(number);
                 }
                 Ok(_) | Err(_) => sentence.push_str(digits),
@@ -47,18 +47,18 @@ impl Texts {
             rest = after;
         }
         sentence.push_str(rest);
-        Text {
-            sentence: self.place(sentence),
+        InternedText {
+            sentence: self.index_of(sentence),
             numbers,
         }
     }
 
-    /// `text` as it is.
-    pub(super) fn whole(&mut self, text: &str) -> u32 {
-        self.place(text.to_owned())
+    /// Interns `text` without extracting its numbers.
+    pub(super) fn intern(&mut self, text: &str) -> u32 {
+        self.index_of(text.to_owned())
     }
 
-    fn place(&mut self, sentence: String) -> u32 {
+    fn index_of(&mut self, sentence: String) -> u32 {
         let next = self.sentences.len() as u32;
         *self.places.entry(sentence).or_insert_with_key(|sentence| {
             self.sentences.push(sentence.clone());
@@ -73,9 +73,12 @@ impl Texts {
     }
 }
 
-/// A sentence with the next of its numbers put back.
-pub(super) fn spelt<'n>(sentence: &str, numbers: &mut impl Iterator<Item = &'n u64>) -> String {
-    let mut pieces = sentence.split(GAP);
+/// Fills a template's placeholders from `numbers`.
+pub(super) fn fill_template<'n>(
+    sentence: &str,
+    numbers: &mut impl Iterator<Item = &'n u64>,
+) -> String {
+    let mut pieces = sentence.split(PLACEHOLDER);
     let mut text = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
         if let Some(number) = numbers.next() {
@@ -92,13 +95,13 @@ mod tests {
 
     #[test]
     fn sentences_are_shared_and_numbers_are_not_lost() {
-        let mut texts = Texts::default();
-        let one = texts.numbered("redirect 2 of GET #131 at 1.5s");
-        let other = texts.numbered("redirect 17 of GET #0 at 3.25s");
+        let mut texts = TemplateInterner::default();
+        let one = texts.intern_template("redirect 2 of GET #131 at 1.5s");
+        let other = texts.intern_template("redirect 17 of GET #0 at 3.25s");
         assert_eq!(one.sentence, other.sentence);
         assert_eq!(one.numbers, [2, 131, 1, 5]);
         assert_eq!(other.numbers, [17, 0, 3, 25]);
-        let odd = texts.numbered("1.005s, 12345678901234567890");
+        let odd = texts.intern_template("1.005s, 12345678901234567890");
         assert_eq!(odd.numbers, [1]);
         let table = texts.finish();
         assert_eq!(

@@ -1,31 +1,30 @@
-//! A run laid out to be drawn: lanes, what each of them is and does over time, every event in
-//! words, and every message from where and when it was sent to where and when it arrived.
+//! The timeline of a run: one lane per host, with state bands, events and message arrows.
 //!
-//! Everything that a reader sees is decided here; what draws a picture only places ink. The
-//! shape is columns of numbers with a table of texts, since a picture has hundreds of thousands
-//! of events and goes into one file.
+//! This module decides all content and wording; the page's scripts only draw it. The data is
+//! columnar, with a table of text templates, because hundreds of thousands of events must fit into
+//! one HTML file.
 
 mod bands;
-mod parting;
-mod shape;
-mod states;
+mod data;
+mod divergence;
+
+mod sentinel;
+mod templates;
 #[cfg(test)]
 mod tests;
-mod texts;
-mod watcher;
 
-pub use parting::{Parting, Told};
-pub use shape::{
-    Band, BandKind, Class, Events, Lane, LaneKind, Mark, Picture, Progress, States, TextTable,
-    Undelivered, Window,
+pub use data::{
+    Band, BandKind, CommandProgress, EventColumns, FindingMark, Lane, LaneKind, MessageClass,
+    StateColumns, TextTable, TimeWindow, Timeline, Undelivered,
 };
+pub use divergence::{Divergence, EventSummary};
 
 use std::sync::Arc;
 
-use super::run::{Changed, Run};
-use super::story::{self, StoryKind, is_handshake};
-use super::words::Phrase;
-use bands::Bands;
+use crate::format::Describe;
+use crate::run::{ChangedHost, RunState};
+use crate::story::{self, StoryKind, is_handshake};
+use bands::BandTracker;
 use rebound_engine::Time;
 use rebound_net::{HostId, Note as NetNote};
 use rebound_sim::check::Primaries;
@@ -35,41 +34,43 @@ use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{Event, Record, Sending, Sink, Wants};
 use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, NodeId, Reply};
-use states::StateColumns;
-use texts::Texts;
-use watcher::Watcher;
 
-/// Lays a run out while it goes on: a sink for its records.
-pub struct Painter {
-    run: Run,
-    lanes: Lanes,
-    window: Window,
+use sentinel::SentinelView;
+use templates::{InternedText, TemplateInterner};
+
+/// A sink that builds a [`Timeline`] during a run.
+pub struct TimelineBuilder {
+    run: RunState,
+    lanes: LaneLayout,
+    window: TimeWindow,
     left_out: u64,
-    texts: Texts,
-    events: Events,
+    texts: TemplateInterner,
+    events: EventColumns,
     states: StateColumns,
-    bands: Bands,
-    watchers: Vec<Watcher>,
+    /// The last entry of `states` for each lane.
+    latest_states: Vec<Option<InternedText>>,
+    bands: BandTracker,
+    sentinels: Vec<SentinelView>,
     primaries: Primaries,
-    /// The number of the record of the first row.
+    /// The record number of row 0.
     first: u64,
 }
 
-/// Where hosts have their lanes.
+/// The lane numbering: nodes, then clients, then Sentinels, then the operator.
 #[derive(Copy, Clone)]
-struct Lanes {
+struct LaneLayout {
     nodes: u32,
     clients: u32,
     sentinels: u32,
     operator: u32,
 }
 
-impl Lanes {
-    fn new(plan: &Plan) -> Lanes {
+impl LaneLayout {
+    fn new(plan: &Plan) -> LaneLayout {
         let nodes = plan.nodes.len() as u32;
         let clients = plan.clients();
         let sentinels = plan.sentinels().count() as u32;
-        Lanes {
+        LaneLayout {
             nodes,
             clients,
             sentinels,
@@ -87,42 +88,47 @@ impl Lanes {
     }
 }
 
-impl Painter {
-    /// The most events that a picture keeps: more than a browser draws with ease.
+impl TimelineBuilder {
+    /// The maximum number of events in a timeline. Browsers become slow well before it.
     pub const MOST_EVENTS: usize = 500_000;
 
-    /// A picture of a run of `plan` under `behaviour`, of which the events in `window` are kept.
-    pub fn new(plan: &Arc<Plan>, behaviour: &'static Behaviour, window: Window) -> Painter {
-        let lanes = Lanes::new(plan);
-        let mut painter = Painter {
-            run: Run::new(plan, behaviour),
+    /// Creates a builder for a run of `plan` under `behaviour` that keeps the events in `window`.
+    pub fn new(
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        window: TimeWindow,
+    ) -> TimelineBuilder {
+        let lanes = LaneLayout::new(plan);
+        let mut builder = TimelineBuilder {
+            run: RunState::new(plan, behaviour),
             lanes,
             window,
             left_out: 0,
-            texts: Texts::default(),
-            events: Events::default(),
-            states: StateColumns::new(lanes.operator as usize + 1),
-            bands: Bands::new(lanes.operator as usize),
-            watchers: vec![Watcher::default(); lanes.sentinels as usize],
+            texts: TemplateInterner::default(),
+            events: EventColumns::default(),
+            states: StateColumns::default(),
+            latest_states: vec![None; lanes.operator as usize + 1],
+            bands: BandTracker::new(lanes.operator as usize),
+            sentinels: vec![SentinelView::default(); lanes.sentinels as usize],
             primaries: Primaries::new(plan),
             first: 0,
         };
         for node in 0..plan.nodes.len() as u16 {
-            painter.note_node(NodeId(node), Time::ZERO, true);
+            builder.update_node(NodeId(node), Time::ZERO, true);
         }
         for client in 0..plan.clients() {
-            painter.note_client(ClientId(client));
+            builder.update_client(ClientId(client));
         }
-        painter
+        builder
     }
 
-    /// The picture, once the run has ended with this report.
-    pub fn finish(mut self, report: &RunReport) -> Picture {
+    /// Returns the timeline. `report` is the recorded run's report.
+    pub fn finish(mut self, report: &RunReport) -> Timeline {
         let end = Time(report.virtual_ns).max(self.run.at());
         let window = self.window;
         let undelivered = self.run.undelivered().into_iter();
         let undelivered = undelivered
-            .filter(|(sending, _)| window.admits(sending.at))
+            .filter(|(sending, _)| window.contains(sending.at))
             .map(|(sending, lost)| {
                 let class = self.class(sending.from, sending.to, sending.message);
                 Undelivered {
@@ -133,30 +139,30 @@ impl Painter {
                     lost,
                     text: self
                         .texts
-                        .whole(&sending.message.in_words(self.run.names())),
+                        .intern(&sending.message.describe(self.run.names())),
                 }
             })
             .collect();
         let findings = report.worst_first().into_iter().map(|finding| {
             let client = finding.client_id();
-            Mark {
+            FindingMark {
                 at: finding.shows_at(),
                 lane: client.map(|client| self.lanes.of(HostRole::Client(client))),
             }
         });
-        let findings: Vec<Mark> = findings.collect();
+        let findings: Vec<FindingMark> = findings.collect();
         let lanes = self.lanes(&findings);
         let bands = self.bands.finish(end, self.run.names(), &mut self.texts);
-        Picture {
+        Timeline {
             end: end.nanos(),
             window: self.window,
             left_out: self.left_out,
             lanes,
             kinds: StoryKind::ALL.map(StoryKind::name).to_vec(),
-            classes: Class::ALL.map(Class::name).to_vec(),
+            classes: MessageClass::ALL.map(MessageClass::name).to_vec(),
             texts: self.texts.finish(),
             events: self.events,
-            states: self.states.finish(),
+            states: self.states,
             bands,
             undelivered,
             findings,
@@ -167,7 +173,7 @@ impl Painter {
         self.lanes.of(self.run.names().role(host))
     }
 
-    fn lanes(&self, findings: &[Mark]) -> Vec<Lane> {
+    fn lanes(&self, findings: &[FindingMark]) -> Vec<Lane> {
         let flagged = |lane| findings.iter().position(|mark| mark.lane == Some(lane));
         let names = self.run.names();
         let node = |node: u32| Lane {
@@ -194,18 +200,17 @@ impl Painter {
             .collect()
     }
 
-    /// What a message is.
-    fn class(&self, from: HostId, to: HostId, message: Message) -> Class {
+    fn class(&self, from: HostId, to: HostId, message: Message) -> MessageClass {
         let is_node = |host| self.run.plan().node_at(host).is_some();
         match message {
-            Message::Request(_) if !is_node(from) => Class::Request,
+            Message::Request(_) if !is_node(from) => MessageClass::Request,
             Message::Reply { reply, .. } if !is_node(to) => {
                 if reply.is_redirect() {
-                    Class::Redirect
+                    MessageClass::Redirect
                 } else if matches!(reply, Reply::Error(_)) {
-                    Class::Error
+                    MessageClass::Error
                 } else {
-                    Class::Reply
+                    MessageClass::Reply
                 }
             }
             Message::Request(_)
@@ -213,30 +218,39 @@ impl Painter {
             | Message::Stream(_)
             | Message::Snapshot(_)
             | Message::Bus(_)
-            | Message::Bytes { .. } => between(message),
+            | Message::Bytes { .. } => class_between_nodes(message),
         }
     }
 
-    /// What a node is now, along its lane to the end of the run, and at the cursor if that is
-    /// `kept`.
-    fn note_node(&mut self, node: NodeId, at: Time, kept: bool) {
+    /// Updates a node's bands, which cover the whole run. If `kept`, also records its state for the
+    /// cursor.
+    fn update_node(&mut self, node: NodeId, at: Time, kept: bool) {
         let state = self.run.node_state(node);
-        self.bands.note(node, self.run.node(node), &state, at);
-        if !kept {
-            return;
+        self.bands
+            .update_node(node, self.run.node(node), &state, at);
+        if kept {
+            self.record_state(u32::from(node.0), &state.to_string());
         }
-        let lane = u32::from(node.0);
-        let text = self.texts.numbered(&state.to_string());
-        self.states.note(lane, self.events.len(), text);
     }
 
-    fn note_client(&mut self, client: ClientId) {
-        let text = self.texts.numbered(&self.run.client_words(client));
-        let lane = self.lanes.nodes + client.0;
-        self.states.note(lane, self.events.len(), text);
+    fn update_client(&mut self, client: ClientId) {
+        self.record_state(
+            self.lanes.nodes + client.0,
+            &self.run.describe_client(client),
+        );
     }
 
-    /// The row of a record, by number, if it has one: rows are records in a row.
+    /// Records a lane's state after the latest row, unless it is unchanged.
+    fn record_state(&mut self, lane: u32, state: &str) {
+        let text = self.texts.intern_template(state);
+        let latest = &mut self.latest_states[lane as usize];
+        if latest.as_ref() != Some(&text) {
+            self.states.push(lane, self.events.len(), &text);
+            *latest = Some(text);
+        }
+    }
+
+    /// Returns the row of a record number, if that record was kept. Kept records are consecutive.
     fn row(&self, record: u64) -> Option<u32> {
         let row = u32::try_from(record.checked_sub(self.first)?).ok()?;
         (row < self.events.len()).then_some(row)
@@ -244,14 +258,14 @@ impl Painter {
 
     /// Adds a row for a record in the window.
     fn add(&mut self, record: &Record) {
-        let line = story::line(&self.run, record);
+        let line = story::render_line(&self.run, record);
         if self.events.len() == 0 {
             self.first = self.run.records();
         }
         let row = self.events.len();
-        let mut class = Class::Point;
+        let mut class = MessageClass::Point;
         let mut took = 0;
-        let mut progress = Progress::Other;
+        let mut progress = CommandProgress::Other;
         let mut decided_by = self.run.decided_by().and_then(|record| self.row(record));
         match record.event {
             Event::Net(NetNote::Delivered {
@@ -271,7 +285,7 @@ impl Painter {
                     decided_by = Some(arrow);
                 }
             }
-            Event::Client(_, ClientNote::Issued { .. }) => progress = Progress::Issued,
+            Event::Client(_, ClientNote::Issued { .. }) => progress = CommandProgress::Issued,
             Event::Client(
                 _,
                 ClientNote::Ended {
@@ -283,13 +297,15 @@ impl Painter {
             ) => {
                 took = whole.as_nanos();
                 progress = match outcome {
-                    CommandOutcome::Served if kind.flags().any(Flags::WRITE) => Progress::Written,
-                    CommandOutcome::Served => Progress::Read,
+                    CommandOutcome::Served if kind.flags().any(Flags::WRITE) => {
+                        CommandProgress::Written
+                    }
+                    CommandOutcome::Served => CommandProgress::Read,
                     CommandOutcome::Error(_)
                     | CommandOutcome::Redirect
                     | CommandOutcome::TimedOut
                     | CommandOutcome::Disconnected
-                    | CommandOutcome::Unreachable => Progress::Failed,
+                    | CommandOutcome::Unreachable => CommandProgress::Failed,
                 };
             }
             Event::Net(
@@ -312,7 +328,7 @@ impl Painter {
         let (who, other) = story::hosts(&self.run, &record.event);
         let who = self.lane(who);
         let other = other.map(|host| self.lane(host));
-        self.events.push(shape::Row {
+        self.events.push(data::EventRow {
             at: record.at.nanos(),
             number: self.run.records(),
             kind: line.kind,
@@ -323,7 +339,7 @@ impl Painter {
             progress,
             command: line.command,
             decided_by,
-            text: self.texts.numbered(&line.words),
+            text: self.texts.intern_template(&line.words),
         });
         if let Event::Client(_, ClientNote::Hop { hops, bounce, .. }) = record.event {
             self.events.mark_hop(row, hops, bounce);
@@ -331,7 +347,7 @@ impl Painter {
     }
 }
 
-impl Sink for Painter {
+impl Sink for TimelineBuilder {
     fn wants(&self) -> Wants {
         Wants::Sendings
     }
@@ -342,13 +358,12 @@ impl Sink for Painter {
             self.primaries.observe(record.at, &record.event);
             if let Some((shard, accepting)) = self.primaries.changed() {
                 let names = self.run.names();
-                self.bands
-                    .note_accepting(shard, accepting, record.at, names);
+                self.bands.set_writers(shard, accepting, record.at, names);
             }
         }
-        let full = self.events.len() as usize >= Painter::MOST_EVENTS;
-        if !self.window.admits(record.at) || full {
-            self.left_out += u64::from(self.window.admits(record.at));
+        let full = self.events.len() as usize >= TimelineBuilder::MOST_EVENTS;
+        if !self.window.contains(record.at) || full {
+            self.left_out += u64::from(self.window.contains(record.at));
         } else {
             self.add(record);
         }
@@ -360,18 +375,19 @@ impl Sink for Painter {
         } = record.event
         {
             let names = self.run.names();
-            let watcher = &mut self.watchers[usize::from(by.0)];
-            watcher.says(what, about, epoch, names);
+            let sentinel = &mut self.sentinels[usize::from(by.0)];
+            sentinel.observe(what, about, epoch, names);
             let lane = self.lanes.of(HostRole::Sentinel(by));
-            self.bands.keep(lane, watcher.bands(names), 0, record.at);
+            self.bands
+                .set_bands(lane, sentinel.bands(names), 0, record.at);
         }
-        // States of later hold after none of the events that are kept.
+        // The cursor cannot reach a state that begins after the last kept event.
         let kept = !self.window.is_over(record.at) && !full;
         for index in 0..self.run.changed().len() {
             match self.run.changed()[index] {
-                Changed::Node(node) => self.note_node(node, record.at, kept),
-                Changed::Client(client) if kept => self.note_client(client),
-                Changed::Client(_) => {}
+                ChangedHost::Node(node) => self.update_node(node, record.at, kept),
+                ChangedHost::Client(client) if kept => self.update_client(client),
+                ChangedHost::Client(_) => {}
             }
         }
     }
@@ -381,8 +397,8 @@ impl Sink for Painter {
     }
 }
 
-/// What a message between nodes is.
-fn between(message: Message) -> Class {
+/// Classifies a message between two nodes.
+fn class_between_nodes(message: Message) -> MessageClass {
     let decides = |message: BusMessage| match message.kind {
         BusKind::Fail
         | BusKind::FailoverAuthRequest
@@ -393,8 +409,8 @@ fn between(message: Message) -> Class {
     };
     let of_an_election = matches!(message, Message::Bus(message) if decides(message));
     if of_an_election || is_handshake(message) {
-        Class::Handshake
+        MessageClass::Handshake
     } else {
-        Class::Replication
+        MessageClass::Replication
     }
 }

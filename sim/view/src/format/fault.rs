@@ -1,11 +1,11 @@
-//! How faults read.
+//! Descriptions of faults.
 
-use super::listed;
+use super::join_names;
 use rebound_net::HostId;
 use rebound_sim::scenario::Names;
 use rebound_sim::trace::FaultKind;
 
-/// The hosts that faults of several paths lead to; nodes have another end on the cluster bus.
+/// Lists the far ends of several faulty paths, telling cluster bus endpoints from client ports.
 pub(crate) fn ends(names: Names<'_>, to: &[HostId]) -> String {
     let on_bus = |host: &HostId| names.end(*host) != names.host(*host);
     let (bus, own): (Vec<HostId>, Vec<HostId>) = to.iter().partition(|host| on_bus(host));
@@ -17,21 +17,21 @@ pub(crate) fn ends(names: Names<'_>, to: &[HostId]) -> String {
     };
     let (on_the_bus, all) = (named(&bus), named(&own));
     match (&bus[..], &own[..]) {
-        ([], _) => listed(&all),
+        ([], _) => join_names(&all),
         ([one], []) => names.end(*one),
-        (_, []) => format!("{} on the cluster bus", listed(&on_the_bus)),
+        (_, []) => format!("{} on the cluster bus", join_names(&on_the_bus)),
         (_, _) if on_the_bus.iter().all(|node| all.contains(node)) => {
-            format!("{} (cluster bus, too)", listed(&all))
+            format!("{} (cluster bus, too)", join_names(&all))
         }
         (_, _) => format!(
             "{}, and on the cluster bus to {}",
-            listed(&all),
-            listed(&on_the_bus)
+            join_names(&all),
+            join_names(&on_the_bus)
         ),
     }
 }
 
-/// A fault. `to` is absent for a fault of the host itself.
+/// Describes a fault. `to` is the far end of the path, or `None` for a fault of the host itself.
 pub(crate) fn fault(kind: FaultKind, to: Option<&str>) -> String {
     let path = match to {
         Some(to) => format!("its path to {to}"),

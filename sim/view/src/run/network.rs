@@ -1,20 +1,19 @@
-//! Connections, and the messages that are on their way on them: those of one connection and sender
-//! arrive in the order in which they were sent.
+//! Tracking of connections and in-flight messages. Each direction of a connection is FIFO.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use rebound_net::{ConnId, HostId};
 use rebound_sim::trace::Sending;
 
-/// A message, by its number among all that were sent in the run.
+/// A message's sequence number among all messages of the run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct FlightId(pub u32);
 
-/// An attempt to connect, by its number among all in the run.
+/// A connection attempt's sequence number among all attempts of the run.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct DialId(pub u32);
 
-/// A connection, or an attempt at one.
+/// An established or pending connection.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Connection {
     pub dial: DialId,
@@ -24,29 +23,29 @@ pub(crate) struct Connection {
 
 /// A message that has been sent.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Flight {
+pub(crate) struct SentMessage {
     pub id: FlightId,
     pub sending: Sending,
 }
 
-/// One direction of a connection: who sends.
-type Lane = (ConnId, HostId);
+/// One direction of a connection, identified by its sender.
+type Direction = (ConnId, HostId);
 
-/// Everything between hosts.
+/// All connections and undelivered messages.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Wire {
+pub(crate) struct NetworkView {
     dials: u32,
     sendings: u32,
     connections: BTreeMap<ConnId, Connection>,
-    /// Attempts without an end, oldest first.
+    /// Pending connection attempts, oldest first.
     dialling: BTreeMap<(HostId, HostId), VecDeque<ConnId>>,
-    under_way: BTreeMap<Lane, VecDeque<Flight>>,
-    /// Lanes whose receiver has learnt that the connection is over, or is gone.
-    over: BTreeSet<Lane>,
-    lost: Vec<Flight>,
+    in_flight: BTreeMap<Direction, VecDeque<SentMessage>>,
+    /// Directions whose receiver has seen the connection close, or has died.
+    over: BTreeSet<Direction>,
+    lost: Vec<SentMessage>,
 }
 
-impl Wire {
+impl NetworkView {
     pub(super) fn dial(&mut self, conn: ConnId, from: HostId, to: HostId) -> DialId {
         let dial = DialId(self.dials);
         self.dials += 1;
@@ -60,7 +59,7 @@ impl Wire {
         dial
     }
 
-    /// An attempt has succeeded.
+    /// Marks an attempt as established. Returns `None` if it is unknown or already established.
     pub(super) fn connect(&mut self, conn: ConnId, from: HostId) -> Option<Connection> {
         let connection = self.connections.get_mut(&conn)?;
         if connection.established {
@@ -68,24 +67,24 @@ impl Wire {
         }
         connection.established = true;
         let connection = *connection;
-        self.no_longer_dialling(conn, from, connection.to);
+        self.remove_pending(conn, from, connection.to);
         Some(connection)
     }
 
-    /// An attempt has failed: the oldest one between the two.
+    /// Fails the oldest pending attempt between two hosts. The trace does not say which one failed.
     pub(super) fn fail(&mut self, from: HostId, to: HostId) -> Option<Connection> {
         let conn = self.dialling.get_mut(&(from, to))?.pop_front()?;
         self.connections.remove(&conn)
     }
 
-    fn no_longer_dialling(&mut self, conn: ConnId, from: HostId, to: HostId) {
+    fn remove_pending(&mut self, conn: ConnId, from: HostId, to: HostId) {
         if let Some(dialling) = self.dialling.get_mut(&(from, to)) {
             dialling.retain(|each| *each != conn);
         }
     }
 
-    /// One end of a connection, `learner`, has learnt that it is over. The connection, if this is
-    /// the first end that does, and how many messages to it are lost.
+    /// Closes a connection at the end `learner`. Returns the connection if this is the first end to
+    /// close, and the number of messages to `learner` that are lost.
     pub(super) fn close(
         &mut self,
         conn: ConnId,
@@ -93,66 +92,69 @@ impl Wire {
     ) -> (Option<Connection>, usize) {
         let connection = self.connections.remove(&conn);
         if connection.is_some_and(|connection| !connection.established) {
-            self.no_longer_dialling(conn, sender, learner);
-            self.no_longer_dialling(conn, learner, sender);
+            self.remove_pending(conn, sender, learner);
+            self.remove_pending(conn, learner, sender);
         }
-        let lane = (conn, sender);
-        self.over.insert(lane);
-        let lost = self.under_way.remove(&lane).unwrap_or_default();
+        let direction = (conn, sender);
+        self.over.insert(direction);
+        let lost = self.in_flight.remove(&direction).unwrap_or_default();
         let count = lost.len();
         self.lost.extend(lost);
         (connection, count)
     }
 
-    /// A host's process is gone, and all that is on its way to it. How much that is.
+    /// Marks all messages in flight to a dead process as lost, and returns their number.
     pub(super) fn lose_all_to(&mut self, host: HostId) -> usize {
-        let to_host = |flights: &VecDeque<Flight>| {
+        let to_host = |flights: &VecDeque<SentMessage>| {
             flights
                 .front()
                 .is_some_and(|flight| flight.sending.to == host)
         };
         let before = self.lost.len();
-        for (lane, flights) in self.under_way.extract_if(.., |_, flights| to_host(flights)) {
-            self.over.insert(lane);
+        for (direction, flights) in self.in_flight.extract_if(.., |_, flights| to_host(flights)) {
+            self.over.insert(direction);
             self.lost.extend(flights);
         }
         self.lost.len() - before
     }
 
-    /// A message is sent. Whether it can arrive.
+    /// Tracks a sent message. Returns its ID, and `false` if its connection is already closed.
     pub(super) fn send(&mut self, sending: &Sending) -> (FlightId, bool) {
         let id = FlightId(self.sendings);
         self.sendings += 1;
-        let flight = Flight {
+        let flight = SentMessage {
             id,
             sending: *sending,
         };
-        let lane = (sending.conn, sending.from);
-        let over = self.over.contains(&lane);
+        let direction = (sending.conn, sending.from);
+        let over = self.over.contains(&direction);
         if over {
             self.lost.push(flight);
         } else {
-            self.under_way.entry(lane).or_default().push_back(flight);
+            self.in_flight
+                .entry(direction)
+                .or_default()
+                .push_back(flight);
         }
         (id, !over)
     }
 
-    /// The next message of a lane arrives.
-    pub(super) fn arrive(&mut self, conn: ConnId, from: HostId) -> Option<Flight> {
-        self.under_way.get_mut(&(conn, from))?.pop_front()
+    /// Removes and returns the oldest in-flight message of one direction.
+    pub(super) fn arrive(&mut self, conn: ConnId, from: HostId) -> Option<SentMessage> {
+        self.in_flight.get_mut(&(conn, from))?.pop_front()
     }
 
-    /// The `count` messages that were lost last.
-    pub(crate) fn lost(&self, count: usize) -> &[Flight] {
+    /// Returns the `count` most recently lost messages.
+    pub(crate) fn lost(&self, count: usize) -> &[SentMessage] {
         &self.lost[self.lost.len() - count..]
     }
 
-    /// What has not arrived so far, in the order of sending, and whether it is lost.
+    /// Returns the undelivered messages in send order, with `true` for those that are lost.
     pub(crate) fn undelivered(&self) -> Vec<(Sending, bool)> {
         let lost = self.lost.iter().map(|flight| (flight.sending, true));
-        let under_way = self.under_way.values().flatten();
-        let under_way = under_way.map(|flight| (flight.sending, false));
-        let mut all: Vec<_> = lost.chain(under_way).collect();
+        let in_flight = self.in_flight.values().flatten();
+        let in_flight = in_flight.map(|flight| (flight.sending, false));
+        let mut all: Vec<_> = lost.chain(in_flight).collect();
         all.sort_by_key(|(sending, _)| (sending.at, sending.from, sending.to));
         all
     }

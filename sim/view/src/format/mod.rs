@@ -1,11 +1,11 @@
-//! How commands, replies, states and faults read in a story.
+//! Text formatting of commands, replies, states and faults, shared by all views.
 
 mod command;
 mod fault;
 mod text;
 
 pub(super) use fault::{ends, fault};
-pub(super) use text::{Phrase, Text, say};
+pub(super) use text::{Describe, TextWriter, append};
 
 use std::fmt::Write;
 
@@ -18,17 +18,17 @@ use rebound_sim::valkey::{
     ReplId, Reply, Role, Value, WriteId,
 };
 
-/// `1 redirect`, `2 redirects`.
+/// Formats a count with its noun: `1 redirect`, `2 redirects`.
 pub(super) fn count(n: u64, one: &str) -> String {
     if n == 1 {
         format!("1 {one}")
     } else {
-        format!("{} {one}s", grouped(n))
+        format!("{} {one}s", group_digits(n))
     }
 }
 
-/// `a`, `a and b`, `a, b and c`; of many names the first five, and how many others there are.
-pub(super) fn listed(names: &[String]) -> String {
+/// Joins names as `a`, `a and b` or `a, b and c`. More than six become five and a count.
+pub(super) fn join_names(names: &[String]) -> String {
     const NAMED: usize = 5;
     match names {
         [] => String::new(),
@@ -41,14 +41,14 @@ pub(super) fn listed(names: &[String]) -> String {
             format!(
                 "{} and {} others",
                 names[..NAMED].join(", "),
-                grouped(others)
+                group_digits(others)
             )
         }
     }
 }
 
-/// `1234567` as `1,234,567`.
-fn grouped(n: u64) -> String {
+/// Formats `1234567` as `1,234,567`.
+fn group_digits(n: u64) -> String {
     let digits = n.to_string();
     let mut text = String::new();
     for (index, digit) in digits.chars().enumerate() {
@@ -60,53 +60,52 @@ fn grouped(n: u64) -> String {
     text
 }
 
-/// A replication id. Real ones are 40 hexadecimal digits; these say which node made it and how
-/// many it had made, `replid-1.2`, or that it began with it, `replid-0`.
+/// Formats a replication ID. Real ones are 40 hexadecimal digits. Here `replid-1.2` is the second
+/// ID that node 1 generated, and `replid-0` is node 0's initial one.
 pub(super) fn replid(id: ReplId) -> String {
     match id.number() {
         0 => format!("replid-{}", id.node().0),
-        made => format!("replid-{}.{made}", id.node().0),
+        generation => format!("replid-{}.{generation}", id.node().0),
     }
 }
 
-/// An additional remark, if any.
 fn epoch(epoch: Option<Epoch>) -> String {
     epoch.map_or(String::new(), |epoch| format!(" (epoch {epoch})"))
 }
 
-/// A reply as the server writes it; what has no short form is described.
-impl Phrase for Reply {
-    fn say(self, text: &mut Text<'_>) {
+/// The reply as the server writes it, or a description if it has no short form.
+impl Describe for Reply {
+    fn append_to(self, text: &mut TextWriter<'_>) {
         let names = text.names;
         match self {
-            Reply::Ok => say!(text, "+OK"),
-            Reply::Pong => say!(text, "+PONG"),
-            Reply::Queued => say!(text, "+QUEUED"),
-            Reply::Nil => say!(text, "nil"),
-            Reply::Int(n) => say!(text, ":", itoa::Buffer::new().format(n)),
-            Reply::Value(write) => say!(text, "the value of write ", write.0),
+            Reply::Ok => append!(text, "+OK"),
+            Reply::Pong => append!(text, "+PONG"),
+            Reply::Queued => append!(text, "+QUEUED"),
+            Reply::Nil => append!(text, "nil"),
+            Reply::Int(n) => append!(text, ":", itoa::Buffer::new().format(n)),
+            Reply::Value(write) => append!(text, "the value of write ", write.0),
             Reply::Array(n) | Reply::Elements(Elements { count: n, .. }) => {
-                say!(text, "an array of ", u64::from(n))
+                append!(text, "an array of ", u64::from(n))
             }
-            Reply::Subscribed => say!(text, "the subscription's confirmation"),
-            Reply::Published(_) => say!(text, "a published message"),
-            Reply::Error(kind) => say!(text, kind.text()),
+            Reply::Subscribed => append!(text, "the subscription's confirmation"),
+            Reply::Published(_) => append!(text, "a published message"),
+            Reply::Error(kind) => append!(text, kind.text()),
             Reply::Redirect(Redirect {
                 kind,
                 to,
                 epoch: said,
                 ..
-            }) => say!(text, "-", kind, " ", to, epoch(said)),
+            }) => append!(text, "-", kind, " ", to, epoch(said)),
             Reply::Info {
                 belief,
                 primary,
                 offset,
                 link_down_seconds: _,
                 particulars: _,
-            } => say!(
+            } => append!(
                 text,
                 "\"",
-                Believes(belief, primary),
+                BeliefText(belief, primary),
                 ", offset ",
                 offset,
                 "\""
@@ -114,50 +113,50 @@ impl Phrase for Reply {
             Reply::Continue {
                 replid: id,
                 epoch: said,
-            } => say!(text, "+CONTINUE ", replid(id), epoch(said)),
+            } => append!(text, "+CONTINUE ", replid(id), epoch(said)),
             Reply::FullResync {
                 replid: id,
                 offset,
                 epoch: said,
-            } => say!(text, "+FULLRESYNC ", replid(id), " ", offset, epoch(said)),
-            Reply::NewLine => say!(text, "an empty line (still alive)"),
-            Reply::Topology(_) => say!(text, "the slot map"),
-            Reply::Reset => say!(text, "+RESET"),
+            } => append!(text, "+FULLRESYNC ", replid(id), " ", offset, epoch(said)),
+            Reply::NewLine => append!(text, "an empty line (still alive)"),
+            Reply::Topology(_) => append!(text, "the slot map"),
+            Reply::Reset => append!(text, "+RESET"),
             Reply::ConfigEpoch { bumped, epoch } => {
-                say!(text, if bumped { "+BUMPED " } else { "+STILL " }, epoch)
+                append!(text, if bumped { "+BUMPED " } else { "+STILL " }, epoch)
             }
-            Reply::DualChannelSync => say!(text, "+DUALCHANNELSYNC"),
-            Reply::Encoding(encoding) => say!(text, encoding.name()),
+            Reply::DualChannelSync => append!(text, "+DUALCHANNELSYNC"),
+            Reply::Encoding(encoding) => append!(text, encoding.name()),
             Reply::Module(call) => {
                 let said = names.visit().and_then(|visit| visit.reply(call));
-                say!(text, said.unwrap_or("a reply"));
+                append!(text, said.unwrap_or("a reply"));
             }
-            Reply::Sentinel(answer) => say!(text, sentinels_answer(names, answer)),
+            Reply::Sentinel(answer) => append!(text, sentinel_reply(names, answer)),
         }
     }
 }
 
-impl Phrase for RedirectKind {
-    fn say(self, text: &mut Text<'_>) {
-        write!(text.so_far, "{self}").expect("a string takes all");
+impl Describe for RedirectKind {
+    fn append_to(self, text: &mut TextWriter<'_>) {
+        write!(text.buffer, "{self}").expect("a string takes all");
     }
 }
 
-impl Phrase for Offset {
-    fn say(self, text: &mut Text<'_>) {
-        say!(text, self.bytes());
+impl Describe for Offset {
+    fn append_to(self, text: &mut TextWriter<'_>) {
+        append!(text, self.bytes());
     }
 }
 
 /// `host:port`.
-impl Phrase for Addr {
-    fn say(self, text: &mut Text<'_>) {
+impl Describe for Addr {
+    fn append_to(self, text: &mut TextWriter<'_>) {
         let entry = text.names.addresses().entry(self);
-        say!(text, &*entry.host, ":", u32::from(entry.port));
+        append!(text, &*entry.host, ":", u32::from(entry.port));
     }
 }
 
-fn sentinels_answer(names: Names<'_>, answer: sentinel::Answer) -> String {
+fn sentinel_reply(names: Names<'_>, answer: sentinel::Answer) -> String {
     match answer {
         sentinel::Answer::PrimaryDown { down, vote } => {
             let down = if down { "down" } else { "up" };
@@ -182,40 +181,42 @@ fn sentinels_answer(names: Names<'_>, answer: sentinel::Answer) -> String {
     }
 }
 
-/// What a node believes of itself: `a replica of new, failover-in-progress, link down`.
+/// A node's own view of its state: `a replica of new, failover-in-progress, link down`.
 #[derive(Copy, Clone)]
-pub(super) struct Believes(pub Belief, pub Option<Addr>);
+pub(super) struct BeliefText(pub Belief, pub Option<Addr>);
 
-impl Phrase for Believes {
-    fn say(self, text: &mut Text<'_>) {
-        let Believes(belief, primary) = self;
-        say!(text, Is(belief.role, primary));
+impl Describe for BeliefText {
+    fn append_to(self, text: &mut TextWriter<'_>) {
+        let BeliefText(belief, primary) = self;
+        append!(text, RoleText(belief.role, primary));
         match belief.failover {
             FailoverState::NoFailover => {}
             FailoverState::WaitForSync | FailoverState::InProgress => {
-                say!(text, ", ", belief.failover.name())
+                append!(text, ", ", belief.failover.name())
             }
         }
         if let Some(link) = belief.link.name() {
-            say!(text, ", link ", link);
+            append!(text, ", link ", link);
         }
     }
 }
 
 /// A node's role, and its primary: `a primary`, `a replica of new`.
-pub(super) struct Is(pub Role, pub Option<Addr>);
+pub(super) struct RoleText(pub Role, pub Option<Addr>);
 
-impl Phrase for Is {
-    fn say(self, text: &mut Text<'_>) {
+impl Describe for RoleText {
+    fn append_to(self, text: &mut TextWriter<'_>) {
         match self {
-            Is(Role::Primary, _) => say!(text, "a primary"),
-            Is(Role::Replica, Some(of)) => say!(text, "a replica of ", text.names.listener(of)),
-            Is(Role::Replica, None) => say!(text, "a replica"),
+            RoleText(Role::Primary, _) => append!(text, "a primary"),
+            RoleText(Role::Replica, Some(of)) => {
+                append!(text, "a replica of ", text.names.listener(of))
+            }
+            RoleText(Role::Replica, None) => append!(text, "a replica"),
         }
     }
 }
 
-/// A change of the failover state.
+/// Describes a change of the failover state.
 pub(super) fn failover(
     names: Names<'_>,
     state: FailoverState,
@@ -262,7 +263,7 @@ pub(super) fn failover(
     }
 }
 
-/// What a Sentinel says, as in its log.
+/// Formats a Sentinel event as in Sentinel's log.
 pub(super) fn sentinel(
     names: Names<'_>,
     what: sentinel::Note,
@@ -285,21 +286,21 @@ pub(super) fn sentinel(
     format!("{name} {party}")
 }
 
-/// How a command ended.
-impl Phrase for CommandOutcome {
-    fn say(self, text: &mut Text<'_>) {
+impl Describe for CommandOutcome {
+    fn append_to(self, text: &mut TextWriter<'_>) {
         match self {
-            CommandOutcome::Served => say!(text, "is served"),
-            CommandOutcome::Error(kind) => say!(text, "fails: ", kind.text()),
-            CommandOutcome::Redirect => say!(text, "fails: the redirect reaches the application"),
-            CommandOutcome::TimedOut => say!(text, "fails: the reply timed out"),
-            CommandOutcome::Disconnected => say!(text, "fails: the connection is lost"),
-            CommandOutcome::Unreachable => say!(text, "fails: cannot connect"),
+            CommandOutcome::Served => append!(text, "is served"),
+            CommandOutcome::Error(kind) => append!(text, "fails: ", kind.text()),
+            CommandOutcome::Redirect => {
+                append!(text, "fails: the redirect reaches the application")
+            }
+            CommandOutcome::TimedOut => append!(text, "fails: the reply timed out"),
+            CommandOutcome::Disconnected => append!(text, "fails: the connection is lost"),
+            CommandOutcome::Unreachable => append!(text, "fails: cannot connect"),
         }
     }
 }
 
-/// How a connection ended.
 pub(super) fn closing(how: Closing) -> &'static str {
     match how {
         Closing::Fin => "closed",
@@ -308,7 +309,6 @@ pub(super) fn closing(how: Closing) -> &'static str {
     }
 }
 
-/// Why there is no connection.
 pub(super) fn connect_failure(why: ConnectFailure) -> &'static str {
     match why {
         ConnectFailure::Refused => "refused",
@@ -316,12 +316,12 @@ pub(super) fn connect_failure(why: ConnectFailure) -> &'static str {
     }
 }
 
-/// The value of a key, known by the write that set it.
+/// Describes a key's value. A string is identified by the write that set it.
 pub(super) fn value(value: Value) -> String {
     match value {
         Value::Absent => "no value".to_owned(),
-        Value::Text(WriteId::NONE) => "the operator's value".to_owned(),
-        Value::Text(write) => format!("the value of write {}", write.0),
+        Value::TextWriter(WriteId::NONE) => "the operator's value".to_owned(),
+        Value::TextWriter(write) => format!("the value of write {}", write.0),
         Value::Number(number) => format!("the number {number}"),
         Value::List(_) => "a list".to_owned(),
         Value::Stream(entries) => format!("a stream of {entries}"),
@@ -389,7 +389,7 @@ mod tests {
                     "PUBLISH __sentinel__:hello",
                 ),
             ] {
-                assert_eq!(given.in_words(names), text);
+                assert_eq!(given.describe(names), text);
             }
         });
     }
@@ -400,13 +400,13 @@ mod tests {
             let b = AddressBook::of(NodeId(1));
             let redirect = Redirect::new(RedirectKind::Redirect, b, Belief::default());
             let redirect = Reply::Redirect(redirect);
-            assert_eq!(redirect.in_words(names), "-REDIRECT b:6379");
+            assert_eq!(redirect.describe(names), "-REDIRECT b:6379");
             let error = Reply::Error(ErrorKind::ReadOnly);
             assert_eq!(
-                error.in_words(names),
+                error.describe(names),
                 "-READONLY You can't write against a read only replica."
             );
-            assert_eq!(Reply::Int(3).in_words(names), ":3");
+            assert_eq!(Reply::Int(3).describe(names), ":3");
         });
     }
 }

@@ -1,9 +1,9 @@
-//! What nodes and Sentinels are over time, as bands along their lanes.
+//! Bands: the intervals during which a node or Sentinel is in some state.
 
-use super::shape::{Band, BandKind};
-use super::texts::Texts;
-use crate::run::{Node, NodeState};
-use crate::words;
+use super::data::{Band, BandKind};
+use super::templates::TemplateInterner;
+use crate::format;
+use crate::run::{NodeState, NodeView};
 use rebound_engine::Time;
 use rebound_sim::check::Shard;
 use rebound_sim::scenario::Names;
@@ -11,39 +11,44 @@ use rebound_sim::valkey::{FailoverState, LinkState, NodeId};
 
 /// A band that has not ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Open {
+struct OpenBand {
     kind: BandKind,
     since: Time,
     words: String,
-    /// The most commands that were postponed meanwhile.
-    most: u64,
+    /// The peak number of postponed commands during the band.
+    peak_postponed: u64,
 }
 
 /// The bands of all lanes.
-pub(super) struct Bands {
-    /// By lane.
-    open: Vec<Vec<Open>>,
-    /// The nodes of a shard that accept writes beside each other, and since when.
-    rivals: Vec<(Shard, Vec<NodeId>, Time)>,
-    closed: Vec<(u32, Open, Time)>,
+pub(super) struct BandTracker {
+    /// Indexed by lane.
+    open: Vec<Vec<OpenBand>>,
+    /// For each shard with several writable nodes: those nodes, and the start of the overlap.
+    writers: Vec<(Shard, Vec<NodeId>, Time)>,
+    closed: Vec<(u32, OpenBand, Time)>,
 }
 
-impl Bands {
-    pub(super) fn new(lanes: usize) -> Bands {
-        Bands {
+impl BandTracker {
+    pub(super) fn new(lanes: usize) -> BandTracker {
+        BandTracker {
             open: vec![Vec::new(); lanes],
-            rivals: Vec::new(),
+            writers: Vec::new(),
             closed: Vec::new(),
         }
     }
 
-    /// The node's state is this from `at` on.
-    pub(super) fn note(&mut self, id: NodeId, node: &Node, state: &NodeState, at: Time) {
-        self.keep(u32::from(id.0), wanted(node, state), state.postponed, at);
+    /// Updates a node's bands to its state at `at`.
+    pub(super) fn update_node(&mut self, id: NodeId, node: &NodeView, state: &NodeState, at: Time) {
+        self.set_bands(
+            u32::from(id.0),
+            node_bands(node, state),
+            state.postponed,
+            at,
+        );
     }
 
-    /// From `at` on a lane has these bands.
-    pub(super) fn keep(
+    /// Sets the bands of a lane from `at` on. Bands that are unchanged stay open.
+    pub(super) fn set_bands(
         &mut self,
         lane: u32,
         wanted: Vec<(BandKind, String)>,
@@ -52,78 +57,83 @@ impl Bands {
     ) {
         let mut kept = Vec::new();
         for mut open in std::mem::take(&mut self.open[lane as usize]) {
-            let goes_on = |(kind, words): &&(BandKind, String)| {
-                // How many are postponed changes all the time.
+            let continues = |(kind, words): &&(BandKind, String)| {
+                // The number of postponed commands changes constantly and must not split the band.
                 *kind == open.kind && (*kind == BandKind::Holding || *words == open.words)
             };
-            if wanted.iter().any(|band| goes_on(&band)) {
-                open.most = open.most.max(postponed);
+            if wanted.iter().any(|band| continues(&band)) {
+                open.peak_postponed = open.peak_postponed.max(postponed);
                 kept.push(open);
             } else if open.since < at {
                 self.closed.push((lane, open, at));
             }
         }
         for (kind, words) in wanted {
-            let there = |open: &Open| {
+            let there = |open: &OpenBand| {
                 open.kind == kind && (kind == BandKind::Holding || open.words == words)
             };
             if !kept.iter().any(there) {
-                kept.push(Open {
+                kept.push(OpenBand {
                     kind,
                     since: at,
                     words,
-                    most: postponed,
+                    peak_postponed: postponed,
                 });
             }
         }
         self.open[lane as usize] = kept;
     }
 
-    /// From `at` on, these nodes of a shard accept writes.
-    pub(super) fn note_accepting(
+    /// Sets the nodes of a shard that accept writes from `at` on.
+    pub(super) fn set_writers(
         &mut self,
         shard: Shard,
         accepting: &[NodeId],
         at: Time,
         names: Names<'_>,
     ) {
-        if let Some(place) = self.rivals.iter().position(|(of, ..)| *of == shard) {
-            if self.rivals[place].1 == accepting {
+        if let Some(place) = self.writers.iter().position(|(of, ..)| *of == shard) {
+            if self.writers[place].1 == accepting {
                 return;
             }
-            let (_, rivals, since) = self.rivals.swap_remove(place);
-            self.close_rivals(&rivals, since, at, names);
+            let (_, writers, since) = self.writers.swap_remove(place);
+            self.close_overlap(&writers, since, at, names);
         }
         if accepting.len() > 1 {
-            self.rivals.push((shard, accepting.to_vec(), at));
+            self.writers.push((shard, accepting.to_vec(), at));
         }
     }
 
-    fn close_rivals(&mut self, rivals: &[NodeId], since: Time, until: Time, names: Names<'_>) {
+    fn close_overlap(&mut self, writers: &[NodeId], since: Time, until: Time, names: Names<'_>) {
         if since == until {
             return;
         }
-        for node in rivals {
-            let others = rivals.iter().filter(|other| *other != node);
+        for node in writers {
+            let others = writers.iter().filter(|other| *other != node);
             let others: Vec<String> = others.map(|node| names.node(*node).to_owned()).collect();
             let verb = if others.len() == 1 {
                 "accepts"
             } else {
                 "accept"
             };
-            let open = Open {
+            let open = OpenBand {
                 kind: BandKind::TwoPrimaries,
                 since,
-                words: format!("{} {verb} writes, too", words::listed(&others)),
-                most: 0,
+                words: format!("{} {verb} writes, too", format::join_names(&others)),
+                peak_postponed: 0,
             };
             self.closed.push((u32::from(node.0), open, until));
         }
     }
 
-    pub(super) fn finish(mut self, end: Time, names: Names<'_>, texts: &mut Texts) -> Vec<Band> {
-        for (_, rivals, since) in std::mem::take(&mut self.rivals) {
-            self.close_rivals(&rivals, since, end, names);
+    pub(super) fn finish(
+        mut self,
+        end: Time,
+        names: Names<'_>,
+        texts: &mut TemplateInterner,
+    ) -> Vec<Band> {
+        for (_, writers, since) in std::mem::take(&mut self.writers) {
+            self.close_overlap(&writers, since, end, names);
         }
         for (index, open) in std::mem::take(&mut self.open).into_iter().enumerate() {
             let open = open.into_iter();
@@ -135,8 +145,12 @@ impl Bands {
             .into_iter()
             .map(|(lane, open, until)| {
                 let words = match open.kind {
-                    BandKind::Holding if open.most == 1 => "1 command postponed".to_owned(),
-                    BandKind::Holding => format!("up to {} commands postponed", open.most),
+                    BandKind::Holding if open.peak_postponed == 1 => {
+                        "1 command postponed".to_owned()
+                    }
+                    BandKind::Holding => {
+                        format!("up to {} commands postponed", open.peak_postponed)
+                    }
                     BandKind::Primary
                     | BandKind::PrimaryDown
                     | BandKind::Replica
@@ -157,7 +171,7 @@ impl Bands {
                     kind: open.kind,
                     from: open.since.nanos(),
                     until: until.nanos(),
-                    text: texts.whole(&words),
+                    text: texts.intern(&words),
                 }
             })
             .collect();
@@ -166,8 +180,8 @@ impl Bands {
     }
 }
 
-/// The bands that a state shows.
-fn wanted(node: &Node, state: &NodeState) -> Vec<(BandKind, String)> {
+/// Returns the kind and label of each band that a node's state calls for.
+fn node_bands(node: &NodeView, state: &NodeState) -> Vec<(BandKind, String)> {
     let mut bands = Vec::new();
     let of = |role: &str| match &state.replica_of {
         Some(primary) => format!("{role} of {primary}"),
@@ -204,7 +218,11 @@ fn wanted(node: &Node, state: &NodeState) -> Vec<(BandKind, String)> {
     if let Some(cluster) = &state.cluster {
         let election = cluster.election.clone();
         bands.extend(election.map(|words| (BandKind::Election, words)));
-        bands.extend(cluster.doubts().map(|words| (BandKind::Doubted, words)));
+        bands.extend(
+            cluster
+                .describe_flags()
+                .map(|words| (BandKind::Doubted, words)),
+        );
     }
     if state.postponed > 0 {
         bands.push((BandKind::Holding, String::new()));
@@ -215,14 +233,14 @@ fn wanted(node: &Node, state: &NodeState) -> Vec<(BandKind, String)> {
     bands
 }
 
-/// The band of a primary; in a cluster, what it claims stands there.
+/// Returns a primary's band, which in a cluster also shows its slots and epoch.
 fn primary(state: &NodeState) -> (BandKind, String) {
     let Some(cluster) = &state.cluster else {
         return (BandKind::Primary, "primary".to_owned());
     };
     let slots = match cluster.slots {
         0 => "no slots".to_owned(),
-        slots => words::count(slots.into(), "slot"),
+        slots => format::count(slots.into(), "slot"),
     };
     match &cluster.down {
         None => {

@@ -1,24 +1,24 @@
-//! What a Sentinel holds of others and does about it, as bands along its lane.
+//! The bands of a Sentinel's lane.
 
-use super::shape::BandKind;
+use super::data::BandKind;
 use rebound_sim::scenario::Names;
 use rebound_sim::sentinel::{Note, Party};
 
-/// A Sentinel, as its events tell.
+/// A Sentinel's state, reconstructed from its events.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Watcher {
-    /// Whom it takes for down, and whether enough others do, too.
+pub(super) struct SentinelView {
+    /// The hosts that it considers down, with `true` for `ODOWN` and `false` for `SDOWN`.
     down: Vec<(Party, bool)>,
-    /// Its part in a failover, in words.
+    /// A description of its part in the current failover.
     failover: Option<String>,
-    /// What is wrong with itself.
-    ails: Option<(BandKind, &'static str)>,
+    /// The active fault of its own process or host.
+    fault: Option<(BandKind, &'static str)>,
     tilt: bool,
 }
 
-impl Watcher {
-    /// It says this `about` another.
-    pub(super) fn says(&mut self, what: Note, about: Party, epoch: u32, names: Names<'_>) {
+impl SentinelView {
+    /// Applies an event that the Sentinel logged `about` a host.
+    pub(super) fn observe(&mut self, what: Note, about: Party, epoch: u32, names: Names<'_>) {
         let who = names.party(about);
         match what {
             Note::Down => self.down.push((about, false)),
@@ -41,7 +41,7 @@ impl Watcher {
             | Note::ReplicaTimeout
             | Note::NotElected
             | Note::FailoverEnd => self.failover = None,
-            // It begins to watch the others anew.
+            // Sentinel resets its state for the primary and its replicas.
             Note::SwitchPrimary | Note::Reset => {
                 self.failover = None;
                 self.down
@@ -49,15 +49,15 @@ impl Watcher {
             }
             Note::TiltBegins => self.tilt = true,
             Note::TiltEnds => self.tilt = false,
-            Note::Stopped => self.ails = Some((BandKind::Fault, "its process is stopped")),
+            Note::Stopped => self.fault = Some((BandKind::Fault, "its process is stopped")),
             Note::Dies => {
-                *self = Watcher {
-                    ails: Some((BandKind::Absent, "down")),
-                    ..Watcher::default()
+                *self = SentinelView {
+                    fault: Some((BandKind::Absent, "down")),
+                    ..SentinelView::default()
                 };
             }
-            Note::HostDown => self.ails = Some((BandKind::Absent, "its host is down")),
-            Note::GoesOn | Note::StartsAgain | Note::HostUp => self.ails = None,
+            Note::HostDown => self.fault = Some((BandKind::Absent, "its host is down")),
+            Note::GoesOn | Note::StartsAgain | Note::HostUp => self.fault = None,
             Note::WaitPromotion
             | Note::Promoted
             | Note::ReconfSent
@@ -79,7 +79,7 @@ impl Watcher {
         }
     }
 
-    /// The bands that this shows.
+    /// Returns the kind and label of each current band.
     pub(super) fn bands(&self, names: Names<'_>) -> Vec<(BandKind, String)> {
         let agreed = |wanted| {
             let those = self.down.iter().filter(|(_, agreed)| *agreed == wanted);
@@ -90,14 +90,14 @@ impl Watcher {
         let (alone, with_others) = (agreed(false), agreed(true));
         let mut down = Vec::new();
         if !with_others.is_empty() {
-            let who = crate::words::listed(&with_others);
+            let who = crate::format::join_names(&with_others);
             down.push(format!("sees {who} down (odown)"));
         }
         if !alone.is_empty() {
-            let who = crate::words::listed(&alone);
+            let who = crate::format::join_names(&alone);
             down.push(format!("sees {who} down (sdown)"));
         }
-        let ails = self.ails.map(|(kind, words)| (kind, words.to_owned()));
+        let fault = self.fault.map(|(kind, words)| (kind, words.to_owned()));
         let tilt = self
             .tilt
             .then(|| (BandKind::Fault, "in TILT mode".to_owned()));
@@ -106,7 +106,8 @@ impl Watcher {
             .clone()
             .map(|words| (BandKind::Election, words));
         let down = (!down.is_empty()).then(|| (BandKind::SeesDown, down.join("; ")));
-        ails.into_iter()
+        fault
+            .into_iter()
             .chain(tilt)
             .chain(failover)
             .chain(down)

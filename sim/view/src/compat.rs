@@ -1,0 +1,65 @@
+//! Aliases for names that earlier releases exported.
+
+use rebound_sim::trace::Record;
+
+use crate::run::{NodeView, RoleStatus, RunState};
+use crate::story::{Story, StoryFilter, StoryLine};
+use crate::timeline::{Divergence, Timeline};
+
+pub mod root {
+    pub use crate::{
+        ChangedHost as Changed, ClientView as Client, CommandView as Command,
+        Divergence as Parting, EventColumns as Events, EventSummary as Told, MessageClass as Class,
+        NodeView as Node, RoleStatus as Said, RunState as Run, StateColumns as States,
+        StoryFilter as Filter, TimeWindow as Window, Timeline as Picture,
+        TimelineBuilder as Painter, describe_choice as choice_in_words, render_line as line,
+    };
+}
+
+pub mod diagram {
+    pub use crate::diagram::{
+        ArrowOutcome as Fate, ArrowStyle as ArrowLook, DiagramBuilder as Recorder,
+        HostStatus as Life, NoteStyle as NoteLook, RowContent as What,
+    };
+}
+
+impl Story {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `render`")]
+    pub fn tell(
+        &mut self,
+        run: &RunState,
+        record: &Record,
+        filter: &StoryFilter,
+    ) -> Vec<StoryLine> {
+        self.render(run, record, filter)
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `render_each`")]
+    pub fn tell_each(
+        &mut self,
+        run: &RunState,
+        record: &Record,
+        filter: &StoryFilter,
+        take: impl FnMut(&StoryLine),
+    ) {
+        self.render_each(run, record, filter, take);
+    }
+}
+
+impl NodeView {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `reported`")]
+    pub fn said(&self) -> Option<RoleStatus> {
+        self.reported()
+    }
+}
+
+impl Divergence {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `find`")]
+    pub fn of(one: &Timeline, other: &Timeline) -> Option<Divergence> {
+        Divergence::find(one, other)
+    }
+}

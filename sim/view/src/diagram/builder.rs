@@ -1,0 +1,772 @@
+//! The sink that collects a diagram's candidate rows during a run.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{ArrowOutcome, ArrowStyle, Diagram, HostStatus, NoteStyle, kinds, labels};
+use crate::format;
+use crate::run::{ChangedHost, CommandView, DialId, FlightId, NodeView, RunState};
+use crate::story::{Story, StoryFilter, StoryKind};
+use rebound_engine::{Duration, Time};
+use rebound_net::{Closing, ConnectFailure, HostId, Note as NetNote};
+use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote};
+use rebound_sim::results::RunReport;
+use rebound_sim::scenario::{HostRole, Plan};
+use rebound_sim::trace::{Event, FaultKind, Record, Sending, Sink, Wants};
+use rebound_sim::valkey::{
+    Behaviour, ClusterEvent, GateVerdict, LinkState, Message, NodeId, Note as NodeNote, Reply, Role,
+};
+
+/// A candidate row, before folding.
+pub(super) struct Entry {
+    /// The tie-breaker among entries of one instant. An arrow gets a new one when it arrives.
+    pub order: u64,
+    /// The client that the entry belongs to, and the command number if it is known.
+    pub of: Option<(ClientId, Option<u32>)>,
+    /// The number of redirects of the command before this entry, or `u32::MAX` if there is none.
+    pub hops_before: u32,
+    /// Routine entries are dropped from a condensed diagram unless they are slow or lost.
+    pub routine: bool,
+    pub what: EntryContent,
+}
+
+impl Entry {
+    /// Returns the client and number of the command that the entry belongs to.
+    pub(super) fn command(&self) -> Option<(ClientId, u32)> {
+        let (client, number) = self.of?;
+        Some((client, number?))
+    }
+}
+
+pub(super) enum EntryContent {
+    Arrow(PendingArrow),
+    Note {
+        at: Time,
+        who: HostRole,
+        label: String,
+        detail: String,
+        look: NoteStyle,
+    },
+}
+
+/// An arrow whose columns are not assigned yet.
+pub(super) struct PendingArrow {
+    pub from: HostRole,
+    pub to: HostRole,
+    pub sent: Time,
+    /// The tie-breaker of the departure; see [`Entry::order`].
+    pub sent_order: u64,
+    pub fate: ArrowOutcome,
+    pub label: String,
+    pub detail: String,
+    pub look: ArrowStyle,
+}
+
+/// The facts about a command that decide whether it is folded.
+#[derive(Copy, Clone)]
+pub(super) struct CommandSummary {
+    pub hops: u32,
+    /// `true` if a node postponed the command.
+    pub held: bool,
+    /// `None` if the command was still open at the end of the run.
+    pub outcome: Option<CommandOutcome>,
+}
+
+/// A sink that records a run for a [`Diagram`].
+pub struct DiagramBuilder {
+    pub(super) run: RunState,
+    pub(super) filter: StoryFilter,
+    /// Selects the story lines that serve as the details of notes.
+    detail_filter: StoryFilter,
+    story: Story,
+    pub(super) entries: Vec<Entry>,
+    /// Every status change of a node, with its time and [`Entry::order`].
+    pub(super) lives: Vec<(NodeId, (Time, u64), HostStatus)>,
+    /// The commands that have ended. `finish` adds the open ones.
+    pub(super) commands: BTreeMap<(ClientId, u32), CommandSummary>,
+    /// The entry index of each message that is shown.
+    sent: BTreeMap<FlightId, usize>,
+    /// The entry index of each pending connection attempt.
+    dialled: BTreeMap<DialId, usize>,
+    path_faults: Vec<PathFaultNote>,
+    order: u64,
+}
+
+impl DiagramBuilder {
+    /// Creates a builder for a run of `plan` under `behaviour`. `filter` selects what is drawn.
+    pub fn new(
+        plan: &Arc<Plan>,
+        behaviour: &'static Behaviour,
+        filter: StoryFilter,
+    ) -> DiagramBuilder {
+        let run = RunState::new(plan, behaviour);
+        let told = |kind: &StoryKind| *kind != StoryKind::Message;
+        DiagramBuilder {
+            detail_filter: StoryFilter {
+                from: Time::ZERO,
+                until: Time::NEVER,
+                kinds: StoryKind::ALL.into_iter().filter(told).collect(),
+                condensed: false,
+                ..filter.clone()
+            },
+            filter,
+            story: Story::default(),
+            entries: Vec::new(),
+            lives: run
+                .nodes()
+                .map(|(id, node)| (id, (Time::ZERO, 0), status_of(node)))
+                .collect(),
+            commands: BTreeMap::new(),
+            sent: BTreeMap::new(),
+            dialled: BTreeMap::new(),
+            path_faults: Vec::new(),
+            order: 0,
+            run,
+        }
+    }
+
+    /// Returns the diagram, truncated to `limit` rows. `report` is the recorded run's report.
+    pub fn finish(mut self, report: &RunReport, limit: Option<usize>) -> Diagram {
+        self.add_unfinished();
+        self.add_findings(report);
+        super::rows::build(&self, report, limit)
+    }
+
+    fn add_unfinished(&mut self) {
+        let clients = self.run.clients();
+        let followed = clients.filter(|(client, _)| self.follows(*client));
+        let open = followed.flat_map(|(client, state)| {
+            let told = |command: &CommandView| CommandSummary {
+                hops: command.hops,
+                held: command.postponed,
+                outcome: None,
+            };
+            let open = state.open();
+            open.map(move |command| ((client, command.number), command.kind, told(command)))
+        });
+        for ((client, number), kind, told) in open.collect::<Vec<_>>() {
+            self.commands.insert((client, number), told);
+            let label = format!("{}: unfinished", labels::command(kind, Some(number)));
+            let detail = format!("{label} by the end of the run");
+            let of = Some((client, Some(number)));
+            let look = NoteStyle::Bad;
+            self.order += 1;
+            self.push_note(
+                StoryKind::Command,
+                of,
+                (HostRole::Client(client), look),
+                (label, detail),
+            );
+        }
+    }
+
+    /// Adds a note for each finding, except those about clients that are not shown.
+    fn add_findings(&mut self, report: &RunReport) {
+        for finding in &report.findings {
+            let client = finding.client_id();
+            if client.is_some_and(|client| !self.follows(client)) {
+                continue;
+            }
+            let at = Time(finding.at_ns);
+            let of = client.map(|client| (client, None));
+            // The operator has no column, so the note spans the diagram.
+            let who = client.map_or(HostRole::Operator, HostRole::Client);
+            let mut label = format!("FINDING: {}", finding.check.name());
+            if let Some(command) = &finding.command {
+                label.push_str(&format!(", {command}"));
+            }
+            self.entries.push(Entry {
+                order: u64::MAX,
+                of,
+                hops_before: u32::MAX,
+                routine: false,
+                what: EntryContent::Note {
+                    at,
+                    who,
+                    label,
+                    detail: finding.why.clone(),
+                    look: NoteStyle::Finding,
+                },
+            });
+        }
+    }
+
+    /// Adds a note and returns its index, unless the filter rejects it or it repeats the last one.
+    fn push_note(
+        &mut self,
+        kind: StoryKind,
+        of: Option<(ClientId, Option<u32>)>,
+        (who, look): (HostRole, NoteStyle),
+        (label, detail): (String, String),
+    ) -> Option<usize> {
+        if !self.filter.kinds.contains(&kind) {
+            return None;
+        }
+        // A fault hits both a node and its cluster bus endpoint, but should be shown once.
+        let again = self.entries.last().is_some_and(|last| match &last.what {
+            EntryContent::Note {
+                at,
+                who: w,
+                label: l,
+                ..
+            } => (*at, *w, l) == (self.run.at(), who, &label),
+            EntryContent::Arrow(_) => false,
+        });
+        if again {
+            return None;
+        }
+        self.entries.push(Entry {
+            order: self.order,
+            of,
+            hops_before: u32::MAX,
+            routine: false,
+            what: EntryContent::Note {
+                at: self.run.at(),
+                who,
+                label,
+                detail,
+                look,
+            },
+        });
+        Some(self.entries.len() - 1)
+    }
+
+    /// Moves an operator's command before its effects. The trace records it with its reply, which
+    /// comes after them.
+    fn move_before_effects(&mut self, index: usize, node: NodeId) {
+        let is_effect = |entry: &&Entry| match &entry.what {
+            EntryContent::Note { at, who, .. } => {
+                *at == self.run.at() && *who == HostRole::Node(node)
+            }
+            EntryContent::Arrow(_) => false,
+        };
+        let effects = self.entries[..index].iter().rev().take_while(is_effect);
+        if let Some(first) = effects.last() {
+            self.entries[index].order = first.order - 1;
+        }
+    }
+
+    fn push_arrow(
+        &mut self,
+        (from, to): (HostId, HostId),
+        sent: Time,
+        of: Option<(ClientId, Option<u32>)>,
+        hops_before: u32,
+        (label, detail, look): (String, String, ArrowStyle),
+    ) -> usize {
+        self.entries.push(Entry {
+            order: self.order,
+            of,
+            hops_before,
+            routine: false,
+            what: EntryContent::Arrow(PendingArrow {
+                from: self.run.names().role(from),
+                to: self.run.names().role(to),
+                sent,
+                sent_order: self.order,
+                fate: ArrowOutcome::UnderWay,
+                label,
+                detail,
+                look,
+            }),
+        });
+        self.entries.len() - 1
+    }
+
+    fn arrow(&mut self, index: usize) -> Option<&mut PendingArrow> {
+        match &mut self.entries.get_mut(index)?.what {
+            EntryContent::Arrow(arrow) => Some(arrow),
+            EntryContent::Note { .. } => None,
+        }
+    }
+
+    /// Marks the messages that the latest record dooms as lost.
+    fn mark_lost(&mut self) {
+        let lost = self.run.lost().iter();
+        let lost: Vec<usize> = lost
+            .filter_map(|flight| self.sent.remove(&flight.id))
+            .collect();
+        for index in lost {
+            if let Some(arrow) = self.arrow(index) {
+                arrow.fate = ArrowOutcome::Lost;
+            }
+        }
+    }
+
+    fn mark_arrived(&mut self, index: usize) {
+        let (at, order) = (self.run.at(), self.order);
+        if let Some(arrow) = self.arrow(index) {
+            arrow.fate = ArrowOutcome::Arrived(at);
+            self.entries[index].order = order;
+        }
+    }
+
+    /// Returns `true` if this client's commands are shown.
+    fn follows(&self, client: ClientId) -> bool {
+        let clients = self.filter.clients.as_ref();
+        clients.is_none_or(|clients| clients.contains(&client))
+    }
+
+    /// Returns the number of the command that `message` belongs to, and its redirects so far.
+    fn attempt(&self, client: ClientId, message: Message) -> Option<(u32, u32)> {
+        let number = message.number()?;
+        if let Some(command) = self.run.client(client).command(number) {
+            return self.follows(client).then_some((number, command.hops));
+        }
+        let told = self.commands.get(&(client, number))?;
+        Some((number, told.hops))
+    }
+
+    /// Records status changes of the nodes that the latest record affects.
+    fn update_statuses(&mut self) {
+        for changed in self.run.changed() {
+            let ChangedHost::Node(node) = *changed else {
+                continue;
+            };
+            let now = status_of(self.run.node(node));
+            let mut before = self.lives.iter().rev();
+            let before = before.find(|(owner, ..)| *owner == node);
+            if before.is_none_or(|(_, _, life)| *life != now) {
+                self.lives.push((node, (self.run.at(), self.order), now));
+            }
+        }
+    }
+}
+
+fn status_of(node: &NodeView) -> HostStatus {
+    if !node.up {
+        HostStatus::Down
+    } else if node.has_fault(FaultKind::Pause) {
+        HostStatus::Stopped
+    } else {
+        match node.is.role {
+            Role::Primary => HostStatus::Primary,
+            Role::Replica => HostStatus::Replica,
+        }
+    }
+}
+
+impl Sink for DiagramBuilder {
+    fn wants(&self) -> Wants {
+        Wants::Sendings
+    }
+
+    fn sent(&mut self, sending: &Sending) {
+        let (from, to) = (sending.from, sending.to);
+        let (flight, can_arrive) = self.run.sent(sending);
+        let (kind, routine) = kinds::of(&self.run, (from, to), sending.message);
+        let client = self.run.client_at(from).or(self.run.client_at(to));
+        let attempt = client.and_then(|client| self.attempt(client, sending.message));
+        let hosts = [from, to].into_iter();
+        if !self.filter.concerns(kind, hosts, self.run.names()) {
+            return;
+        }
+        self.order += 1;
+        let between_nodes = client.is_none() && kind == StoryKind::Handshake;
+        let number = attempt.map(|(number, _)| number);
+        let (label, look) =
+            labels::message(self.run.names(), sending.message, number, between_nodes);
+        let detail = labels::detail(self.run.names(), sending.message);
+        let of = client.map(|client| (client, number));
+        let hops_before = attempt.map_or(u32::MAX, |(_, hops_before)| hops_before);
+        let index = self.push_arrow(
+            (from, to),
+            sending.at,
+            of,
+            hops_before,
+            (label, detail, look),
+        );
+        self.entries[index].routine = routine || (client.is_some() && number.is_none());
+        if can_arrive {
+            self.sent.insert(flight, index);
+        } else if let Some(arrow) = self.arrow(index) {
+            arrow.fate = ArrowOutcome::Lost;
+        }
+    }
+
+    fn record(&mut self, record: &Record) {
+        self.order += 1;
+        let linked = self.is_linked(&record.event);
+        self.run.observe(record);
+        self.update_statuses();
+        self.mark_lost();
+        let line = self
+            .story
+            .render(&self.run, record, &self.detail_filter)
+            .pop();
+        let told = line.map(|line| StoryText {
+            number: line.command,
+            words: format!("{} {}", line.who, line.words),
+        });
+        match record.event {
+            Event::Net(ref note) => self.net(note, told),
+            Event::Node(node, note) => self.on_node(node, note, linked, told),
+            Event::Client(client, note) => self.on_client(client, note, told),
+            Event::Sentinel {
+                by, what, about, ..
+            } => {
+                if let Some(line) = told {
+                    let label = format!("{} {}", what.name(), self.run.names().party(about));
+                    let (kind, label, look) = if what.is_of_process() {
+                        (StoryKind::Fault, what.name().to_owned(), NoteStyle::Fault)
+                    } else {
+                        (StoryKind::Operator, label, NoteStyle::Operator)
+                    };
+                    let who = (HostRole::Sentinel(by), look);
+                    self.push_note(kind, None, who, (label, line.words));
+                }
+            }
+            Event::Fault { kind, of, from, to } => {
+                if let Some(line) = told
+                    && !self.merge_path_fault((kind, of), (from, to))
+                {
+                    let names = self.run.names();
+                    let other = (from != to).then(|| names.host(to));
+                    let (label, look) = labels::fault(kind, of, other.as_deref());
+                    let owner = self.run.client_at(from).map(|client| (client, None));
+                    let who = (names.role(from), look);
+                    let entry = self.push_note(StoryKind::Fault, owner, who, (label, line.words));
+                    self.path_faults.extend(entry.map(|entry| PathFaultNote {
+                        entry,
+                        at: record.at,
+                        host: who.0,
+                        what: (kind, of),
+                        to: vec![to],
+                    }));
+                }
+            }
+        }
+    }
+}
+
+/// A fault note that covers all paths of a host that are hit at the same instant.
+struct PathFaultNote {
+    /// The index of the note's entry.
+    entry: usize,
+    at: Time,
+    host: HostRole,
+    what: (FaultKind, FaultKind),
+    /// The far ends of the paths.
+    to: Vec<HostId>,
+}
+
+/// The story's text for a record.
+struct StoryText {
+    /// The command number, if the record is about a command.
+    number: Option<u32>,
+    words: String,
+}
+
+impl DiagramBuilder {
+    /// Merges a path fault into an existing note of the same host, kind and time. Returns `true` if
+    /// the fault needs no note of its own.
+    fn merge_path_fault(
+        &mut self,
+        what: (FaultKind, FaultKind),
+        (from, to): (HostId, HostId),
+    ) -> bool {
+        let names = self.run.names();
+        let now = self.run.at();
+        let host = names.role(from);
+        if from == to {
+            return false;
+        }
+        if host == names.role(to) {
+            // The path from a node to its own cluster bus endpoint.
+            return true;
+        }
+        self.path_faults.retain(|path_faults| path_faults.at == now);
+        let same =
+            |path_faults: &&mut PathFaultNote| (path_faults.what, path_faults.host) == (what, host);
+        let Some(path_faults) = self.path_faults.iter_mut().find(same) else {
+            return false;
+        };
+        let EntryContent::Note { label, detail, .. } = &mut self.entries[path_faults.entry].what
+        else {
+            return false;
+        };
+        path_faults.to.push(to);
+        let mut ends: Vec<String> = Vec::new();
+        for end in &path_faults.to {
+            let name = names.host(*end);
+            if !ends.contains(&name) {
+                ends.push(name);
+            }
+        }
+        (*label, _) = labels::fault(what.0, what.1, Some(&format::join_names(&ends)));
+        *detail = format!(
+            "{} FAULT: {}",
+            names.host(from),
+            format::fault(what.0, Some(&format::ends(names, &path_faults.to)))
+        );
+        true
+    }
+
+    fn net(&mut self, note: &NetNote<Message>, told: Option<StoryText>) {
+        match *note {
+            NetNote::Dialled { from, to, .. } => {
+                let shown = self.filter.kinds.contains(&StoryKind::Connection);
+                if let Some(line) = told.filter(|_| shown)
+                    && let Some(dial) = self.run.dial()
+                {
+                    let of = self.run.client_at(from).map(|client| (client, None));
+                    let words = ("connect".to_owned(), line.words, ArrowStyle::Connect);
+                    let index = self.push_arrow((from, to), self.run.at(), of, u32::MAX, words);
+                    self.entries[index].routine = true;
+                    self.dialled.insert(dial, index);
+                }
+            }
+            NetNote::Connected { .. } => {
+                if let Some(index) = self.dialled() {
+                    self.mark_arrived(index);
+                }
+            }
+            NetNote::ConnectFailed { why, .. } => {
+                if let Some(index) = self.dialled() {
+                    self.cannot_connect(index, why, told);
+                }
+            }
+            NetNote::Delivered { .. } => {
+                let flight = self.run.arrived();
+                if let Some(index) = flight.and_then(|flight| self.sent.get(&flight).copied()) {
+                    self.mark_arrived(index);
+                }
+            }
+            NetNote::Closed { from, to, how, .. } => {
+                let shown = how != Closing::Fin || !self.filter.condensed;
+                if let Some(line) = told.filter(|_| shown) {
+                    let names = self.run.names();
+                    let of = self.run.client_at(to).map(|client| (client, None));
+                    let label = labels::closed(&names.host(from), how);
+                    let who = (names.role(to), NoteStyle::Bad);
+                    self.push_note(StoryKind::Connection, of, who, (label, line.words));
+                }
+            }
+        }
+    }
+
+    fn cannot_connect(&mut self, index: usize, why: ConnectFailure, told: Option<StoryText>) {
+        let refused = why == ConnectFailure::Refused;
+        if refused {
+            self.mark_arrived(index);
+        }
+        self.entries[index].routine = false;
+        if let Some(arrow) = self.arrow(index) {
+            labels::cannot_connect(why).clone_into(&mut arrow.label);
+            arrow.detail = told.map(|line| line.words).unwrap_or_default();
+            arrow.look = ArrowStyle::Error;
+            if !refused {
+                arrow.fate = ArrowOutcome::Lost;
+            }
+        }
+    }
+
+    /// `linked` is the node's [`linked`](crate::run::NodeView::linked) flag before this record.
+    fn on_node(&mut self, node: NodeId, note: NodeNote, linked: bool, told: Option<StoryText>) {
+        let Some(line) = told else {
+            return;
+        };
+        let names = self.run.names();
+        let who = HostRole::Node(node);
+        match note {
+            NodeNote::Gate {
+                peer,
+                command,
+                verdict,
+                ..
+            } => match verdict {
+                GateVerdict::Postponed(_) => {
+                    let label = format!("holds {}", labels::command(command, line.number));
+                    let client = self.run.client_at(peer);
+                    let of = client.map(|client| (client, line.number));
+                    let who = (who, NoteStyle::Held);
+                    self.push_note(StoryKind::Gate, of, who, (label, line.words));
+                }
+                GateVerdict::Passed | GateVerdict::Redirected(..) | GateVerdict::Rejected(..) => {}
+            },
+            NodeNote::Released { commands: 0 } => {}
+            NodeNote::Released { commands } => {
+                let label = format!(
+                    "runs {} held",
+                    format::count(u64::from(commands), "command")
+                );
+                let who = (who, NoteStyle::Held);
+                self.push_note(StoryKind::Node, None, who, (label, line.words));
+            }
+            NodeNote::Role {
+                role,
+                primary,
+                link,
+                ..
+            } => {
+                let first = self.order == 1 || self.run.at() == Time::ZERO;
+                let at_start = !linked && link == LinkState::Up;
+                let label = labels::role(names, role, primary, link);
+                let who = (who, NoteStyle::State);
+                let index = self.push_note(StoryKind::Node, None, who, (label, line.words));
+                if let Some(index) = index {
+                    self.entries[index].routine = first || at_start;
+                }
+            }
+            NodeNote::Failover { state, how, .. } => {
+                let (label, look) = labels::failover(state, how);
+                let words = (label.to_owned(), line.words);
+                self.push_note(StoryKind::Node, None, (who, look), words);
+            }
+            NodeNote::Cluster(what) => {
+                let label = labels::cluster(names, node, what);
+                let who = (who, NoteStyle::State);
+                let index = self.push_note(StoryKind::Node, None, who, (label, line.words));
+                if let Some(index) = index {
+                    self.entries[index].routine = is_routine(node, what);
+                }
+            }
+            NodeNote::Repeated { peer, .. } => {
+                let of = self.run.client_at(peer).map(|client| (client, None));
+                let label = "executes a write again".to_owned();
+                let who = (who, NoteStyle::State);
+                self.push_note(StoryKind::Gate, of, who, (label, line.words));
+            }
+            NodeNote::Published { .. } | NodeNote::Resync { .. } => {}
+            NodeNote::Process(what) => {
+                let words = (labels::process(what), line.words);
+                self.push_note(StoryKind::Node, None, (who, NoteStyle::State), words);
+            }
+            NodeNote::Operator { command, reply, .. } => {
+                let mut label = format!("operator: {}", command.name());
+                if let Reply::Error(kind) = reply {
+                    label.push_str(&format!(", -{}", kind.code()));
+                }
+                let who = (who, NoteStyle::Operator);
+                let index = self.push_note(StoryKind::Operator, None, who, (label, line.words));
+                if let Some(index) = index {
+                    self.move_before_effects(index, node);
+                }
+            }
+        }
+    }
+
+    fn on_client(&mut self, client: ClientId, note: ClientNote, told: Option<StoryText>) {
+        match note {
+            ClientNote::Hop {
+                command,
+                to,
+                hops,
+                bounce,
+                ..
+            } => {
+                let flight = self.run.redirect().and_then(|redirect| redirect.flight);
+                if let Some(index) = flight.and_then(|flight| self.sent.remove(&flight)) {
+                    let label = labels::hop(self.run.names(), hops, to, bounce);
+                    let entry = &mut self.entries[index];
+                    entry.of = Some((client, Some(command)));
+                    entry.hops_before = hops - 1;
+                    entry.routine = false;
+                    if let EntryContent::Arrow(arrow) = &mut entry.what {
+                        arrow.label = label;
+                        if bounce {
+                            arrow.look = ArrowStyle::Bounce;
+                        }
+                    }
+                }
+            }
+            ClientNote::Ignored { command, to, .. } => {
+                if let Some(line) = told {
+                    let label = format!("ignores redirect to {}", self.run.names().listener(to));
+                    let who = (HostRole::Client(client), NoteStyle::State);
+                    let of = Some((client, Some(command)));
+                    self.push_note(StoryKind::Command, of, who, (label, line.words));
+                }
+            }
+            ClientNote::Ended {
+                command,
+                outcome,
+                hops,
+                took,
+                ..
+            } => {
+                if self.follows(client) {
+                    let words = told.map(|line| line.words).unwrap_or_default();
+                    self.add_command_end((client, command), outcome, (hops, took), words);
+                }
+            }
+            ClientNote::SubscriptionLost { .. } => {
+                if let Some(line) = told {
+                    let who = (HostRole::Client(client), NoteStyle::State);
+                    let label = "loses its subscription".to_owned();
+                    let of = Some((client, None));
+                    self.push_note(StoryKind::Command, of, who, (label, line.words));
+                }
+            }
+            ClientNote::Issued { .. } | ClientNote::Element { .. } | ClientNote::Heard { .. } => {}
+        }
+    }
+
+    /// Returns `true` if `event` is about a node that has been a primary or had its link up.
+    fn is_linked(&self, event: &Event) -> bool {
+        matches!(event, Event::Node(node, _) if self.run.node(*node).linked)
+    }
+
+    /// Removes and returns the entry of the connection attempt that the latest record ends.
+    fn dialled(&mut self) -> Option<usize> {
+        self.run.dial().and_then(|dial| self.dialled.remove(&dial))
+    }
+
+    fn add_command_end(
+        &mut self,
+        of: (ClientId, u32),
+        outcome: CommandOutcome,
+        (hops, took): (u32, Duration),
+        detail: String,
+    ) {
+        let Some(command) = self.run.client(of.0).command(of.1) else {
+            return;
+        };
+        let told = CommandSummary {
+            hops,
+            held: command.postponed,
+            outcome: Some(outcome),
+        };
+        let name = labels::command(command.kind, Some(of.1));
+        self.commands.insert(of, told);
+        if outcome == CommandOutcome::Served && hops == 0 && !told.held {
+            return;
+        }
+        let (end, look) = labels::ended(outcome, took);
+        let label = format!("{name} {end}");
+        let who = (HostRole::Client(of.0), look);
+        self.push_note(
+            StoryKind::Command,
+            Some((of.0, Some(of.1))),
+            who,
+            (label, detail),
+        );
+    }
+}
+
+/// Returns `true` for cluster events that repeat other rows: a third node learning of a slot move,
+/// and a vote, which has an arrow.
+fn is_routine(node: NodeId, what: ClusterEvent) -> bool {
+    match what {
+        ClusterEvent::SlotsMoved { to, .. } => to != node,
+        ClusterEvent::Voted { .. } => true,
+        ClusterEvent::PossiblyFailing { .. }
+        | ClusterEvent::Failed { .. }
+        | ClusterEvent::Reachable { .. }
+        | ClusterEvent::State { .. }
+        | ClusterEvent::ElectionPlanned { .. }
+        | ClusterEvent::ElectionMoved { .. }
+        | ClusterEvent::ElectionReset { .. }
+        | ClusterEvent::CannotFailOver { .. }
+        | ClusterEvent::ElectionStarted { .. }
+        | ClusterEvent::ElectionWon { .. }
+        | ClusterEvent::VoteRefused { .. }
+        | ClusterEvent::ShardJoined { .. }
+        | ClusterEvent::NodeMet { .. }
+        | ClusterEvent::NodeForgotten { .. }
+        | ClusterEvent::SlotMigration { .. }
+        | ClusterEvent::ManualFailoverStarted { .. }
+        | ClusterEvent::ManualFailoverEnded { .. }
+        | ClusterEvent::EpochTaken { .. } => false,
+    }
+}

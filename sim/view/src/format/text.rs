@@ -1,0 +1,65 @@
+//! Allocation-free text building. A trace has millions of lines, and `format!` takes longer for a
+//! line than the model takes for its event.
+
+use rebound_engine::Duration;
+use rebound_sim::scenario::Names;
+
+/// An output buffer, with the names needed to describe hosts.
+pub(crate) struct TextWriter<'a> {
+    pub names: Names<'a>,
+    pub buffer: &'a mut String,
+}
+
+/// A value that has a description in a story.
+pub(crate) trait Describe: Sized {
+    /// Appends the description to `text`.
+    fn append_to(self, text: &mut TextWriter<'_>);
+
+    /// Returns the description as a new string.
+    fn describe(self, names: Names<'_>) -> String {
+        let mut words = String::new();
+        let buffer = &mut words;
+        self.append_to(&mut TextWriter { names, buffer });
+        words
+    }
+}
+
+/// Appends [`Describe`] values to a [`TextWriter`]: `append!(text, "issues ", name, " #", number)`.
+macro_rules! append {
+    ($text:expr, $($phrase:expr),+ $(,)?) => {{
+        $($crate::format::Describe::append_to($phrase, $text);)+
+    }};
+}
+
+pub(crate) use append;
+
+impl Describe for &str {
+    #[inline(always)]
+    fn append_to(self, text: &mut TextWriter<'_>) {
+        text.buffer.push_str(self);
+    }
+}
+
+impl Describe for String {
+    fn append_to(self, text: &mut TextWriter<'_>) {
+        self.as_str().append_to(text);
+    }
+}
+
+impl Describe for Duration {
+    fn append_to(self, text: &mut TextWriter<'_>) {
+        self.append_to(text.buffer);
+    }
+}
+
+impl Describe for u64 {
+    fn append_to(self, text: &mut TextWriter<'_>) {
+        itoa::Buffer::new().format(self).append_to(text);
+    }
+}
+
+impl Describe for u32 {
+    fn append_to(self, text: &mut TextWriter<'_>) {
+        u64::from(self).append_to(text);
+    }
+}

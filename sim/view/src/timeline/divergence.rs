@@ -1,0 +1,68 @@
+//! The first difference between two runs of one seed.
+
+use super::data::Timeline;
+use super::templates::fill_template;
+
+/// The first event that two runs of one seed do not share.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Divergence {
+    /// The time of the earlier of the two differing events, in nanoseconds.
+    pub at: u64,
+    /// The next event of the first run, or `None` if it has ended.
+    pub one: Option<EventSummary>,
+    /// The next event of the second run, or `None` if it has ended.
+    pub other: Option<EventSummary>,
+}
+
+/// An event of a timeline as text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EventSummary {
+    /// The virtual time, in nanoseconds.
+    pub at: u64,
+    /// The host's name.
+    pub who: String,
+    /// The description, to be read after the host's name.
+    pub what: String,
+}
+
+impl Divergence {
+    /// Compares the events of two timelines. Returns `None` if they are equal.
+    pub fn find(one: &Timeline, other: &Timeline) -> Option<Divergence> {
+        let (mut one, mut other) = (one.summaries(), other.summaries());
+        loop {
+            let (one, other) = (one.next(), other.next());
+            if one != other {
+                let times = [&one, &other].into_iter().flatten().map(|event| event.at);
+                return Some(Divergence {
+                    at: times.min()?,
+                    one,
+                    other,
+                });
+            }
+            one.as_ref()?;
+        }
+    }
+}
+
+impl Timeline {
+    /// Decodes the event columns into text, in order.
+    fn summaries(&self) -> impl Iterator<Item = EventSummary> {
+        let events = &self.events;
+        let rows = events
+            .since_last
+            .iter()
+            .zip(&events.lane)
+            .zip(&events.sentence);
+        let mut numbers = events.numbers.iter();
+        let mut at = 0;
+        rows.map(move |((since_last, lane), sentence)| {
+            at += since_last;
+            let sentence = &self.texts.sentences[*sentence as usize];
+            EventSummary {
+                at,
+                who: self.lanes[*lane as usize].name.clone(),
+                what: fill_template(sentence, &mut numbers),
+            }
+        })
+    }
+}
