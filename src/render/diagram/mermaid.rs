@@ -1,20 +1,22 @@
-//! A diagram as Mermaid's `sequenceDiagram`, for pasting into an issue.
+//! Renderer of diagrams as Mermaid `sequenceDiagram` text, for pasting into an issue.
 
-use rebound_view::diagram::{Arrow, Diagram, Fate, Row, What};
+use rebound_view::diagram::{Arrow, ArrowOutcome, Diagram, Row, RowContent};
 
-/// The most characters that GitHub draws (Mermaid's `maxTextSize`).
-const LARGEST: usize = 50_000;
+use crate::render::text::format::count;
 
-/// Kept free for what is said of rows that were left out.
-const RESERVE: usize = 200;
+/// The longest text that GitHub renders, in characters (Mermaid's `maxTextSize`).
+const MAX_TEXT_SIZE: usize = 50_000;
 
-/// The diagram; rows that would make it too long for GitHub are left out, and it says so.
-pub fn draw(diagram: &Diagram) -> String {
-    let mut text = format!("sequenceDiagram\n    title {}\n", escaped(&diagram.title));
+/// Characters reserved for the note about omitted rows.
+const RESERVED_FOR_NOTE: usize = 200;
+
+/// Renders the diagram. Rows beyond GitHub's size limit are replaced by a note.
+pub fn render(diagram: &Diagram) -> String {
+    let mut text = format!("sequenceDiagram\n    title {}\n", escape(&diagram.title));
     for (index, column) in diagram.columns.iter().enumerate() {
         text.push_str(&format!(
             "    participant p{index} as {}\n",
-            escaped(&column.name)
+            escape(&column.name)
         ));
     }
     let mut length = text.chars().count();
@@ -22,7 +24,7 @@ pub fn draw(diagram: &Diagram) -> String {
     for (index, row) in diagram.rows.iter().enumerate() {
         let line = row_line(diagram, row);
         let longer = length + line.chars().count();
-        if longer + RESERVE > LARGEST {
+        if longer + RESERVED_FOR_NOTE > MAX_TEXT_SIZE {
             left_out += (diagram.rows.len() - index) as u64;
             break;
         }
@@ -30,10 +32,10 @@ pub fn draw(diagram: &Diagram) -> String {
         length = longer;
     }
     if left_out > 0 {
-        let rows = crate::render::text::format::count(left_out, "more row");
-        let all = all(diagram);
+        let rows = count(left_out, "more row");
+        let all_participants = all_participants(diagram);
         text.push_str(&format!(
-            "    Note over {all}: … {rows} left out: select with --from, --until, --limit\n"
+            "    Note over {all_participants}: … {rows} left out: select with --from, --until, --limit\n"
         ));
     }
     if diagram.columns.is_empty() {
@@ -43,8 +45,8 @@ pub fn draw(diagram: &Diagram) -> String {
     text
 }
 
-/// All participants.
-fn all(diagram: &Diagram) -> String {
+/// Returns the participant range that spans the whole diagram.
+fn all_participants(diagram: &Diagram) -> String {
     match diagram.columns.len() {
         0 | 1 => "p0".to_owned(),
         n => format!("p0,p{}", n - 1),
@@ -54,57 +56,53 @@ fn all(diagram: &Diagram) -> String {
 fn row_line(diagram: &Diagram, row: &Row) -> String {
     let at = row.at;
     match &row.what {
-        What::Note(note) => {
+        RowContent::Note(note) => {
             let over = note
                 .column
-                .map_or_else(|| all(diagram), |c| format!("p{c}"));
-            format!("    Note over {over}: {at} {}\n", escaped(&note.label))
+                .map_or_else(|| all_participants(diagram), |c| format!("p{c}"));
+            format!("    Note over {over}: {at} {}\n", escape(&note.label))
         }
-        What::Fold(fold) => {
+        RowContent::Fold(fold) => {
             let over = match fold.columns[..] {
-                [] => all(diagram),
+                [] => all_participants(diagram),
                 [one] => format!("p{one}"),
                 [first, .., last] => format!("p{first},p{last}"),
             };
-            let label = escaped(&fold.label);
+            let label = escape(&fold.label);
             format!("    Note over {over}: {at} {label} until {}\n", fold.until)
         }
-        What::Arrow(arrow) => {
+        RowContent::Arrow(arrow) => {
             let arrow = &diagram.arrows[*arrow];
             let (line, more) = match (arrow.fate, arrow.look.answers()) {
-                (Fate::Arrived(_), false) => ("->>", ""),
-                (Fate::Arrived(_), true) => ("-->>", ""),
-                (Fate::Lost, false) => ("-x", " (lost)"),
-                (Fate::Lost, true) => ("--x", " (lost)"),
-                (Fate::UnderWay, false) => ("-)", " (in flight at the end)"),
-                (Fate::UnderWay, true) => ("--)", " (in flight at the end)"),
+                (ArrowOutcome::Arrived(_), false) => ("->>", ""),
+                (ArrowOutcome::Arrived(_), true) => ("-->>", ""),
+                (ArrowOutcome::Lost, false) => ("-x", " (lost)"),
+                (ArrowOutcome::Lost, true) => ("--x", " (lost)"),
+                (ArrowOutcome::UnderWay, false) => ("-)", " (in flight at the end)"),
+                (ArrowOutcome::UnderWay, true) => ("--)", " (in flight at the end)"),
             };
-            arrow_line(
-                arrow,
-                line,
-                &format!("{at} {}{more}", escaped(&arrow.label)),
-            )
+            arrow_line(arrow, line, &format!("{at} {}{more}", escape(&arrow.label)))
         }
-        What::Departs(arrow) => {
+        RowContent::Departs(arrow) => {
             let arrow = &diagram.arrows[*arrow];
-            let to = escaped(&diagram.columns[arrow.to].name);
-            let label = escaped(&arrow.label);
+            let to = escape(&diagram.columns[arrow.to].name);
+            let label = escape(&arrow.label);
             format!(
                 "    Note over p{}: {at} sends to {to}: {label} …\n",
                 arrow.from
             )
         }
-        What::Arrives(arrow) => {
+        RowContent::Arrives(arrow) => {
             let arrow = &diagram.arrows[*arrow];
             let took = match arrow.fate {
-                Fate::Arrived(at) => format!(", after {}", at.since(arrow.sent)),
-                Fate::Lost | Fate::UnderWay => String::new(),
+                ArrowOutcome::Arrived(at) => format!(", after {}", at.since(arrow.sent)),
+                ArrowOutcome::Lost | ArrowOutcome::UnderWay => String::new(),
             };
             let line = if arrow.look.answers() { "-->>" } else { "->>" };
             arrow_line(
                 arrow,
                 line,
-                &format!("{at} … {}{took}", escaped(&arrow.label)),
+                &format!("{at} … {}{took}", escape(&arrow.label)),
             )
         }
     }
@@ -114,8 +112,8 @@ fn arrow_line(arrow: &Arrow, line: &str, label: &str) -> String {
     format!("    p{}{line}p{}: {label}\n", arrow.from, arrow.to)
 }
 
-/// `text` without what Mermaid takes for its own.
-fn escaped(text: &str) -> String {
+/// Escapes the characters that are syntax in Mermaid.
+fn escape(text: &str) -> String {
     let mut safe = String::new();
     for c in text.chars() {
         match c {
@@ -136,7 +134,7 @@ mod tests {
 
     #[test]
     fn what_mermaid_would_read_is_escaped() {
-        assert_eq!(escaped("GET #3; a\nb"), "GET #35;3#59; a b");
-        assert_eq!(escaped("<b>"), "#lt;b#gt;");
+        assert_eq!(escape("GET #3; a\nb"), "GET #35;3#59; a b");
+        assert_eq!(escape("<b>"), "#lt;b#gt;");
     }
 }

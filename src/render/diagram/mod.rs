@@ -1,55 +1,57 @@
-//! Diagrams of a run: for the terminal, for pasting as Mermaid, and as a picture.
+//! Sequence diagram renderers: terminal text, Mermaid and SVG.
 
+mod layout;
 mod mermaid;
-mod place;
 mod svg;
 mod text;
 
+use rebound_net::HostId;
 use rebound_sim::client::{ClientId, Note as ClientNote};
 use rebound_sim::results::RunReport;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{GateVerdict, Note as NodeNote};
-use rebound_view::Filter;
-use rebound_view::diagram::{Diagram, Recorder};
+use rebound_view::StoryFilter;
+use rebound_view::diagram::{Diagram, DiagramBuilder};
 
 use crate::exit::Failure;
 use crate::output::Format;
 use crate::output::Output;
+use crate::render::text::format::count;
 use rebound_batch::verify::{Case, mismatch};
 
-/// How a diagram is drawn.
+/// Options for rendering a diagram.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Drawing {
-    /// Columns of text, for the terminal; by default as many as the terminal has.
+pub struct DiagramOptions {
+    /// The width of a text diagram in columns. Defaults to the terminal's.
     pub width: Option<u16>,
-    /// Whether text keeps to ASCII.
+    /// Restricts a text diagram to ASCII.
     pub ascii: bool,
-    /// The most rows.
+    /// The maximum number of rows.
     pub limit: Option<u64>,
 }
 
-/// Rows of a picture that nobody has limited: more could not be looked at.
-const PICTURE_ROWS: usize = 1_000;
+/// The default row limit of an SVG diagram, beyond which it is unreadable.
+const DEFAULT_SVG_ROWS: usize = 1_000;
 
-/// Runs `case` once more, draws what `filter` wants, and prints it. `first` is what the first
-/// run returned.
+/// Runs `case` again and prints the diagram of what `filter` selects. `first` is the report of the
+/// first run.
 ///
 /// # Errors
-/// If the run gives another result, or the diagram does not fit its width.
-pub fn draw(
+/// Fails if the two runs differ, or if the diagram does not fit its width.
+pub fn print(
     case: &Case,
-    filter: Filter,
+    filter: StoryFilter,
     first: &RunReport,
-    drawing: Drawing,
+    options: DiagramOptions,
     out: &mut Output,
 ) -> Result<(), Failure> {
-    let mut recorder = Recorder::new(&case.plan, case.behaviour, filter);
-    let again = out.with_spinner(&case.title(), || case.run(&mut recorder))?;
+    let mut builder = DiagramBuilder::new(&case.plan, case.behaviour, filter);
+    let again = out.with_spinner(&case.title(), || case.run(&mut builder))?;
     if again != *first {
         let (first, again) = (&first.trace_hash, &again.trace_hash);
         return Err(Failure::nondeterminism(mismatch(case.seed, first, again)));
     }
-    let limit = drawing
+    let limit = options
         .limit
         .map(|limit| usize::try_from(limit).unwrap_or(usize::MAX));
     let text = match out.format() {
@@ -59,75 +61,73 @@ pub fn draw(
             ));
         }
         Format::Text => {
-            let diagram = recorder.finish(first, limit);
-            let closing = closing(&diagram, first, out);
-            text::draw(&diagram, &drawing, out)? + &closing
+            let diagram = builder.finish(first, limit);
+            let summary_line = summary_line(&diagram, first, out);
+            text::render(&diagram, &options, out)? + &summary_line
         }
-        Format::Mermaid => mermaid::draw(&recorder.finish(first, limit)),
-        Format::Svg => svg::draw(&recorder.finish(first, limit.or(Some(PICTURE_ROWS)))),
+        Format::Mermaid => mermaid::render(&builder.finish(first, limit)),
+        Format::Svg => svg::render(&builder.finish(first, limit.or(Some(DEFAULT_SVG_ROWS)))),
     };
     out.text(&text)
 }
 
-/// The story of `client` in the run that returned `report`, as a picture with some rows at most, and how
-/// many columns it has.
+/// Renders the story of `client` as an SVG diagram of at most `rows` rows. Returns the SVG and its
+/// number of columns.
 ///
 /// # Errors
-/// If the model panics.
-pub fn story(
+/// Fails if the model panics.
+pub fn story_svg(
     case: &Case,
     client: Option<ClientId>,
     report: &RunReport,
     rows: usize,
 ) -> Result<(String, usize), Failure> {
-    let filter = Filter::story(client.into_iter().collect());
-    let mut recorder = Recorder::new(&case.plan, case.behaviour, filter);
-    case.run(&mut recorder)?;
-    let diagram = recorder.finish(report, Some(rows));
-    Ok((svg::draw(&diagram), diagram.columns.len()))
+    let filter = StoryFilter::story(client.into_iter().collect());
+    let mut builder = DiagramBuilder::new(&case.plan, case.behaviour, filter);
+    case.run(&mut builder)?;
+    let diagram = builder.finish(report, Some(rows));
+    Ok((svg::render(&diagram), diagram.columns.len()))
 }
 
-/// What is said below a diagram in the terminal.
-fn closing(diagram: &Diagram, report: &RunReport, out: &Output) -> String {
+/// Returns the summary line below a text diagram.
+fn summary_line(diagram: &Diagram, report: &RunReport, out: &Output) -> String {
     if out.quiet() {
         return String::new();
     }
     format!(
         "\n{} of {}; {}\n",
-        crate::render::text::format::count(diagram.rows.len() as u64, "row"),
-        crate::render::text::format::count(report.events, "event"),
+        count(diagram.rows.len() as u64, "row"),
+        count(report.events, "event"),
         crate::render::text::format::verdict(out, report.verdict),
     )
 }
 
-/// What is said of rows that were left out.
-fn left_out(diagram: &Diagram) -> Option<String> {
+/// Returns the note about omitted rows, if there are any.
+fn omitted_rows_note(diagram: &Diagram) -> Option<String> {
     (diagram.cut > 0).then(|| {
         format!(
             "{} left out: select with --from, --until, --limit",
-            crate::render::text::format::count(diagram.cut, "more row")
+            count(diagram.cut, "more row")
         )
     })
 }
 
-/// Finds the first client to whom anything out of the ordinary happens, for a run in which none
-/// is flagged.
+/// A sink that picks a client to show when no client has a finding.
 #[derive(Default)]
-pub struct FirstTroubled {
+pub struct AffectedClient {
     redirected: Option<ClientId>,
-    held: Option<u32>,
+    held: Option<HostId>,
 }
 
-impl FirstTroubled {
-    /// The first client that was redirected, else the first that was held.
+impl AffectedClient {
+    /// Returns the first client that was redirected, or else the first that was postponed.
     pub fn client(&self, case: &Case) -> Option<ClientId> {
-        let held = self.held.map(rebound_net::HostId);
-        let held = held.and_then(|host| case.plan.client_at(host));
+        let held = self.held.and_then(|host| case.plan.client_at(host));
         self.redirected.or(held)
     }
 }
 
-impl Sink for FirstTroubled {
+impl Sink for AffectedClient {
     fn record(&mut self, record: &Record) {
         if let Event::Client(client, ClientNote::Hop { .. }) = record.event {
             self.redirected.get_or_insert(client);
@@ -141,7 +141,7 @@ impl Sink for FirstTroubled {
             },
         ) = record.event
         {
-            self.held.get_or_insert(peer.0);
+            self.held.get_or_insert(peer);
         }
     }
 }

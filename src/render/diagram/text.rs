@@ -1,32 +1,33 @@
-//! A diagram in the terminal.
+//! Renderer of diagrams as terminal text.
 
 use rebound_view::diagram::{
-    Arrow, ArrowLook, Column, Diagram, Fate, Fold, Life, Note, NoteLook, Row, What,
+    Arrow, ArrowOutcome, ArrowStyle, Column, Diagram, Fold, HostStatus, Note, NoteStyle, Row,
+    RowContent,
 };
 
-use super::place::{centred, lines};
-use super::{Drawing, left_out};
+use super::layout::{centre, wrap_label};
+use super::{DiagramOptions, omitted_rows_note};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
 use crate::render::text::width;
 
-/// Columns that are used where there is no terminal.
-const PIPED: usize = 80;
+/// The width used when the output is not a terminal.
+const DEFAULT_WIDTH: usize = 80;
 
-/// Least and most characters between two columns' lines.
+/// The minimum and maximum distance between two lifelines, in characters.
 const GAP: (usize, usize) = (8, 34);
 
-/// Rows from which on the columns' names are repeated below.
-const TALL: usize = 20;
+/// A diagram with this many rows repeats the column names at the bottom.
+const REPEAT_HEADER_ROWS: usize = 20;
 
-/// What lines and arrows are made of.
+/// The characters for lifelines and arrows.
 struct Glyphs {
     primary: char,
-    steady: char,
+    lifeline: char,
     stopped: char,
     down: char,
     shaft: char,
-    answer: char,
+    reply: char,
     bounce: char,
     fold: char,
     right: char,
@@ -37,11 +38,11 @@ struct Glyphs {
 
 const UNICODE: Glyphs = Glyphs {
     primary: '┃',
-    steady: '│',
+    lifeline: '│',
     stopped: '╎',
     down: ' ',
     shaft: '─',
-    answer: '╌',
+    reply: '╌',
     bounce: '═',
     fold: '┈',
     right: '▶',
@@ -52,11 +53,11 @@ const UNICODE: Glyphs = Glyphs {
 
 const ASCII: Glyphs = Glyphs {
     primary: '#',
-    steady: '|',
+    lifeline: '|',
     stopped: '!',
     down: ' ',
     shaft: '-',
-    answer: '-',
+    reply: '-',
     bounce: '=',
     fold: '.',
     right: '>',
@@ -65,58 +66,62 @@ const ASCII: Glyphs = Glyphs {
     dot: '*',
 };
 
-/// The diagram, in lines no wider than `drawing` or the terminal allows.
+/// Renders the diagram within the width of `options`, or else of the terminal.
 ///
 /// # Errors
-/// If the columns do not fit, with what they need.
-pub fn draw(diagram: &Diagram, drawing: &Drawing, out: &Output) -> Result<String, Failure> {
-    let width = drawing
+/// Fails if the columns do not fit. The message names the width needed.
+pub fn render(
+    diagram: &Diagram,
+    options: &DiagramOptions,
+    out: &Output,
+) -> Result<String, Failure> {
+    let width = options
         .width
         .map(usize::from)
         .or_else(width::terminal)
-        .unwrap_or(PIPED);
+        .unwrap_or(DEFAULT_WIDTH);
     if diagram.rows.is_empty() {
         return Ok(format!("{}\n\nnothing to draw\n", diagram.title));
     }
-    let ascii = drawing.ascii;
-    let page = Page::new(diagram, width, ascii)?;
+    let ascii = options.ascii;
+    let layout = TextLayout::new(diagram, width, ascii)?;
     let mut text = String::new();
-    for line in lines(&plain(&diagram.title, ascii), width) {
+    for line in wrap_label(&to_charset(&diagram.title, ascii), width) {
         text.push_str(&out.paint(Style::Bold, &line));
         text.push('\n');
     }
     text.push('\n');
-    text.push_str(&page.heading(diagram, 0, out));
+    text.push_str(&layout.heading(diagram, 0, out));
     for (place, row) in diagram.rows.iter().enumerate() {
         let before = place.checked_sub(1).map(|place| diagram.rows[place].at);
         let time = (before != Some(row.at)).then_some(row.at);
-        let mut drawn = page.row(diagram, place, row);
-        if let (Some(time), Some(first)) = (time, drawn.first_mut()) {
+        let mut lines = layout.row(diagram, place, row);
+        if let (Some(time), Some(first)) = (time, lines.first_mut()) {
             first.write(
                 0,
-                &format!("{time:>width$}", width = page.gutter - 2),
+                &format!("{time:>width$}", width = layout.gutter - 2),
                 Some(Style::Faint),
             );
         }
-        for line in drawn {
+        for line in lines {
             text.push_str(&line.print(out));
         }
     }
-    if diagram.rows.len() >= TALL {
-        text.push_str(&page.heading(diagram, diagram.rows.len() - 1, out));
+    if diagram.rows.len() >= REPEAT_HEADER_ROWS {
+        text.push_str(&layout.heading(diagram, diagram.rows.len() - 1, out));
     }
-    if let Some(words) = left_out(diagram) {
-        for line in lines(&format!("({words})"), width) {
+    if let Some(words) = omitted_rows_note(diagram) {
+        for line in wrap_label(&format!("({words})"), width) {
             text.push_str(&line);
             text.push('\n');
         }
     }
-    text.push_str(&legend(diagram, &page, out));
+    text.push_str(&legend(diagram, &layout, out));
     Ok(text)
 }
 
-/// `text` as it may be printed.
-fn plain(text: &str, ascii: bool) -> String {
+/// Replaces non-ASCII characters if `ascii` is set.
+fn to_charset(text: &str, ascii: bool) -> String {
     if !ascii {
         return text.to_owned();
     }
@@ -128,13 +133,13 @@ fn plain(text: &str, ascii: bool) -> String {
     text.chars().map(one).collect()
 }
 
-/// One line of the terminal.
-struct Line {
+/// One line of styled character cells.
+struct CellLine {
     cells: Vec<(char, Option<Style>)>,
 }
 
-impl Line {
-    /// Puts `text` at a place; what does not fit the line is cut off.
+impl CellLine {
+    /// Writes `text` from cell `at` on, truncating it at the end of the line.
     fn write(&mut self, at: usize, text: &str, style: Option<Style>) {
         for (cell, c) in self.cells.iter_mut().skip(at).zip(text.chars()) {
             *cell = (c, style);
@@ -156,19 +161,19 @@ impl Line {
     }
 }
 
-/// Where columns stand.
-struct Page {
+/// The horizontal positions of the columns.
+struct TextLayout {
     width: usize,
-    /// Characters in front of everything, for the time.
+    /// The width of the time gutter.
     gutter: usize,
-    /// Each column's line.
+    /// The position of each lifeline.
     at: Vec<usize>,
     glyphs: Glyphs,
     ascii: bool,
 }
 
-impl Page {
-    fn new(diagram: &Diagram, width: usize, ascii: bool) -> Result<Page, Failure> {
+impl TextLayout {
+    fn new(diagram: &Diagram, width: usize, ascii: bool) -> Result<TextLayout, Failure> {
         let times = diagram.rows.iter().map(|row| row.at.to_string().len());
         let gutter = times.max().unwrap_or(0) + 2;
         let half = |column: &Column| {
@@ -182,7 +187,7 @@ impl Page {
         let first = halves.first().copied().unwrap_or(0);
         let last = halves.last().copied().unwrap_or(0);
         let need = gutter + first + gaps.iter().sum::<usize>() + last + 1;
-        // A note needs some room next to its line.
+        // Notes need room next to their lifeline.
         let need = need.max(gutter + 24);
         if need > width {
             let columns = diagram.columns.iter().map(|column| column.name.as_str());
@@ -193,7 +198,7 @@ impl Page {
             )));
         }
         let mut spare = width - need;
-        // The narrowest first, so that arrows have room for what stands on them.
+        // Widen the narrowest gap first, so that every arrow has room for its label.
         while spare > 0 {
             let Some(gap) = gaps.iter_mut().filter(|gap| **gap < GAP.1).min() else {
                 break;
@@ -205,7 +210,7 @@ impl Page {
         for gap in gaps {
             at.push(at[at.len() - 1] + gap);
         }
-        Ok(Page {
+        Ok(TextLayout {
             width,
             gutter,
             at,
@@ -214,18 +219,18 @@ impl Page {
         })
     }
 
-    /// The columns' names, and what nodes are in a row.
+    /// Renders the column names and each node's status at `row`.
     fn heading(&self, diagram: &Diagram, row: usize, out: &Output) -> String {
         let mut names = self.empty();
         let mut roles = self.empty();
         for (column, at) in diagram.columns.iter().zip(&self.at) {
-            let put = |line: &mut Line, text: &str, style| {
-                let text = plain(text, self.ascii);
-                let begin = centred(*at, text.chars().count(), self.gutter - 1, self.width);
+            let put = |line: &mut CellLine, text: &str, style| {
+                let text = to_charset(text, self.ascii);
+                let begin = centre(*at, text.chars().count(), self.gutter - 1, self.width);
                 line.write(begin, &text, Some(style));
             };
             put(&mut names, &column.name, Style::Bold);
-            if let Some(role) = life(column, row).name() {
+            if let Some(role) = status_at(column, row).name() {
                 put(&mut roles, role, Style::Faint);
             }
         }
@@ -237,81 +242,81 @@ impl Page {
         }
     }
 
-    fn empty(&self) -> Line {
-        Line {
+    fn empty(&self) -> CellLine {
+        CellLine {
             cells: vec![(' ', None); self.width],
         }
     }
 
-    /// A line with nothing but the columns' lines.
-    fn blank(&self, diagram: &Diagram, row: usize) -> Line {
+    /// Returns a line with only the lifelines.
+    fn blank(&self, diagram: &Diagram, row: usize) -> CellLine {
         let mut line = self.empty();
         for (column, at) in diagram.columns.iter().zip(&self.at) {
-            let (glyph, style) = match life(column, row) {
-                Life::Primary => (self.glyphs.primary, None),
-                Life::Client | Life::Sentinel | Life::Replica => {
-                    (self.glyphs.steady, Some(Style::Faint))
+            let (glyph, style) = match status_at(column, row) {
+                HostStatus::Primary => (self.glyphs.primary, None),
+                HostStatus::Client | HostStatus::Sentinel | HostStatus::Replica => {
+                    (self.glyphs.lifeline, Some(Style::Faint))
                 }
-                Life::Stopped => (self.glyphs.stopped, Some(Style::Doubtful)),
-                Life::Down => (self.glyphs.down, None),
+                HostStatus::Stopped => (self.glyphs.stopped, Some(Style::Doubtful)),
+                HostStatus::Down => (self.glyphs.down, None),
             };
             line.cells[*at] = (glyph, style);
         }
         line
     }
 
-    fn row(&self, diagram: &Diagram, place: usize, row: &Row) -> Vec<Line> {
+    fn row(&self, diagram: &Diagram, place: usize, row: &Row) -> Vec<CellLine> {
         let blank = || self.blank(diagram, place);
         match &row.what {
-            What::Note(note) => self.note(note, &blank),
-            What::Fold(fold) => self.fold(fold, &blank),
-            What::Arrow(arrow) => {
+            RowContent::Note(note) => self.note(note, &blank),
+            RowContent::Fold(fold) => self.fold(fold, &blank),
+            RowContent::Arrow(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 let label = match arrow.fate {
-                    Fate::Arrived(at)
+                    ArrowOutcome::Arrived(at)
                         if at.since(arrow.sent) >= rebound_engine::Duration::millis(100) =>
                     {
                         format!("{} after {}", arrow.label, at.since(arrow.sent))
                     }
-                    Fate::Arrived(_) => arrow.label.clone(),
-                    Fate::Lost => format!("{} lost", arrow.label),
-                    Fate::UnderWay => format!("{} …", arrow.label),
+                    ArrowOutcome::Arrived(_) => arrow.label.clone(),
+                    ArrowOutcome::Lost => format!("{} lost", arrow.label),
+                    ArrowOutcome::UnderWay => format!("{} …", arrow.label),
                 };
                 let part = match arrow.fate {
-                    Fate::Arrived(_) => Part::Whole,
-                    Fate::Lost => Part::Broken,
-                    Fate::UnderWay => Part::Beginning,
+                    ArrowOutcome::Arrived(_) => ArrowPart::Whole,
+                    ArrowOutcome::Lost => ArrowPart::Broken,
+                    ArrowOutcome::UnderWay => ArrowPart::Beginning,
                 };
                 self.arrow(arrow, &label, part, &blank)
             }
-            What::Departs(arrow) => {
+            RowContent::Departs(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 self.arrow(
                     arrow,
                     &format!("{} …", arrow.label),
-                    Part::Beginning,
+                    ArrowPart::Beginning,
                     &blank,
                 )
             }
-            What::Arrives(arrow) => {
+            RowContent::Arrives(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
                 let took = match arrow.fate {
-                    Fate::Arrived(at) => {
+                    ArrowOutcome::Arrived(at) => {
                         format!("… {} after {}", arrow.label, at.since(arrow.sent))
                     }
-                    Fate::Lost | Fate::UnderWay => arrow.label.clone(),
+                    ArrowOutcome::Lost | ArrowOutcome::UnderWay => arrow.label.clone(),
                 };
-                self.arrow(arrow, &took, Part::End, &blank)
+                self.arrow(arrow, &took, ArrowPart::End, &blank)
             }
         }
     }
 
-    fn note(&self, note: &Note, blank: &dyn Fn() -> Line) -> Vec<Line> {
+    fn note(&self, note: &Note, blank: &dyn Fn() -> CellLine) -> Vec<CellLine> {
         let style = Some(note_style(note.look));
-        let label = plain(&note.label, self.ascii);
+        let label = to_charset(&note.label, self.ascii);
         let Some(column) = note.column else {
             let room = self.width - self.gutter;
-            let each = lines(&label, room).into_iter().map(|text| {
+            let each = wrap_label(&label, room).into_iter().map(|text| {
                 let mut line = blank();
                 line.write(self.gutter, &text, style);
                 line
@@ -319,14 +324,14 @@ impl Page {
             return each.collect();
         };
         let at = self.at[column];
-        // Two characters from the line, and one before the edge or the next line.
+        // Keep two characters from the lifeline, and one from the gutter.
         let right = self.width.saturating_sub(at + 2);
         let left = at.saturating_sub(self.gutter + 1);
         let length = label.chars().count();
         let to_the_right = length <= right || right >= left;
         let room = if to_the_right { right } else { left };
-        let mut drawn = Vec::new();
-        for text in lines(&label, room) {
+        let mut lines = Vec::new();
+        for text in wrap_label(&label, room) {
             let mut line = blank();
             let length = text.chars().count();
             if to_the_right {
@@ -334,57 +339,63 @@ impl Page {
             } else {
                 line.write(at - 2 - length, &format!(" {text} "), style);
             }
-            drawn.push(line);
+            lines.push(line);
         }
-        drawn[0].write(at, &self.glyphs.dot.to_string(), style);
-        drawn
+        lines[0].write(at, &self.glyphs.dot.to_string(), style);
+        lines
     }
 
-    fn fold(&self, fold: &Fold, blank: &dyn Fn() -> Line) -> Vec<Line> {
+    fn fold(&self, fold: &Fold, blank: &dyn Fn() -> CellLine) -> Vec<CellLine> {
         let style = Some(if fold.bounces {
             Style::Bad
         } else {
             Style::Faint
         });
-        let label = plain(&format!("{} until {}", fold.label, fold.until), self.ascii);
+        let label = to_charset(&format!("{} until {}", fold.label, fold.until), self.ascii);
         let from = fold.columns.first().map_or(self.gutter, |c| self.at[*c]);
         let to = fold.columns.last().map_or(self.width, |c| self.at[*c]);
-        let mut drawn = Vec::new();
-        for text in lines(&label, self.width - self.gutter - 2) {
+        let mut lines = Vec::new();
+        for text in wrap_label(&label, self.width - self.gutter - 2) {
             let mut line = blank();
             for at in from + 1..to {
                 line.cells[at] = (self.glyphs.fold, style);
             }
             let text = format!(" {text} ");
             let length = text.chars().count();
-            let begin = centred(usize::midpoint(from, to), length, self.gutter, self.width);
+            let begin = centre(usize::midpoint(from, to), length, self.gutter, self.width);
             line.write(begin, &text, style);
-            drawn.push(line);
+            lines.push(line);
         }
-        drawn
+        lines
     }
 
-    fn arrow(&self, arrow: &Arrow, label: &str, part: Part, blank: &dyn Fn() -> Line) -> Vec<Line> {
+    fn arrow(
+        &self,
+        arrow: &Arrow,
+        label: &str,
+        part: ArrowPart,
+        blank: &dyn Fn() -> CellLine,
+    ) -> Vec<CellLine> {
         let style = arrow_style(arrow.look);
-        let label = plain(label, self.ascii);
+        let label = to_charset(label, self.ascii);
         let (from, to) = (self.at[arrow.from], self.at[arrow.to]);
         let (left, right) = (from.min(to), from.max(to));
         let mut line = blank();
-        let shaft = if arrow.look == ArrowLook::Bounce {
+        let shaft = if arrow.look == ArrowStyle::Bounce {
             self.glyphs.bounce
         } else if arrow.look.answers() {
-            self.glyphs.answer
+            self.glyphs.reply
         } else {
             self.glyphs.shaft
         };
         let span = right - left - 1;
         let third = span.div_ceil(3);
-        // How far from its beginning the shaft is drawn, and from where on.
+        // The drawn part of the shaft, in cells from the sender.
         let (begin, end) = match part {
-            Part::Whole => (0, span),
-            Part::Broken => (0, span - third),
-            Part::Beginning => (0, span - third),
-            Part::End => (third, span),
+            ArrowPart::Whole => (0, span),
+            ArrowPart::Broken => (0, span - third),
+            ArrowPart::Beginning => (0, span - third),
+            ArrowPart::End => (third, span),
         };
         let place = |step: usize| {
             if from < to {
@@ -402,9 +413,9 @@ impl Page {
             self.glyphs.left
         };
         match part {
-            Part::Whole | Part::End => line.cells[place(span - 1)] = (head, style),
-            Part::Broken => line.cells[place(end - 1)] = (self.glyphs.lost, Some(Style::Bad)),
-            Part::Beginning => {}
+            ArrowPart::Whole | ArrowPart::End => line.cells[place(span - 1)] = (head, style),
+            ArrowPart::Broken => line.cells[place(end - 1)] = (self.glyphs.lost, Some(Style::Bad)),
+            ArrowPart::Beginning => {}
         }
         let (low, high) = {
             let (a, b) = (place(begin), place(end - 1));
@@ -414,84 +425,99 @@ impl Page {
         let length = text.chars().count();
         let middle = usize::midpoint(low, high);
         if length + 3 <= high - low {
-            line.write(centred(middle, length, low, high), &text, style);
+            line.write(centre(middle, length, low, high), &text, style);
             return vec![line];
         }
-        // No room on the shaft: above it.
-        let mut drawn = Vec::new();
-        for text in lines(&label, self.width - self.gutter) {
+        // The label does not fit on the shaft, so it goes above.
+        let mut lines = Vec::new();
+        for text in wrap_label(&label, self.width - self.gutter) {
             let mut above = blank();
             let length = text.chars().count();
-            let begin = centred(middle, length, self.gutter, self.width);
+            let begin = centre(middle, length, self.gutter, self.width);
             above.write(begin, &text, style);
-            drawn.push(above);
+            lines.push(above);
         }
-        drawn.push(line);
-        drawn
+        lines.push(line);
+        lines
     }
 }
 
-/// Which part of an arrow a row shows.
+/// The part of an arrow that a row shows.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum Part {
+enum ArrowPart {
     Whole,
     Broken,
     Beginning,
     End,
 }
 
-/// What a column is in a row.
-fn life(column: &Column, row: usize) -> Life {
+/// Returns a column's status at `row`.
+fn status_at(column: &Column, row: usize) -> HostStatus {
     let until = column.lives.iter().rev().find(|(from, _)| *from <= row);
     until
         .or(column.lives.first())
-        .map_or(Life::Client, |(_, life)| *life)
+        .map_or(HostStatus::Client, |(_, life)| *life)
 }
 
-fn arrow_style(look: ArrowLook) -> Option<Style> {
+fn arrow_style(look: ArrowStyle) -> Option<Style> {
     match look {
-        ArrowLook::Request | ArrowLook::Reply | ArrowLook::Handshake => None,
-        ArrowLook::Error | ArrowLook::Bounce => Some(Style::Bad),
-        ArrowLook::Redirect => Some(Style::Doubtful),
-        ArrowLook::Connect => Some(Style::Faint),
+        ArrowStyle::Request | ArrowStyle::Reply | ArrowStyle::Handshake => None,
+        ArrowStyle::Error | ArrowStyle::Bounce => Some(Style::Bad),
+        ArrowStyle::Redirect => Some(Style::Doubtful),
+        ArrowStyle::Connect => Some(Style::Faint),
     }
 }
 
-fn note_style(look: NoteLook) -> Style {
+fn note_style(look: NoteStyle) -> Style {
     match look {
-        NoteLook::State | NoteLook::Operator => Style::Bold,
-        NoteLook::Fault | NoteLook::Bad | NoteLook::Finding => Style::Bad,
-        NoteLook::Healed | NoteLook::Good => Style::Good,
-        NoteLook::Held => Style::Doubtful,
+        NoteStyle::State | NoteStyle::Operator => Style::Bold,
+        NoteStyle::Fault | NoteStyle::Bad | NoteStyle::Finding => Style::Bad,
+        NoteStyle::Healed | NoteStyle::Good => Style::Good,
+        NoteStyle::Held => Style::Doubtful,
     }
 }
 
-/// What the lines mean, as far as there are such.
-fn legend(diagram: &Diagram, page: &Page, out: &Output) -> String {
-    let glyphs = &page.glyphs;
-    let lived = |wanted: Life| {
+/// Renders a legend of the glyphs that the diagram uses.
+fn legend(diagram: &Diagram, layout: &TextLayout, out: &Output) -> String {
+    let glyphs = &layout.glyphs;
+    let has_status = |wanted: HostStatus| {
         let mut lives = diagram.columns.iter().flat_map(|column| &column.lives);
         lives.any(|(_, life)| *life == wanted)
     };
-    let looks = |wanted: ArrowLook| diagram.arrows.iter().any(|arrow| arrow.look == wanted);
-    let lost = diagram.arrows.iter().any(|arrow| arrow.fate == Fate::Lost);
+    let has_style = |wanted: ArrowStyle| diagram.arrows.iter().any(|arrow| arrow.look == wanted);
+    let lost = diagram
+        .arrows
+        .iter()
+        .any(|arrow| arrow.fate == ArrowOutcome::Lost);
     let entries = [
-        (lived(Life::Primary), glyphs.primary.to_string(), "primary"),
-        (lived(Life::Replica), glyphs.steady.to_string(), "replica"),
-        (lived(Life::Stopped), glyphs.stopped.to_string(), "stopped"),
         (
-            looks(ArrowLook::Bounce),
+            has_status(HostStatus::Primary),
+            glyphs.primary.to_string(),
+            "primary",
+        ),
+        (
+            has_status(HostStatus::Replica),
+            glyphs.lifeline.to_string(),
+            "replica",
+        ),
+        (
+            has_status(HostStatus::Stopped),
+            glyphs.stopped.to_string(),
+            "stopped",
+        ),
+        (
+            has_style(ArrowStyle::Bounce),
             glyphs.bounce.to_string().repeat(2),
             "bounce",
         ),
         (lost, glyphs.lost.to_string(), "lost"),
     ];
-    let entries = entries.into_iter().filter(|(there, ..)| *there);
+    let entries = entries.into_iter().filter(|(used, ..)| *used);
     let entries: Vec<_> = entries
         .map(|(_, glyph, word)| format!("{glyph} {word}"))
         .collect();
     let mut text = String::new();
-    for line in lines(&entries.join("   "), page.width) {
+    for line in wrap_label(&entries.join("   "), layout.width) {
         text.push('\n');
         text.push_str(&out.paint(Style::Faint, &line));
     }

@@ -1,26 +1,28 @@
-//! Headings that can be linked to: each has an id that says what it is about, and leads to itself.
+//! Anchors for headings: each `h2` and `h3` gets a readable ID and links to itself.
 
 use std::collections::BTreeSet;
 
 use super::{Markup, markup};
 
-/// The longest id made of one heading, in characters.
-const LONGEST: usize = 80;
+/// The maximum length of a heading's slug, in characters.
+const MAX_SLUG_CHARS: usize = 80;
 
-/// Ids of the page's frame.
-const FRAME: [&str; 2] = ["main", "data"];
+/// The IDs that the page template uses.
+const RESERVED_IDS: [&str; 2] = ["main", "data"];
 
-/// Makes every h2 and h3 in a page's body a link to itself, and gives it an id if it has none. The id of
-/// an h3 begins with that of the h2 above it, so that it stays the same when other sections are added.
-pub fn linked(body: &Markup) -> Markup {
-    let body = body.text();
-    let mut taken: BTreeSet<String> = FRAME.map(str::to_owned).into();
+/// Turns every `h2` and `h3` of `body` into a link to itself, adding an ID where there is none.
+///
+/// An `h3`'s ID is prefixed with that of its `h2`, so it stays stable when other sections are
+/// added.
+pub fn link_headings(body: &Markup) -> Markup {
+    let body = body.as_str();
+    let mut taken: BTreeSet<String> = RESERVED_IDS.map(str::to_owned).into();
     taken.extend(ids(body).map(str::to_owned));
     let mut linked = Markup::default();
     let mut section = String::new();
     let mut rest = body;
     while let Some(heading) = Heading::next(rest) {
-        let name = named(heading.content);
+        let name = slugify(heading.content);
         let id = match ids(heading.attributes).next() {
             Some(id) => id.to_owned(),
             None => {
@@ -28,30 +30,30 @@ pub fn linked(body: &Markup) -> Markup {
                     3 if !section.is_empty() => format!("{section}-{name}"),
                     _ => name,
                 };
-                free(name, &mut taken)
+                unique_id(name, &mut taken)
             }
         };
-        linked.push(Markup::cut(&rest[..heading.from]));
+        linked.push(Markup::from_slice(&rest[..heading.from]));
         linked.push(heading.linked(&id));
         if heading.level == 2 {
             section = id;
         }
         rest = &rest[heading.to..];
     }
-    linked.push(Markup::cut(rest));
+    linked.push(Markup::from_slice(rest));
     linked
 }
 
-/// The id of a second heading of these words, if no other has it.
+/// Returns the ID of an `h2` with this text, assuming that no other heading has it.
 pub fn anchor(words: &str) -> String {
-    named(markup!("{}", words).text())
+    slugify(markup!("{}", words).as_str())
 }
 
-fn named(heading: &str) -> String {
+fn slugify(heading: &str) -> String {
     let mut name = String::new();
     let mut rest = heading;
     while let Some(char) = rest.chars().next() {
-        // Neither tags nor entities are words.
+        // Skip tags and entities.
         let end = match char {
             '<' => rest.find('>'),
             '&' => rest.find(';'),
@@ -71,73 +73,73 @@ fn named(heading: &str) -> String {
             name.push('-');
         }
     }
-    let name: String = name.chars().take(LONGEST).collect();
+    let name: String = name.chars().take(MAX_SLUG_CHARS).collect();
     match name.trim_end_matches('-') {
         "" => "section".to_owned(),
         name => name.to_owned(),
     }
 }
 
-/// A heading in markup that pages are made of.
+/// An `h2` or `h3` element in generated markup.
 struct Heading<'a> {
     /// Two or three.
     level: u32,
-    /// Where it begins.
+    /// The byte offset of its start.
     from: usize,
-    /// Behind its end.
+    /// The byte offset just past its end.
     to: usize,
     attributes: &'a str,
     content: &'a str,
 }
 
 impl<'a> Heading<'a> {
-    /// The first one in `html`.
+    /// Finds the first heading in `html`.
     fn next(html: &'a str) -> Option<Heading<'a>> {
         let mut tags = html.match_indices("<h");
         let (from, level) = tags.find_map(|(from, tag)| {
             let level = html[from + tag.len()..].chars().next()?.to_digit(10)?;
             (2..=3).contains(&level).then_some((from, level))
         })?;
-        let begun = from + "<h2".len();
-        let open = begun + html[begun..].find('>')?;
+        let attributes_start = from + "<h2".len();
+        let open = attributes_start + html[attributes_start..].find('>')?;
         let close = open + html[open..].find("</h")?;
         Some(Heading {
             level,
             from,
             to: close + html[close..].find('>')? + 1,
-            attributes: &html[begun..open],
+            attributes: &html[attributes_start..open],
             content: &html[open + 1..close],
         })
     }
 
     fn linked(&self, id: &str) -> Markup {
         let attributes = match ids(self.attributes).next() {
-            Some(_) => Markup::cut(self.attributes),
-            None => markup!(" id=\"{}\"{}", id, Markup::cut(self.attributes)),
+            Some(_) => Markup::from_slice(self.attributes),
+            None => markup!(" id=\"{}\"{}", id, Markup::from_slice(self.attributes)),
         };
         markup!(
             "<h{0}{1}><a class=\"anchor\" href=\"#{2}\">{3}</a></h{0}>",
             self.level,
             attributes,
             id,
-            Markup::cut(self.content)
+            Markup::from_slice(self.content)
         )
     }
 }
 
-/// The ids in some markup. No text has one: its quotes are escaped.
+/// Returns the IDs in `html`. Text cannot fake one, because its quotes are escaped.
 fn ids(html: &str) -> impl Iterator<Item = &str> {
     let found = html.split(" id=\"").skip(1);
     found.filter_map(|rest| rest.split('"').next())
 }
 
-/// `name`, or the first of `name-2`, `name-3` and so on that nothing has.
-fn free(name: String, taken: &mut BTreeSet<String>) -> String {
+/// Reserves and returns the first unused one of `name`, `name-2`, `name-3` and so on.
+fn unique_id(name: String, taken: &mut BTreeSet<String>) -> String {
     let others = (2_u64..).map(|number| format!("{name}-{number}"));
     let mut names = std::iter::once(name.clone()).chain(others);
-    let free = names.find(|name| !taken.contains(name)).unwrap_or(name);
-    taken.insert(free.clone());
-    free
+    let unique_id = names.find(|name| !taken.contains(name)).unwrap_or(name);
+    taken.insert(unique_id.clone());
+    unique_id
 }
 
 #[cfg(test)]
@@ -174,7 +176,7 @@ mod tests {
             ),
             "<h4>No</h4>".to_owned(),
         ];
-        assert_eq!(linked(&body).into_text(), expected.concat());
+        assert_eq!(link_headings(&body).into_text(), expected.concat());
     }
 
     #[test]
@@ -187,6 +189,6 @@ mod tests {
         ] {
             assert_eq!(anchor(words), id);
         }
-        assert_eq!(anchor(&"x".repeat(500)).len(), LONGEST);
+        assert_eq!(anchor(&"x".repeat(500)).len(), MAX_SLUG_CHARS);
     }
 }

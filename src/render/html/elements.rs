@@ -1,8 +1,8 @@
-//! Small parts that pages share: the heading, a list of facts, a command to be copied.
+//! Small HTML elements shared by all pages.
 
 use super::{Markup, markup};
 
-/// The page's heading: its title, and below it a sentence.
+/// Renders the page title with a subtitle.
 pub fn heading(title: &str, below: &Markup) -> Markup {
     markup!(
         "<header>\n<h1>{}</h1>\n<p>{}</p>\n</header>\n",
@@ -11,7 +11,7 @@ pub fn heading(title: &str, below: &Markup) -> Markup {
     )
 }
 
-/// The opening of a page: what limits the result, and the result.
+/// Renders the box at the top of a page: the caveats, then the result.
 pub fn answer(caveats: &[String], result: &str) -> Markup {
     markup!(
         "<div class=\"answer\">\n{}<p>{}</p>\n</div>\n",
@@ -20,7 +20,7 @@ pub fn answer(caveats: &[String], result: &str) -> Markup {
     )
 }
 
-/// Paragraphs that a reader must not overlook.
+/// Renders highlighted warning paragraphs.
 pub fn caveats(caveats: &[String]) -> Markup {
     let caveats = caveats.iter();
     caveats
@@ -28,7 +28,7 @@ pub fn caveats(caveats: &[String]) -> Markup {
         .collect()
 }
 
-/// A list of names and values.
+/// Renders a definition list.
 pub fn facts(facts: &[(&str, Markup)]) -> Markup {
     let facts = facts.iter();
     let facts: Markup = facts
@@ -37,7 +37,7 @@ pub fn facts(facts: &[(&str, Markup)]) -> Markup {
     markup!("<dl class=\"facts\">\n{}</dl>\n", facts)
 }
 
-/// A command line, with a button that copies it where scripts run.
+/// Renders a command line. Its copy button appears only if scripts are enabled.
 pub fn command(line: &str) -> Markup {
     markup!(
         "<span class=\"command\"><code>{0}</code><button type=\"button\" class=\"copy no-print\" \

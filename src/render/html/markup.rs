@@ -1,4 +1,4 @@
-//! Markup, and values that cannot become markup.
+//! An HTML string type that escapes interpolated values.
 
 use std::fmt::{self, Display, Write};
 
@@ -6,63 +6,66 @@ use rebound_sim::scenario::is_unseen;
 
 use crate::output::sanitize;
 
-/// HTML or SVG. [`markup!`](macro@crate::render::html::markup) makes it from fixed words and from values,
-/// each of which is escaped unless it is markup already: no text that comes from a file can become
-/// part of it, in an element or in an attribute.
+/// Trusted HTML or SVG.
+///
+/// [`markup!`](macro@crate::render::html::markup) builds it from a literal template and escapes
+/// every value that is not already `Markup`, so text from a file cannot inject elements or
+/// attributes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Markup(String);
 
-/// Markup from a template as [`format!`] has it and values for its places. Attributes stand in double
-/// quotes. Names cannot be captured from outside of the template: they would not be escaped.
+/// Like [`format!`], but escapes its arguments and returns [`Markup`]. Attributes must use double
+/// quotes.
+///
+/// The `concat!` disables implicit captures such as `{name}`, which would bypass escaping.
 macro_rules! markup {
     ($template:literal $(, $value:expr)* $(,)?) => {
-        $crate::render::html::Markup::assembled(format_args!(
+        $crate::render::html::Markup::from_escaped(format_args!(
             concat!($template)
-            $(, $crate::render::html::InMarkup(&$value))*
+            $(, $crate::render::html::Escaped(&$value))*
         ))
     };
 }
 pub(crate) use markup;
 
 impl Markup {
-    /// Fixed words.
+    /// Wraps a trusted literal.
     pub fn fixed(words: &'static str) -> Markup {
         Markup(words.to_owned())
     }
 
-    /// For `markup!`, which wraps each value.
-    pub fn assembled(parts: fmt::Arguments<'_>) -> Markup {
+    /// Formats arguments that are already escaped. Only `markup!` should call this.
+    pub fn from_escaped(parts: fmt::Arguments<'_>) -> Markup {
         Markup(parts.to_string())
     }
 
-    /// JSON for use in a `<script>` element, which no text in it can end.
+    /// Escapes JSON for a `<script>` element, so that no string in it can close the element.
     pub fn data(json: &str) -> Markup {
-        // JSON has this character in strings only, where an escape means the same.
+        // `<` occurs only inside JSON strings, where the escape is equivalent.
         Markup(sanitize::json(json).replace('<', "\\u003c"))
     }
 
-    /// Adds what follows.
+    /// Appends `more`.
     pub fn push(&mut self, more: Markup) {
         self.0.push_str(&more.0);
     }
 
-    /// Parts in a row, with fixed words between them.
+    /// Joins `parts` with a trusted separator.
     pub fn joined(parts: &[Markup], between: &'static str) -> Markup {
         let parts: Vec<&str> = parts.iter().map(|part| part.0.as_str()).collect();
         Markup(parts.join(between))
     }
 
-    /// A part that was cut out of markup.
-    pub(super) fn cut(part: &str) -> Markup {
+    /// Wraps a slice of existing markup, without escaping it.
+    pub(super) fn from_slice(part: &str) -> Markup {
         Markup(part.to_owned())
     }
 
-    /// As it is written.
-    pub(super) fn text(&self) -> &str {
+    pub(super) fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// As the text of a file.
+    /// Returns the HTML source.
     pub fn into_text(self) -> String {
         self.0
     }
@@ -74,41 +77,41 @@ impl FromIterator<Markup> for Markup {
     }
 }
 
-/// What can stand in markup.
-pub trait Value {
-    /// Writes the value so that it stays one.
-    fn put(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
+/// A value that can be interpolated into markup.
+pub trait ToMarkup {
+    /// Writes the value, escaped for both text and attributes.
+    fn write_escaped(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
 }
 
-/// A value as `markup!` writes it.
-pub struct InMarkup<'a, T: ?Sized>(pub &'a T);
+/// A `Display` adapter with which `markup!` escapes its arguments.
+pub struct Escaped<'a, T: ?Sized>(pub &'a T);
 
-impl<T: Value + ?Sized> Display for InMarkup<'_, T> {
+impl<T: ToMarkup + ?Sized> Display for Escaped<'_, T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.put(f)
+        self.0.write_escaped(f)
     }
 }
 
-impl<T: Value + ?Sized> Value for &T {
-    fn put(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        (**self).put(f)
+impl<T: ToMarkup + ?Sized> ToMarkup for &T {
+    fn write_escaped(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (**self).write_escaped(f)
     }
 }
 
-impl Value for Markup {
-    fn put(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl ToMarkup for Markup {
+    fn write_escaped(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
 }
 
-impl Value for String {
-    fn put(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.as_str().put(f)
+impl ToMarkup for String {
+    fn write_escaped(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.as_str().write_escaped(f)
     }
 }
 
-impl Value for str {
-    fn put(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl ToMarkup for str {
+    fn write_escaped(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for char in self.chars() {
             match char {
                 '&' => f.write_str("&amp;")?,
@@ -123,17 +126,17 @@ impl Value for str {
     }
 }
 
-/// Numbers, which cannot hold markup.
-macro_rules! numbers {
+/// Implements [`ToMarkup`] for numbers, which need no escaping.
+macro_rules! impl_for_numbers {
     ($($number:ty),*) => {
-        $(impl Value for $number {
-            fn put(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        $(impl ToMarkup for $number {
+            fn write_escaped(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 self.fmt(f)
             }
         })*
     };
 }
-numbers!(u8, u32, u64, usize, f64);
+impl_for_numbers!(u8, u32, u64, usize, f64);
 
 #[cfg(test)]
 mod tests {

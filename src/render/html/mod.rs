@@ -1,6 +1,6 @@
-//! HTML pages that stand alone: one file, nothing fetched, readable from a disk.
+//! Building blocks for self-contained HTML pages, which load nothing and open from disk.
 //!
-//! What a page shows is decided in Rust; the scripts only draw, filter and step.
+//! Rust decides the content of a page. The scripts only draw, filter and step.
 
 mod anchors;
 pub mod chart;
@@ -13,6 +13,6 @@ mod table;
 pub use anchors::anchor;
 pub use elements::{answer, caveats, command, facts, heading};
 pub(crate) use markup::markup;
-pub use markup::{InMarkup, Markup};
+pub use markup::{Escaped, Markup};
 pub use page::{Page, with_notice};
 pub use table::{Cell, Table};

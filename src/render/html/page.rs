@@ -1,30 +1,30 @@
-//! The frame of every page: head, colours, data, scripts.
+//! The page template: head, styles, data and scripts.
 
-use super::anchors::linked;
+use super::anchors::link_headings;
 use super::{Markup, markup};
 
-/// Colours, type and what all pages have in common.
+/// The colours, fonts and layout of all pages.
 const BASE_STYLE: &str = include_str!("base.css");
 
-/// A page to be written.
+/// The parts of an HTML page.
 pub struct Page<'a> {
-    /// The window's title.
+    /// The text of `<title>`.
     pub title: &'a str,
     /// The content of `<main>`.
     pub body: Markup,
-    /// What scripts read: JSON, found as the text of the element `data`.
+    /// JSON for the scripts, embedded in the element with the ID `data`.
     pub data: Option<String>,
-    /// Styles beyond the common ones.
+    /// Style sheets in addition to the base style.
     pub styles: &'a [&'static str],
-    /// Scripts, run in this order, each in a scope of its own only if it makes one.
+    /// Scripts, concatenated in this order into one scope.
     pub scripts: &'a [&'static str],
 }
 
 impl Page<'_> {
-    /// The whole file.
+    /// Renders the HTML document.
     ///
-    /// Its policy forbids the page to load anything, so that a report can be passed on and opened
-    /// anywhere, and tells nobody that it was.
+    /// Its Content Security Policy forbids all network access, so opening a shared report contacts
+    /// no server.
     pub fn render(&self) -> String {
         let fixed = |parts: &[&'static str]| -> Markup {
             parts.iter().map(|part| Markup::fixed(part)).collect()
@@ -58,7 +58,7 @@ impl Page<'_> {
             self.title,
             Markup::fixed(BASE_STYLE),
             fixed(self.styles),
-            linked(&self.body),
+            link_headings(&self.body),
             env!("CARGO_PKG_VERSION"),
             data,
             fixed(self.scripts)

@@ -1,47 +1,47 @@
-//! Pictures as inline SVG: colours come from the page's styles, by class.
+//! A builder for inline SVG. Colours come from the page's CSS, by class.
 
 use super::{Markup, markup};
 
-/// A picture being drawn, in its own units, which are about pixels.
+/// An SVG image under construction. One unit is about one pixel.
 pub struct Svg {
     width: f64,
     height: f64,
     marks: Markup,
 }
 
-/// Where a text stands to its point.
+/// The SVG `text-anchor`: the part of a text that lies at its position.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Anchor {
-    /// It begins there.
+pub enum TextAnchor {
+    /// The text's start.
     Start,
-    /// It is in the middle of it.
+    /// The text's centre.
     Middle,
-    /// It ends there.
+    /// The text's end.
     End,
 }
 
-/// The size of text in pictures.
-const TEXT: f64 = 12.0;
+/// The font size of chart labels.
+const FONT_SIZE: f64 = 12.0;
 
-/// The part of its height that a letter is wide, in the widest of the fonts that pages use.
-const LETTER: f64 = 0.66;
+/// The width of a character in em, in the widest font that pages use.
+const CHAR_WIDTH_EM: f64 = 0.66;
 
-/// How wide a text is at most.
+/// Returns an upper estimate of the width of `text`.
 pub fn text_width(text: &str) -> f64 {
-    text.chars().count() as f64 * TEXT * LETTER
+    text.chars().count() as f64 * FONT_SIZE * CHAR_WIDTH_EM
 }
 
-/// `text`, shortened so that it fits.
-pub fn fitted(text: &str, width: f64) -> String {
+/// Truncates `text` with an ellipsis to fit `width`.
+pub fn truncate_to(text: &str, width: f64) -> String {
     if text_width(text) <= width {
         return text.to_owned();
     }
-    let keep = (width / (TEXT * LETTER)).floor().max(2.0) as usize - 1;
+    let keep = (width / (FONT_SIZE * CHAR_WIDTH_EM)).floor().max(2.0) as usize - 1;
     text.chars().take(keep).chain(['…']).collect()
 }
 
 impl Svg {
-    /// An empty picture.
+    /// Creates an empty image.
     pub fn new(width: f64, height: f64) -> Svg {
         Svg {
             width,
@@ -50,89 +50,88 @@ impl Svg {
         }
     }
 
-    /// A rectangle and its tooltip.
-    pub fn rect(&mut self, class: &str, at: (f64, f64), size: (f64, f64), told: &str) {
+    /// Adds a rectangle, with a tooltip unless that is empty.
+    pub fn rect(&mut self, class: &str, at: (f64, f64), size: (f64, f64), tooltip: &str) {
         self.marks.push(markup!(
             "<rect class=\"{}\" x=\"{}\" y=\"{}\" width=\"{}\" height=\"{}\">{}</rect>",
             class,
-            short(at.0),
-            short(at.1),
-            short(size.0),
-            short(size.1),
-            title(told)
+            coordinate(at.0),
+            coordinate(at.1),
+            coordinate(size.0),
+            coordinate(size.1),
+            title(tooltip)
         ));
     }
 
-    /// A line.
+    /// Adds a line.
     pub fn line(&mut self, class: &str, from: (f64, f64), to: (f64, f64)) {
         self.marks.push(markup!(
             "<line class=\"{}\" x1=\"{}\" y1=\"{}\" x2=\"{}\" y2=\"{}\"/>",
             class,
-            short(from.0),
-            short(from.1),
-            short(to.0),
-            short(to.1)
+            coordinate(from.0),
+            coordinate(from.1),
+            coordinate(to.0),
+            coordinate(to.1)
         ));
     }
 
-    /// A dot and its tooltip.
-    pub fn dot(&mut self, class: &str, at: (f64, f64), radius: f64, told: &str) {
+    /// Adds a circle, with a tooltip unless that is empty.
+    pub fn dot(&mut self, class: &str, at: (f64, f64), radius: f64, tooltip: &str) {
         self.marks.push(markup!(
             "<circle class=\"{}\" cx=\"{}\" cy=\"{}\" r=\"{}\">{}</circle>",
             class,
-            short(at.0),
-            short(at.1),
-            short(radius),
-            title(told)
+            coordinate(at.0),
+            coordinate(at.1),
+            coordinate(radius),
+            title(tooltip)
         ));
     }
 
-    /// A path in SVG's own words.
+    /// Adds a path from SVG path data.
     pub fn path(&mut self, class: &str, path: &str) {
         self.marks
             .push(markup!("<path class=\"{}\" d=\"{}\"/>", class, path));
     }
 
-    /// Text.
-    pub fn text(&mut self, class: &str, at: (f64, f64), anchor: Anchor, text: &str) {
+    /// Adds a text.
+    pub fn text(&mut self, class: &str, at: (f64, f64), anchor: TextAnchor, text: &str) {
         let anchor = match anchor {
-            Anchor::Start => "start",
-            Anchor::Middle => "middle",
-            Anchor::End => "end",
+            TextAnchor::Start => "start",
+            TextAnchor::Middle => "middle",
+            TextAnchor::End => "end",
         };
         self.marks.push(markup!(
             "<text class=\"{}\" x=\"{}\" y=\"{}\" text-anchor=\"{}\">{}</text>",
             class,
-            short(at.0),
-            short(at.1),
+            coordinate(at.0),
+            coordinate(at.1),
             anchor,
             text
         ));
     }
 
-    /// The picture, called `name` to those who do not see it. `attributes` are further ones of
-    /// the element.
+    /// Renders the `<svg>` element with `name` as its accessible label and with extra `attributes`.
     pub fn render(&self, name: &str, attributes: &Markup) -> Markup {
         markup!(
             "<svg role=\"img\" aria-label=\"{}\" viewBox=\"0 0 {} {}\"{}>{}</svg>\n",
             name,
-            short(self.width),
-            short(self.height),
+            coordinate(self.width),
+            coordinate(self.height),
             attributes,
             self.marks
         )
     }
 }
 
-fn title(told: &str) -> Markup {
-    if told.is_empty() {
+fn title(tooltip: &str) -> Markup {
+    if tooltip.is_empty() {
         return Markup::default();
     }
-    markup!("<title>{}</title>", told)
+    markup!("<title>{}</title>", tooltip)
 }
 
-/// A coordinate to a tenth.
-pub fn short(value: f64) -> String {
+/// Formats a coordinate with at most one decimal.
+pub fn coordinate(value: f64) -> String {
     let text = format!("{value:.1}");
     text.strip_suffix(".0").map_or(text.clone(), str::to_owned)
 }
@@ -144,16 +143,16 @@ mod tests {
     #[test]
     fn coordinates_are_short() {
         assert_eq!(
-            (&*short(3.0), &*short(3.04), &*short(2.96)),
+            (&*coordinate(3.0), &*coordinate(3.04), &*coordinate(2.96)),
             ("3", "3", "3")
         );
-        assert_eq!(short(-0.25), "-0.2");
+        assert_eq!(coordinate(-0.25), "-0.2");
     }
 
     #[test]
     fn long_names_end_in_dots() {
-        assert_eq!(fitted("8.0.1", 100.0), "8.0.1");
-        let cut = fitted("8.0.1+target-holds+idempotent-promotion", 100.0);
+        assert_eq!(truncate_to("8.0.1", 100.0), "8.0.1");
+        let cut = truncate_to("8.0.1+target-holds+idempotent-promotion", 100.0);
         assert!(cut.ends_with('…') && text_width(&cut) <= 100.0, "{cut}");
     }
 }

@@ -1,30 +1,28 @@
-//! Tables that scroll by themselves when they are wider than the page, and can be sorted where
-//! scripts run.
+//! HTML tables, which scroll horizontally and can be sorted if scripts are enabled.
 
 use super::{Markup, markup};
 
-/// A table to be written.
+/// A table under construction.
 pub struct Table {
     caption: String,
-    heads: Vec<(String, Align)>,
-    rows: Vec<Row>,
+    headers: Vec<(String, ColumnKind)>,
+    rows: Vec<TableRow>,
     class: Option<&'static str>,
 }
 
-/// A row, and what is said below it.
-struct Row {
+/// A row, with an optional full-width note below it.
+struct TableRow {
     cells: Vec<Cell>,
-    said: Option<Markup>,
+    note: Option<Markup>,
 }
 
-/// How a column is set.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Align {
+enum ColumnKind {
     Text,
     Number,
 }
 
-/// A cell: what it shows, and by what it is sorted.
+/// A table cell, with an optional sort key and bar.
 #[derive(Clone, Debug)]
 pub struct Cell {
     html: Markup,
@@ -33,12 +31,12 @@ pub struct Cell {
 }
 
 impl Cell {
-    /// Plain text.
+    /// Creates a cell of plain text.
     pub fn text(text: &str) -> Cell {
         Cell::html(markup!("{}", text))
     }
 
-    /// Markup.
+    /// Creates a cell of markup.
     pub fn html(html: Markup) -> Cell {
         Cell {
             html,
@@ -47,7 +45,7 @@ impl Cell {
         }
     }
 
-    /// A number as it is read, and as it is sorted.
+    /// Creates a cell that displays `shown` and sorts by `key`.
     pub fn number(shown: &str, key: f64) -> Cell {
         Cell {
             key: Some(key),
@@ -55,9 +53,9 @@ impl Cell {
         }
     }
 
-    /// With a bar below that has this share of the cell's width, from 0 to 1.
+    /// Adds a bar that fills `share` of the cell's width, from 0 to 1.
     pub fn bar(mut self, share: f64) -> Cell {
-        // Something is never drawn as nothing.
+        // Round up, so that a non-zero share stays visible.
         let percent = (share.clamp(0.0, 1.0) * 1000.0).ceil();
         self.bar = Some(percent as u32);
         self
@@ -65,52 +63,52 @@ impl Cell {
 }
 
 impl Table {
-    /// A table of this name and no columns.
+    /// Creates a table without columns.
     pub fn new(caption: &str) -> Table {
         Table {
             caption: caption.to_owned(),
-            heads: Vec::new(),
+            headers: Vec::new(),
             rows: Vec::new(),
             class: None,
         }
     }
 
-    /// With a further column of text.
+    /// Adds a text column.
     pub fn text(mut self, head: &str) -> Table {
-        self.heads.push((head.to_owned(), Align::Text));
+        self.headers.push((head.to_owned(), ColumnKind::Text));
         self
     }
 
-    /// With a further column of numbers.
+    /// Adds a numeric column.
     pub fn number(mut self, head: &str) -> Table {
-        self.heads.push((head.to_owned(), Align::Number));
+        self.headers.push((head.to_owned(), ColumnKind::Number));
         self
     }
 
-    /// Can be sorted by each column.
+    /// Makes the table sortable by every column.
     pub fn sortable(mut self) -> Table {
         self.class = Some("sortable");
         self
     }
 
-    /// Has many columns: its rows' heads stay in view.
+    /// Keeps the row headers in view while the table scrolls. Replaces `sortable`.
     pub fn wide(mut self) -> Table {
         self.class = Some("compared");
         self
     }
 
-    /// Adds a row; its first cell is its head.
+    /// Adds a row. Its first cell is the row header.
     pub fn row(&mut self, cells: Vec<Cell>) {
-        self.rows.push(Row { cells, said: None });
+        self.rows.push(TableRow { cells, note: None });
     }
 
-    /// Adds a row, and below its cells, as wide as all of them, what there is to say about it.
-    pub fn told(&mut self, cells: Vec<Cell>, said: Markup) {
-        let said = Some(said);
-        self.rows.push(Row { cells, said });
+    /// Adds a row with a full-width note below it.
+    pub fn row_with_note(&mut self, cells: Vec<Cell>, note: Markup) {
+        let note = Some(note);
+        self.rows.push(TableRow { cells, note });
     }
 
-    /// As HTML.
+    /// Renders the table inside a scrollable region.
     pub fn render(&self) -> Markup {
         let own = self.class.map_or(Markup::default(), class);
         // A region that scrolls must be reachable by keyboard, and then needs a name.
@@ -120,35 +118,35 @@ impl Table {
             self.caption,
             own
         );
-        for (head, align) in &self.heads {
-            // A combination of remedies may be broken between them.
+        for (head, kind) in &self.headers {
+            // Allow line breaks between the remedies of a behaviour's name.
             let parts: Vec<Markup> = head.split('+').map(|part| markup!("{}", part)).collect();
             html.push(markup!(
                 "<th scope=\"col\"{}>{}</th>",
-                align.class(),
+                kind.class(),
                 Markup::joined(&parts, "+<wbr>")
             ));
         }
         html.push(markup!("</tr></thead>\n<tbody>\n"));
         for row in &self.rows {
-            let told = row
-                .said
+            let row_class = row
+                .note
                 .as_ref()
                 .map_or(Markup::default(), |_| class("told"));
-            html.push(markup!("<tr{}>", told));
+            html.push(markup!("<tr{}>", row_class));
             for (index, cell) in row.cells.iter().enumerate() {
-                let align = self
-                    .heads
+                let kind = self
+                    .headers
                     .get(index)
-                    .map_or(Align::Text, |(_, align)| *align);
-                html.push(cell.render(index == 0, align));
+                    .map_or(ColumnKind::Text, |(_, kind)| *kind);
+                html.push(cell.render(index == 0, kind));
             }
             html.push(markup!("</tr>\n"));
-            if let Some(said) = &row.said {
+            if let Some(note) = &row.note {
                 html.push(markup!(
                     "<tr><td colspan=\"{}\">{}</td></tr>\n",
-                    self.heads.len(),
-                    said
+                    self.headers.len(),
+                    note
                 ));
             }
         }
@@ -157,22 +155,22 @@ impl Table {
     }
 }
 
-/// An element's class, as an attribute.
+/// Renders a `class` attribute.
 fn class(name: &'static str) -> Markup {
     markup!(" class=\"{}\"", name)
 }
 
-impl Align {
+impl ColumnKind {
     fn class(self) -> Markup {
         match self {
-            Align::Text => Markup::default(),
-            Align::Number => class("number"),
+            ColumnKind::Text => Markup::default(),
+            ColumnKind::Number => class("number"),
         }
     }
 }
 
 impl Cell {
-    fn render(&self, head: bool, align: Align) -> Markup {
+    fn render(&self, head: bool, kind: ColumnKind) -> Markup {
         let key = self
             .key
             .map_or(Markup::default(), |key| markup!(" data-key=\"{}\"", key));
@@ -183,7 +181,7 @@ impl Cell {
                 tenths % 10
             )
         });
-        let (class, html) = (align.class(), &self.html);
+        let (class, html) = (kind.class(), &self.html);
         if head {
             markup!("<th scope=\"row\"{}{}>{}{}</th>", class, key, html, bar)
         } else {
@@ -201,7 +199,7 @@ mod tests {
         let bar = |share| {
             Cell::number("1", 1.0)
                 .bar(share)
-                .render(false, Align::Number)
+                .render(false, ColumnKind::Number)
                 .into_text()
         };
         assert!(bar(1e-9).contains("width:0.1%"), "{}", bar(1e-9));

@@ -1,92 +1,92 @@
-//! What is looked at, and what each key does to it. Knows no terminal.
+//! The TUI's state and its response to keys, independent of the terminal.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::ClientId;
 
-use super::breakpoints::{Breakpoint, Breakpoints};
-use super::course::{LEGEND, Stretch};
-use super::cursor::{Cursor, Place, Way};
-use super::findings::Found;
-use super::keys::{Edit, KEYS, Order, Zoom};
-use super::prompt::{Prompt, Question, Typed};
-use super::recording::{Recording, Told};
+use super::breakpoints::{Breakpoint, BreakpointList};
+use super::cursor::{Cursor, CursorPosition, SeekDirection};
+use super::findings::LocatedFinding;
+use super::keys::{KEYS, KeyAction, PromptEdit, Zoom};
+use super::overview::{LEGEND, TimeSpan};
+use super::prompt::{Prompt, PromptKind, PromptState};
+use super::recording::{PlacedLine, Recording};
 use crate::render::text::format::{count, grouped};
 
-/// Everything that is shown.
+/// The state of the TUI.
 pub struct App<'a> {
     recording: &'a Recording<'a>,
     cursor: Cursor,
     followed: Option<ClientId>,
-    story: Vec<Told>,
-    telling: Telling,
-    breakpoints: Breakpoints,
+    story: Vec<PlacedLine>,
+    list_mode: ListMode,
+    breakpoints: BreakpointList,
     prompt: Option<Prompt>,
-    notice: Option<Notice>,
+    notice: Option<FooterMessage>,
     needle: String,
     first_node: usize,
-    /// The finding that was gone to last.
+    /// The finding that was last jumped to.
     found: Option<usize>,
-    /// How often the run's course is halved.
-    closer: u32,
-    front: Option<Front>,
+    /// The zoom level of the overview: the number of times that its span is halved.
+    zoom_level: u32,
+    overlay: Option<Overlay>,
 }
 
-/// What stands in front of the panes.
+/// A full-screen view that covers the panes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Front {
-    /// What keys do, from this line on.
+pub enum Overlay {
+    /// The key help, scrolled down by this many lines.
     Help(usize),
-    /// The list of findings, and the number of the chosen one.
+    /// The list of findings, with the index of the selected one.
     Findings(usize),
 }
 
-/// Which records are listed.
+/// The content of the record pane.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Telling {
-    /// Every one.
+pub enum ListMode {
+    /// Every record.
     Everything,
-    /// Those that are worth telling.
+    /// Only the condensed story.
     Story,
 }
 
-/// Something that is said at the foot of the screen until the next key.
+/// A message in the footer, shown until the next key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Notice {
-    /// What.
+pub struct FooterMessage {
+    /// The message.
     pub words: String,
-    /// Whether something could not be done.
+    /// `true` for an error.
     pub bad: bool,
 }
 
-/// Whether to go on.
+/// The event loop's next step after a key.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Next {
-    /// With the next key.
-    GoOn,
-    /// No.
+pub enum LoopControl {
+    /// Wait for the next key.
+    Continue,
+    /// Leave the TUI.
     Quit,
 }
 
 impl<'a> App<'a> {
-    /// At the beginning of the recording, following `client`.
+    /// Creates the state at the start of the recording, following `client`.
     pub fn new(recording: &'a Recording<'a>, client: Option<ClientId>) -> App<'a> {
         let mut app = App {
             recording,
             cursor: Cursor::new(recording.records().len()),
             followed: client,
             story: recording.story(client),
-            telling: Telling::Everything,
-            breakpoints: Breakpoints::default(),
+            list_mode: ListMode::Everything,
+            breakpoints: BreakpointList::default(),
             prompt: None,
             notice: None,
             needle: String::new(),
             first_node: 0,
             found: None,
-            closer: 0,
-            front: None,
+            zoom_level: 0,
+            overlay: None,
         };
         if recording.dropped() > 0 {
-            app.complain(format!(
+            app.show_error(format!(
                 "only the first {} are kept, the next {} are not: --from and --until choose others",
                 count(recording.records().len() as u64, "record"),
                 grouped(recording.dropped())
@@ -95,310 +95,316 @@ impl<'a> App<'a> {
         app
     }
 
-    /// Where a page about the run opens, too: at the most important finding, or else where the operator
-    /// first acts. Follows `client`, or whom that finding is about.
-    pub fn opened(recording: &'a Recording<'a>, client: Option<ClientId>) -> App<'a> {
+    /// Creates the state at the most important finding, or else at the operator's first action,
+    /// like the HTML report. Follows `client`, or else that finding's client.
+    pub fn open_at_finding(recording: &'a Recording<'a>, client: Option<ClientId>) -> App<'a> {
         let worst = recording.worst(client);
         let first = (recording.clients() > 0).then_some(ClientId(0));
         let found = worst.and_then(|worst| recording.client_of(worst));
         let mut app = App::new(recording, client.or(found).or(first));
         match worst {
-            Some(worst) => app.go_to(worst),
-            None => app.cursor.go(recording.first_act().unwrap_or_default()),
+            Some(worst) => app.jump_to_finding(worst),
+            None => app.cursor.go(recording.first_action().unwrap_or_default()),
         }
         app
     }
 
-    /// The run.
+    /// Returns the recorded run.
     pub fn recording(&self) -> &'a Recording<'a> {
         self.recording
     }
 
-    /// Where one is.
-    pub fn place(&self) -> Place {
-        self.cursor.place()
+    /// Returns the cursor's position.
+    pub fn position(&self) -> CursorPosition {
+        self.cursor.position()
     }
 
-    /// The client that is followed: none if there are no clients.
+    /// Returns the followed client, or `None` if the run has no clients.
     pub fn followed(&self) -> Option<ClientId> {
         self.followed
     }
 
-    /// What is worth telling of the run.
-    pub fn story(&self) -> &[Told] {
+    /// Returns the condensed story of the followed client.
+    pub fn story(&self) -> &[PlacedLine] {
         &self.story
     }
 
-    /// Which records are listed.
-    pub fn telling(&self) -> Telling {
-        self.telling
+    /// Returns the mode of the record pane.
+    pub fn list_mode(&self) -> ListMode {
+        self.list_mode
     }
 
-    /// The breakpoints.
+    /// Returns the breakpoints, oldest first.
     pub fn breakpoints(&self) -> &[Breakpoint] {
         self.breakpoints.all()
     }
 
-    /// What is being typed.
+    /// Returns the open prompt, if any.
     pub fn prompt(&self) -> Option<&Prompt> {
         self.prompt.as_ref()
     }
 
-    /// What is said.
-    pub fn notice(&self) -> Option<&Notice> {
+    /// Returns the footer's message, if any.
+    pub fn notice(&self) -> Option<&FooterMessage> {
         self.notice.as_ref()
     }
 
-    /// The first node that is shown.
+    /// Returns the index of the first node in the node pane.
     pub fn first_node(&self) -> usize {
         self.first_node
     }
 
-    /// What stands in front of the panes.
-    pub fn front(&self) -> Option<Front> {
-        self.front
+    /// Returns the open overlay, if any.
+    pub fn overlay(&self) -> Option<Overlay> {
+        self.overlay
     }
 
-    /// The number of the finding that shows here: of several, the one that was gone to.
+    /// Returns the index of the finding at the cursor. Among several, prefers the one last jumped
+    /// to.
     pub fn found(&self) -> Option<usize> {
         let findings = self.recording.findings();
-        let here = |number: &usize| findings[*number].place == Some(self.place());
+        let here = |number: &usize| findings[*number].position == Some(self.position());
         let found = self.found.filter(here);
         found.or_else(|| (0..findings.len()).find(here))
     }
 
-    /// When the latest record has happened.
+    /// Returns the virtual time at the cursor.
     pub fn now(&self) -> Time {
-        let record = self.recording.record_at(self.place());
+        let record = self.recording.record_at(self.position());
         record.map_or(self.recording.start(), |record| record.at)
     }
 
-    /// What is shown of the run's course.
-    pub fn stretch(&self) -> Stretch {
-        self.recording.stretch().around(self.now(), self.closer)
+    /// Returns the time span that the overview shows.
+    pub fn span(&self) -> TimeSpan {
+        self.recording.span().around(self.now(), self.zoom_level)
     }
 
-    /// Does what a key asks for while nothing is being typed.
-    pub fn order(&mut self, order: Order) -> Next {
+    /// Performs a key's action while no prompt is open.
+    pub fn perform(&mut self, action: KeyAction) -> LoopControl {
         self.notice = None;
-        if let Some(front) = self.front {
-            self.front = self.in_front(front, order);
-            return Next::GoOn;
+        if let Some(overlay) = self.overlay {
+            self.overlay = self.act_in_overlay(overlay, action);
+            return LoopControl::Continue;
         }
-        match order {
-            Order::Step(way, by) => match self.telling {
-                Telling::Everything => self.cursor.step(way, by),
-                Telling::Story => self.step_story(way, by),
+        match action {
+            KeyAction::Step(direction, by) => match self.list_mode {
+                ListMode::Everything => self.cursor.step(direction, by),
+                ListMode::Story => self.step_story(direction, by),
             },
-            Order::Edge(way) => self.cursor.step(way, usize::MAX),
-            Order::Finding(_) | Order::Choose if self.recording.findings().is_empty() => {
-                self.complain("nothing was found");
+            KeyAction::Edge(direction) => self.cursor.step(direction, usize::MAX),
+            KeyAction::Finding(_) | KeyAction::Choose if self.recording.findings().is_empty() => {
+                self.show_error("nothing was found");
             }
-            Order::Finding(way) => self.go_finding(way),
-            Order::Choose => self.front = Some(Front::Findings(self.near_finding())),
-            Order::Bounce(way) => {
-                match Breakpoint::Bounce.next(self.recording, self.place(), way) {
-                    Some(place) => self.cursor.go(place),
-                    None => self.complain(format!("no bounce {}", beyond(way))),
+            KeyAction::Finding(direction) => self.step_finding(direction),
+            KeyAction::Choose => self.overlay = Some(Overlay::Findings(self.near_finding())),
+            KeyAction::Bounce(direction) => {
+                match Breakpoint::Bounce.next(self.recording, self.position(), direction) {
+                    Some(position) => self.cursor.go(position),
+                    None => self.show_error(format!("no bounce {}", beyond(direction))),
                 }
             }
-            Order::Zoom(zoom) => self.zoom(zoom),
-            Order::Continue(way) => self.go_on(way),
-            Order::Match(way) => self.find(way),
-            Order::Ask(question) => self.ask(question),
-            Order::Telling => {
-                self.telling = match self.telling {
-                    Telling::Everything => Telling::Story,
-                    Telling::Story => Telling::Everything,
+            KeyAction::Zoom(zoom) => self.zoom(zoom),
+            KeyAction::Continue(direction) => self.continue_to_breakpoint(direction),
+            KeyAction::Match(direction) => self.find(direction),
+            KeyAction::Ask(question) => self.ask(question),
+            KeyAction::ToggleStory => {
+                self.list_mode = match self.list_mode {
+                    ListMode::Everything => ListMode::Story,
+                    ListMode::Story => ListMode::Everything,
                 }
             }
-            Order::NextFlagged => self.follow_flagged(),
-            Order::Scroll(Way::Forward) => {
+            KeyAction::NextFlagged => self.follow_flagged(),
+            KeyAction::Scroll(SeekDirection::Forward) => {
                 let last = self.recording.names().nodes().saturating_sub(1);
                 self.first_node = (self.first_node + 1).min(last);
             }
-            Order::Scroll(Way::Back) => self.first_node = self.first_node.saturating_sub(1),
-            Order::Help => self.front = Some(Front::Help(0)),
-            Order::Quit => return Next::Quit,
+            KeyAction::Scroll(SeekDirection::Back) => {
+                self.first_node = self.first_node.saturating_sub(1)
+            }
+            KeyAction::Help => self.overlay = Some(Overlay::Help(0)),
+            KeyAction::Quit => return LoopControl::Quit,
         }
-        Next::GoOn
+        LoopControl::Continue
     }
 
-    /// Takes away what stands before the panes: for a key without a meaning.
+    /// Closes the overlay and clears the message, as an unbound key does.
     pub fn dismiss(&mut self) {
         self.notice = None;
-        self.front = None;
+        self.overlay = None;
     }
 
-    /// Does what a key asks for while something stands in front of the panes; returns what does then.
-    fn in_front(&mut self, front: Front, order: Order) -> Option<Front> {
-        let (at, last) = match front {
-            Front::Help(down) => (down, KEYS.len() + LEGEND.len()),
-            Front::Findings(chosen) => (chosen, self.recording.findings().len()),
+    /// Performs a key's action in an overlay. Returns the overlay's next state, or `None` to close
+    /// it.
+    fn act_in_overlay(&mut self, overlay: Overlay, action: KeyAction) -> Option<Overlay> {
+        let (at, last) = match overlay {
+            Overlay::Help(down) => (down, KEYS.len() + LEGEND.len()),
+            Overlay::Findings(chosen) => (chosen, self.recording.findings().len()),
         };
         let last = last.saturating_sub(1);
-        let to = match order {
-            Order::Step(Way::Forward, by) => at.saturating_add(by).min(last),
-            Order::Step(Way::Back, by) => at.saturating_sub(by),
-            Order::Edge(Way::Forward) => last,
-            Order::Edge(Way::Back) => 0,
-            Order::Choose => {
-                if let Front::Findings(chosen) = front {
-                    self.go_to(chosen);
+        let to = match action {
+            KeyAction::Step(SeekDirection::Forward, by) => at.saturating_add(by).min(last),
+            KeyAction::Step(SeekDirection::Back, by) => at.saturating_sub(by),
+            KeyAction::Edge(SeekDirection::Forward) => last,
+            KeyAction::Edge(SeekDirection::Back) => 0,
+            KeyAction::Choose => {
+                if let Overlay::Findings(chosen) = overlay {
+                    self.jump_to_finding(chosen);
                 }
                 return None;
             }
-            Order::Quit
-            | Order::Finding(_)
-            | Order::Bounce(_)
-            | Order::Zoom(_)
-            | Order::Continue(_)
-            | Order::Match(_)
-            | Order::Ask(_)
-            | Order::Telling
-            | Order::NextFlagged
-            | Order::Scroll(_)
-            | Order::Help => return None,
+            KeyAction::Quit
+            | KeyAction::Finding(_)
+            | KeyAction::Bounce(_)
+            | KeyAction::Zoom(_)
+            | KeyAction::Continue(_)
+            | KeyAction::Match(_)
+            | KeyAction::Ask(_)
+            | KeyAction::ToggleStory
+            | KeyAction::NextFlagged
+            | KeyAction::Scroll(_)
+            | KeyAction::Help => return None,
         };
-        Some(match front {
-            Front::Help(_) => Front::Help(to),
-            Front::Findings(_) => Front::Findings(to),
+        Some(match overlay {
+            Overlay::Help(_) => Overlay::Help(to),
+            Overlay::Findings(_) => Overlay::Findings(to),
         })
     }
 
-    /// Goes on typing, if something is being typed.
-    pub fn edit(&mut self, edit: Edit) {
+    /// Applies an edit to the open prompt, if there is one.
+    pub fn edit(&mut self, edit: PromptEdit) {
         let Some(prompt) = &mut self.prompt else {
             return;
         };
         self.notice = None;
         match prompt.edit(edit) {
-            Typed::More => {}
-            Typed::Dropped => self.prompt = None,
-            Typed::Done => {
+            PromptState::More => {}
+            PromptState::Dropped => self.prompt = None,
+            PromptState::Done => {
                 let (question, answer) = (prompt.question(), prompt.answer().trim().to_owned());
                 match self.answer(question, &answer) {
                     Ok(()) => self.prompt = None,
-                    // It stays, to be put right.
-                    Err(problem) => self.complain(problem),
+                    // The prompt stays open, so that the input can be corrected.
+                    Err(problem) => self.show_error(problem),
                 }
             }
         }
     }
 
-    fn say(&mut self, words: impl Into<String>) {
-        self.notice = Some(Notice {
+    fn show_info(&mut self, words: impl Into<String>) {
+        self.notice = Some(FooterMessage {
             words: words.into(),
             bad: false,
         });
     }
 
-    fn complain(&mut self, words: impl Into<String>) {
-        self.notice = Some(Notice {
+    fn show_error(&mut self, words: impl Into<String>) {
+        self.notice = Some(FooterMessage {
             words: words.into(),
             bad: true,
         });
     }
 
-    fn ask(&mut self, question: Question) {
+    fn ask(&mut self, question: PromptKind) {
         match question {
-            Question::Delete if self.breakpoints().is_empty() => {
-                self.complain("no breakpoint is set: a adds one");
+            PromptKind::Delete if self.breakpoints().is_empty() => {
+                self.show_error("no breakpoint is set: a adds one");
             }
-            Question::Delete
-            | Question::Breakpoint
-            | Question::Time
-            | Question::Client
-            | Question::Words => self.prompt = Some(Prompt::new(question)),
+            PromptKind::Delete
+            | PromptKind::Breakpoint
+            | PromptKind::Time
+            | PromptKind::Client
+            | PromptKind::Search => self.prompt = Some(Prompt::new(question)),
         }
     }
 
-    fn answer(&mut self, question: Question, answer: &str) -> Result<(), String> {
+    fn answer(&mut self, question: PromptKind, answer: &str) -> Result<(), String> {
         let names = self.recording.names();
         match question {
-            Question::Breakpoint => {
+            PromptKind::Breakpoint => {
                 let breakpoint = Breakpoint::parse(answer, names)?;
                 let words = breakpoint.words(names);
                 if self.breakpoints.add(breakpoint) {
-                    self.say(format!("breakpoint {words}: c goes there, C goes back"));
+                    self.show_info(format!("breakpoint {words}: c goes there, C goes back"));
                 } else {
-                    self.say(format!("there is a breakpoint {words} already"));
+                    self.show_info(format!("there is a breakpoint {words} already"));
                 }
             }
-            Question::Delete => {
+            PromptKind::Delete => {
                 self.breakpoints.delete(answer)?;
                 let left = count(self.breakpoints().len() as u64, "breakpoint");
-                self.say(format!("deleted; {left} left"));
+                self.show_info(format!("deleted; {left} left"));
             }
-            Question::Time => {
+            PromptKind::Time => {
                 let span = Duration::parse(answer)?;
                 self.cursor
                     .go(self.recording.at_time(Time(span.as_nanos())));
             }
-            Question::Client => self.follow(names.client_named(answer)?),
-            Question::Words => {
-                // Nothing new is typed: once more the old.
+            PromptKind::Client => self.follow(names.client_named(answer)?),
+            PromptKind::Search => {
+                // An empty input repeats the last search.
                 if !answer.is_empty() {
                     self.needle = answer.to_lowercase();
                 }
-                self.find(Way::Forward);
+                self.find(SeekDirection::Forward);
             }
         }
         Ok(())
     }
 
-    /// Goes this many lines of the story further, or to its last.
-    fn step_story(&mut self, way: Way, by: usize) {
-        let start = self.place();
+    /// Moves by `by` story lines, stopping at either end.
+    fn step_story(&mut self, direction: SeekDirection, by: usize) {
+        let start = self.position();
         for _ in 0..by {
-            let now = self.place();
-            let next = match way {
-                Way::Forward => self.story.partition_point(|told| told.place <= now),
-                Way::Back => {
-                    let before = self.story.partition_point(|told| told.place < now);
+            let now = self.position();
+            let next = match direction {
+                SeekDirection::Forward => {
+                    self.story.partition_point(|placed| placed.position <= now)
+                }
+                SeekDirection::Back => {
+                    let before = self.story.partition_point(|placed| placed.position < now);
                     before.wrapping_sub(1)
                 }
             };
             match self.story.get(next) {
-                Some(told) => self.cursor.go(told.place),
+                Some(placed) => self.cursor.go(placed.position),
                 None => break,
             }
         }
-        if self.place() == start {
-            self.complain(format!("the story has nothing {}", beyond(way)));
+        if self.position() == start {
+            self.show_error(format!("the story has nothing {}", beyond(direction)));
         }
     }
 
-    fn go_finding(&mut self, way: Way) {
+    fn step_finding(&mut self, direction: SeekDirection) {
         let findings = self.recording.findings();
-        let (now, here) = (Some(self.place()), self.found());
+        let (now, here) = (Some(self.position()), self.found());
         let is_beyond = |number: &usize| {
-            let place = findings[*number].place;
-            place.is_some()
-                && match (way, here) {
-                    (Way::Forward, Some(here)) => *number > here,
-                    (Way::Forward, None) => place > now,
-                    (Way::Back, Some(here)) => *number < here,
-                    (Way::Back, None) => place < now,
+            let position = findings[*number].position;
+            position.is_some()
+                && match (direction, here) {
+                    (SeekDirection::Forward, Some(here)) => *number > here,
+                    (SeekDirection::Forward, None) => position > now,
+                    (SeekDirection::Back, Some(here)) => *number < here,
+                    (SeekDirection::Back, None) => position < now,
                 }
         };
         let mut numbers = 0..findings.len();
-        let next = match way {
-            Way::Forward => numbers.find(is_beyond),
-            Way::Back => numbers.rfind(is_beyond),
+        let next = match direction {
+            SeekDirection::Forward => numbers.find(is_beyond),
+            SeekDirection::Back => numbers.rfind(is_beyond),
         };
         match next {
-            Some(number) => self.go_to(number),
-            None => self.complain(format!("no finding {}", beyond(way))),
+            Some(number) => self.jump_to_finding(number),
+            None => self.show_error(format!("no finding {}", beyond(direction))),
         }
     }
 
-    /// Goes to the finding of this number, and follows whom it is about.
-    fn go_to(&mut self, number: usize) {
-        match self.recording.findings()[number].place {
-            Some(place) => self.cursor.go(place),
+    /// Jumps to the finding with this index and follows its client.
+    fn jump_to_finding(&mut self, number: usize) {
+        match self.recording.findings()[number].position {
+            Some(position) => self.cursor.go(position),
             None => {
-                self.complain("this finding is outside the loaded part of the run");
+                self.show_error("this finding is outside the loaded part of the run");
                 return;
             }
         }
@@ -408,11 +414,15 @@ impl<'a> App<'a> {
         }
     }
 
-    /// The finding that shows here, or else the next one, or the last.
+    /// Returns the index of the finding at the cursor, or else the next one, or else the last.
     pub fn near_finding(&self) -> usize {
         let findings = self.recording.findings();
         let ahead = || {
-            let ahead = |found: &Found| found.place.is_some_and(|place| place > self.place());
+            let ahead = |found: &LocatedFinding| {
+                found
+                    .position
+                    .is_some_and(|position| position > self.position())
+            };
             findings.iter().position(ahead)
         };
         let near = self.found().or_else(ahead);
@@ -420,29 +430,32 @@ impl<'a> App<'a> {
     }
 
     fn zoom(&mut self, zoom: Zoom) {
-        let closer = match zoom {
-            Zoom::Closer => self.closer + 1,
-            Zoom::Wider => self.closer.saturating_sub(1),
+        let zoom_level = match zoom {
+            Zoom::In => self.zoom_level + 1,
+            Zoom::Out => self.zoom_level.saturating_sub(1),
             Zoom::Whole => 0,
         };
-        if self.recording.stretch().has(closer) {
-            self.closer = closer;
+        if self.recording.span().can_zoom(zoom_level) {
+            self.zoom_level = zoom_level;
         }
-        let [from, until] = self.stretch().bounds();
-        self.say(format!("the top line shows {from} to {until}"));
+        let [from, until] = self.span().bounds();
+        self.show_info(format!("the top line shows {from} to {until}"));
     }
 
-    fn go_on(&mut self, way: Way) {
+    fn continue_to_breakpoint(&mut self, direction: SeekDirection) {
         if self.breakpoints().is_empty() {
-            self.complain("no breakpoint is set: a adds one");
+            self.show_error("no breakpoint is set: a adds one");
             return;
         }
-        match self.breakpoints.next(self.recording, self.place(), way) {
-            None => self.complain(format!("no breakpoint is hit {}", beyond(way))),
-            Some((place, breakpoint)) => {
-                self.cursor.go(place);
+        match self
+            .breakpoints
+            .next(self.recording, self.position(), direction)
+        {
+            None => self.show_error(format!("no breakpoint is hit {}", beyond(direction))),
+            Some((position, breakpoint)) => {
+                self.cursor.go(position);
                 let words = breakpoint.words(self.recording.names());
-                self.say(format!("breakpoint {words}"));
+                self.show_info(format!("breakpoint {words}"));
                 if let Breakpoint::Client(client) = breakpoint {
                     self.follow(client);
                 }
@@ -450,14 +463,17 @@ impl<'a> App<'a> {
         }
     }
 
-    fn find(&mut self, way: Way) {
+    fn find(&mut self, direction: SeekDirection) {
         if self.needle.is_empty() {
-            self.complain("nothing to search for yet: / starts a search");
+            self.show_error("nothing to search for yet: / starts a search");
             return;
         }
-        match self.recording.search(self.place(), way, &self.needle) {
-            Some(place) => self.cursor.go(place),
-            None => self.complain(format!("no \"{}\" {}", self.needle, beyond(way))),
+        match self
+            .recording
+            .search(self.position(), direction, &self.needle)
+        {
+            Some(position) => self.cursor.go(position),
+            None => self.show_error(format!("no \"{}\" {}", self.needle, beyond(direction))),
         }
     }
 
@@ -475,14 +491,14 @@ impl<'a> App<'a> {
         let next = flagged.iter().find(|client| Some(**client) > self.followed);
         match next.or(flagged.first()) {
             Some(client) => self.follow(*client),
-            None => self.complain("no client has a finding"),
+            None => self.show_error("no client has a finding"),
         }
     }
 }
 
-fn beyond(way: Way) -> &'static str {
-    match way {
-        Way::Forward => "from here to the end",
-        Way::Back => "between the beginning and here",
+fn beyond(direction: SeekDirection) -> &'static str {
+    match direction {
+        SeekDirection::Forward => "from here to the end",
+        SeekDirection::Back => "between the beginning and here",
     }
 }

@@ -1,4 +1,4 @@
-//! What stops a continued run: a client, a gate, a change of role, a finding and so on.
+//! Breakpoints: parsing, and the search for the next record that hits one.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientId, Note as ClientNote};
@@ -7,32 +7,32 @@ use rebound_sim::scenario::{Names, no_such};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Gate, GateVerdict, NodeId, Note as NodeNote};
 
-use super::cursor::{Place, Way};
+use super::cursor::{CursorPosition, SeekDirection};
 use super::recording::Recording;
 
-/// What can be broken on, as it is typed.
+/// The breakpoint syntax, for hints and errors.
 pub const FORMS: &str = "client G/N, gate NAME, role [NODE], failover [NODE], \
                          finding [CHECK], bounce, fault, time T";
 
-/// The words with which a breakpoint begins.
+/// The keywords that start a breakpoint.
 const KINDS: [&str; 8] = [
     "client", "gate", "role", "failover", "finding", "bounce", "fault", "time",
 ];
 
-/// A breakpoint.
+/// A condition on records at which "continue" stops.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Breakpoint {
-    /// Anything about a client but the messages as they arrive.
+    /// Any record about this client, except message deliveries.
     Client(ClientId),
-    /// A gate stops a command.
+    /// This gate redirects, postpones or rejects a command.
     Gate(Gate),
-    /// A node, or this one, becomes a primary or ceases to be one.
+    /// This node, or any node, is promoted or demoted.
     Role(Option<NodeId>),
-    /// The failover state of a node, or of this one, changes.
+    /// The failover state of this node, or of any node, changes.
     Failover(Option<NodeId>),
-    /// A check, or this one, finds something.
+    /// This check, or any check, has a finding.
     Finding(Option<CheckId>),
-    /// A redirect leads back.
+    /// A client follows a bounce.
     Bounce,
     /// A fault begins or ends.
     Fault,
@@ -41,10 +41,10 @@ pub enum Breakpoint {
 }
 
 impl Breakpoint {
-    /// Reads what was typed.
+    /// Parses a breakpoint in one of the [`FORMS`].
     ///
     /// # Errors
-    /// A sentence that says what was found and what was expected, with the nearest name.
+    /// Returns a message with the expected syntax, and the nearest name for a misspelled one.
     pub fn parse(text: &str, names: Names<'_>) -> Result<Breakpoint, String> {
         let mut words = text.split_whitespace();
         let kind = words.next().unwrap_or_default();
@@ -84,7 +84,7 @@ impl Breakpoint {
         }
     }
 
-    /// The breakpoint as it is typed.
+    /// Formats the breakpoint in the syntax that [`parse`](Self::parse) accepts.
     pub fn words(self, names: Names<'_>) -> String {
         let with = |kind: &str, of: Option<&str>| match of {
             Some(of) => format!("{kind} {of}"),
@@ -102,14 +102,21 @@ impl Breakpoint {
         }
     }
 
-    /// The nearest place beyond `start` where it is hit.
-    pub fn next(self, recording: &Recording<'_>, start: Place, way: Way) -> Option<Place> {
-        let alone = Breakpoints(vec![self]);
-        alone.next(recording, start, way).map(|(place, _)| place)
+    /// Returns the nearest hit beyond `start`.
+    pub fn next(
+        self,
+        recording: &Recording<'_>,
+        start: CursorPosition,
+        direction: SeekDirection,
+    ) -> Option<CursorPosition> {
+        let alone = BreakpointList(vec![self]);
+        alone
+            .next(recording, start, direction)
+            .map(|(position, _)| position)
     }
 
-    /// Whether the record that has happened last at `place` is one to stop at.
-    fn hit(self, recording: &Recording<'_>, index: Place, record: &Record) -> bool {
+    /// Returns `true` if `record`, the last one before `index`, hits this breakpoint.
+    fn hit(self, recording: &Recording<'_>, index: CursorPosition, record: &Record) -> bool {
         let of = |wanted: Option<NodeId>, node| wanted.is_none_or(|wanted| wanted == node);
         match (self, record.event) {
             (Breakpoint::Client(client), _) => recording.concerns(record, client),
@@ -122,7 +129,7 @@ impl Breakpoint {
                 }
             }
             (Breakpoint::Role(wanted), Event::Node(node, NodeNote::Role { .. })) => {
-                of(wanted, node) && recording.turns_at(index)
+                of(wanted, node) && recording.changes_role_at(index)
             }
             (Breakpoint::Failover(wanted), Event::Node(node, NodeNote::Failover { .. })) => {
                 of(wanted, node)
@@ -171,17 +178,17 @@ fn check_named(name: &str) -> Result<CheckId, String> {
     })
 }
 
-/// The breakpoints that are set, in the order in which they were.
+/// The breakpoints that are set, oldest first.
 #[derive(Clone, Debug, Default)]
-pub struct Breakpoints(Vec<Breakpoint>);
+pub struct BreakpointList(Vec<Breakpoint>);
 
-impl Breakpoints {
-    /// All of them.
+impl BreakpointList {
+    /// Returns the breakpoints.
     pub fn all(&self) -> &[Breakpoint] {
         &self.0
     }
 
-    /// Sets one more; false if there is such a one.
+    /// Adds a breakpoint. Returns `false` if it was already set.
     pub fn add(&mut self, breakpoint: Breakpoint) -> bool {
         let new = !self.0.contains(&breakpoint);
         if new {
@@ -190,10 +197,10 @@ impl Breakpoints {
         new
     }
 
-    /// Takes away the one of that number, counted from one, or `all`.
+    /// Deletes the breakpoint with this 1-based number, or `all`.
     ///
     /// # Errors
-    /// A sentence that says which there are.
+    /// Returns a message with the valid range.
     pub fn delete(&mut self, which: &str) -> Result<(), String> {
         if which == "all" {
             self.0.clear();
@@ -211,22 +218,22 @@ impl Breakpoints {
         }
     }
 
-    /// The nearest place beyond `start` where one is hit, and which.
+    /// Returns the nearest hit beyond `start`, and the breakpoint that it hits.
     pub fn next(
         &self,
         recording: &Recording<'_>,
-        start: Place,
-        way: Way,
-    ) -> Option<(Place, Breakpoint)> {
-        let hit = |index: Place| {
+        start: CursorPosition,
+        direction: SeekDirection,
+    ) -> Option<(CursorPosition, Breakpoint)> {
+        let hit = |index: CursorPosition| {
             let record = recording.record_at(index)?;
             let hit = |breakpoint: &&Breakpoint| breakpoint.hit(recording, index, record);
             self.0.iter().find(hit).map(|found| (index, *found))
         };
         let end = recording.records().len();
-        match way {
-            Way::Forward => (start.0 + 1..=end).map(Place).find_map(hit),
-            Way::Back => (1..start.0).rev().map(Place).find_map(hit),
+        match direction {
+            SeekDirection::Forward => (start.0 + 1..=end).map(CursorPosition).find_map(hit),
+            SeekDirection::Back => (1..start.0).rev().map(CursorPosition).find_map(hit),
         }
     }
 }

@@ -1,51 +1,51 @@
-//! Where in a run one is: how many of its records have happened.
+//! The cursor: a position between two records of the run.
 
-/// How many of the records kept have happened: zero is before the first one.
+/// The number of recorded records that have happened. Zero is before the first one.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place(pub usize);
+pub struct CursorPosition(pub usize);
 
-/// Which way to look for something.
+/// The direction of a move or search.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum SeekDirection {
     /// Towards the end.
     Forward,
     /// Towards the beginning.
     Back,
 }
 
-/// A place that can be moved and never leaves the run.
+/// A position that is clamped to the recording.
 #[derive(Copy, Clone, Debug)]
 pub struct Cursor {
-    place: Place,
-    last: Place,
+    position: CursorPosition,
+    last: CursorPosition,
 }
 
 impl Cursor {
-    /// At the beginning of a run with this many records.
+    /// Creates a cursor at the start of a recording with this many records.
     pub fn new(records: usize) -> Cursor {
         Cursor {
-            place: Place(0),
-            last: Place(records),
+            position: CursorPosition(0),
+            last: CursorPosition(records),
         }
     }
 
-    /// Where it is.
-    pub fn place(self) -> Place {
-        self.place
+    /// Returns the current position.
+    pub fn position(self) -> CursorPosition {
+        self.position
     }
 
-    /// Moves forward by this many records, or to the end.
-    pub fn step(&mut self, way: Way, records: usize) {
-        let Place(now) = self.place;
-        self.go(Place(match way {
-            Way::Forward => now.saturating_add(records),
-            Way::Back => now.saturating_sub(records),
+    /// Moves by this many records, stopping at either end.
+    pub fn step(&mut self, direction: SeekDirection, records: usize) {
+        let CursorPosition(now) = self.position;
+        self.go(CursorPosition(match direction {
+            SeekDirection::Forward => now.saturating_add(records),
+            SeekDirection::Back => now.saturating_sub(records),
         }));
     }
 
-    /// Goes to a place, or to the end if that is beyond it.
-    pub fn go(&mut self, place: Place) {
-        self.place = place.min(self.last);
+    /// Moves to `position`, or to the end if that comes first.
+    pub fn go(&mut self, position: CursorPosition) {
+        self.position = position.min(self.last);
     }
 }
 
@@ -56,24 +56,24 @@ mod tests {
     #[test]
     fn a_cursor_stays_in_its_run() {
         let mut cursor = Cursor::new(150);
-        cursor.step(Way::Back, 1);
-        assert_eq!(cursor.place(), Place(0));
-        cursor.step(Way::Forward, 100);
-        assert_eq!(cursor.place(), Place(100));
-        cursor.step(Way::Forward, 100);
-        assert_eq!(cursor.place(), Place(150));
-        cursor.step(Way::Back, 1);
-        assert_eq!(cursor.place(), Place(149));
-        cursor.go(Place(usize::MAX));
-        assert_eq!(cursor.place(), Place(150));
-        cursor.step(Way::Forward, usize::MAX);
-        assert_eq!(cursor.place(), Place(150));
+        cursor.step(SeekDirection::Back, 1);
+        assert_eq!(cursor.position(), CursorPosition(0));
+        cursor.step(SeekDirection::Forward, 100);
+        assert_eq!(cursor.position(), CursorPosition(100));
+        cursor.step(SeekDirection::Forward, 100);
+        assert_eq!(cursor.position(), CursorPosition(150));
+        cursor.step(SeekDirection::Back, 1);
+        assert_eq!(cursor.position(), CursorPosition(149));
+        cursor.go(CursorPosition(usize::MAX));
+        assert_eq!(cursor.position(), CursorPosition(150));
+        cursor.step(SeekDirection::Forward, usize::MAX);
+        assert_eq!(cursor.position(), CursorPosition(150));
     }
 
     #[test]
     fn a_run_without_records_has_one_place() {
         let mut cursor = Cursor::new(0);
-        cursor.step(Way::Forward, 1);
-        assert_eq!(cursor.place(), Place(0));
+        cursor.step(SeekDirection::Forward, 1);
+        assert_eq!(cursor.position(), CursorPosition(0));
     }
 }

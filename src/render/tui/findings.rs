@@ -1,25 +1,25 @@
-//! What the checks found: where each finding shows, and the list of them.
+//! The findings pane.
 
 use ratatui::text::Line;
 use rebound_sim::results::Finding;
 
 use super::app::App;
-use super::cursor::Place;
-use super::text::{Palette, Text, Tone};
+use super::cursor::CursorPosition;
+use super::text::{Palette, StyledText, Tone};
 use crate::render::text::format::{about, count, grouped, instant};
 
-/// A finding of the report.
+/// A finding's position in the recording.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Found {
-    /// Its number in the report.
+pub struct LocatedFinding {
+    /// Its index in the report's findings.
     pub number: usize,
-    /// How many are more important.
+    /// Its rank by importance, from zero.
     pub rank: usize,
-    /// Where it shows; none if that was not kept.
-    pub place: Option<Place>,
+    /// Its position, or `None` if that part of the run was not recorded.
+    pub position: Option<CursorPosition>,
 }
 
-/// The findings in the order in which they show, each in its lines. The `chosen` one is told in full.
+/// Renders the findings in time order, one line each. The `chosen` one is shown in full.
 pub fn rows(
     app: &App<'_>,
     chosen: Option<usize>,
@@ -32,9 +32,9 @@ pub fn rows(
         .map(|(number, found)| {
             let finding = recording.finding(found);
             let here = chosen == Some(number);
-            let (mark, tone) = match found.place {
-                _ if here => ("▶", Tone::Here),
-                Some(place) if place <= app.place() => ("•", Tone::Plain),
+            let (mark, tone) = match found.position {
+                _ if here => ("▶", Tone::Selected),
+                Some(position) if position <= app.position() => ("•", Tone::Plain),
                 Some(_) => (" ", Tone::Faint),
                 None => ("-", Tone::Faint),
             };
@@ -44,12 +44,16 @@ pub fn rows(
                 name(finding)
             );
             if here {
-                Text::default()
+                StyledText::default()
                     .with(tone, what)
                     .with(Tone::Plain, format!(": {}", finding.why))
-                    .wrapped(width, 2, palette)
+                    .wrap(width, 2, palette)
             } else {
-                vec![Text::default().with(tone, what).cut(width, palette)]
+                vec![
+                    StyledText::default()
+                        .with(tone, what)
+                        .truncate(width, palette),
+                ]
             }
         })
         .collect();
@@ -60,24 +64,24 @@ pub fn rows(
             "  and {} that are only counted",
             count(all - listed, "more finding")
         );
-        let text = Text::default().with(Tone::Faint, words);
-        rows.push(vec![text.cut(width, palette)]);
+        let text = StyledText::default().with(Tone::Faint, words);
+        rows.push(vec![text.truncate(width, palette)]);
     }
     rows
 }
 
-/// The first lines of a row, as many as have room; the last of them says that there is more.
-pub fn shortened(row: &mut Vec<Line<'static>>, room: usize, (width, palette): (usize, Palette)) {
+/// Truncates a row to `room` lines, ending in an ellipsis.
+pub fn truncate_row(row: &mut Vec<Line<'static>>, room: usize, (width, palette): (usize, Palette)) {
     if room > 0 && row.len() > room {
         let rest: Vec<String> = row.drain(room - 1..).map(|line| line.to_string()).collect();
         let indent = if room > 1 { "  " } else { "" };
         let words: Vec<&str> = rest.iter().map(|line| line.trim()).collect();
-        let text = Text::default().with(Tone::Plain, format!("{indent}{}", words.join(" ")));
-        row.push(text.cut(width, palette));
+        let text = StyledText::default().with(Tone::Plain, format!("{indent}{}", words.join(" ")));
+        row.push(text.truncate(width, palette));
     }
 }
 
-/// As many lines of `rows` as have room, with those of `chosen` among them, or what is near it.
+/// Returns at most `room` lines of `rows`, scrolled so that row `chosen` is near the middle.
 pub fn shown(
     rows: Vec<Vec<Line<'static>>>,
     chosen: usize,
@@ -91,13 +95,13 @@ pub fn shown(
     rows.into_iter().flatten().skip(skip).take(room)
 }
 
-/// The check, the client and the command.
+/// Joins a finding's check, client and command.
 fn name(finding: &Finding) -> String {
     let check = std::iter::once(finding.check.name());
     check.chain(about(finding)).collect::<Vec<_>>().join(" ")
 }
 
-/// How many findings there are, by check.
+/// Returns the pane's title, with the number of findings per check.
 pub fn title(app: &App<'_>) -> String {
     let report = app.recording().report();
     if report.findings_total.is_empty() {

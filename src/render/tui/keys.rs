@@ -1,244 +1,268 @@
-//! Which key does what. The table is also what help shows.
+//! Key bindings. The same table drives the help screen.
 
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
-use super::cursor::Way;
-use super::prompt::Question;
+use super::cursor::SeekDirection;
+use super::prompt::PromptKind;
 
-/// What a key asks for while nothing is being typed.
+/// The action of a key while no prompt is open.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Order {
-    /// Move by this many of what is listed.
-    Step(Way, usize),
+pub enum KeyAction {
+    /// Move by this many records or story lines.
+    Step(SeekDirection, usize),
     /// Go to the beginning or the end.
-    Edge(Way),
+    Edge(SeekDirection),
     /// Go to the next finding.
-    Finding(Way),
-    /// Go to the next redirect that leads back.
-    Bounce(Way),
-    /// Choose from the list of findings or, if it is shown, go to the chosen one.
+    Finding(SeekDirection),
+    /// Go to the next bounce.
+    Bounce(SeekDirection),
+    /// Open the list of findings or, if it is open, go to the selected one.
     Choose,
-    /// Show another stretch of the run's course.
+    /// Zoom the overview.
     Zoom(Zoom),
     /// Go to the next record at which a breakpoint is hit.
-    Continue(Way),
-    /// Go to the next record with the words that were looked for.
-    Match(Way),
-    /// Type an answer.
-    Ask(Question),
-    /// Tell every record, or only the story.
-    Telling,
+    Continue(SeekDirection),
+    /// Go to the next match of the last search.
+    Match(SeekDirection),
+    /// Open a prompt.
+    Ask(PromptKind),
+    /// Switch between all records and the story.
+    ToggleStory,
     /// Follow the next client with a finding.
     NextFlagged,
-    /// Show other nodes, if there is no room for all.
-    Scroll(Way),
-    /// Show what keys do.
+    /// Scroll the node pane.
+    Scroll(SeekDirection),
+    /// Open the key help.
     Help,
-    /// Leave.
+    /// Quit, or close the overlay.
     Quit,
 }
 
-/// How much of the run's course is shown.
+/// A change of the overview's zoom.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Zoom {
-    /// Half as much.
-    Closer,
-    /// Twice as much.
-    Wider,
-    /// All of it.
+    /// Halve the span.
+    In,
+    /// Double the span.
+    Out,
+    /// Show the whole run.
     Whole,
 }
 
-/// What a key does while an answer is being typed.
+/// The action of a key while a prompt is open.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Edit {
+pub enum PromptEdit {
     /// Adds a character.
     Type(char),
-    /// Takes the last one away.
+    /// Deletes the last character.
     Erase,
-    /// Takes all of them away.
+    /// Deletes the whole input.
     Clear,
-    /// The answer is complete.
+    /// Submits the input.
     Enter,
-    /// There is no answer.
+    /// Cancels the prompt.
     Escape,
 }
 
-/// How far a step goes with Shift.
-const LONG: usize = 10;
+/// The size of a step with Shift.
+const LONG_STEP: usize = 10;
 
-/// How far a leap goes.
-const FAR: usize = 100;
+/// The size of a step with Page Up or Page Down.
+const PAGE_STEP: usize = 100;
 
-/// Keys with what they do: the keys, their names, the order, and what help says. Two rows of one
-/// meaning have help with the first.
-type Row = (&'static [KeyCode], &'static str, Order, &'static str);
+/// A key binding: the keys, their label, the action, and the help text.
+type KeyBinding = (&'static [KeyCode], &'static str, KeyAction, &'static str);
 
 use KeyCode::{Char, Down, End, Enter, Home, Left, PageDown, PageUp, Right, Tab, Up};
 
-/// Every order.
-pub const KEYS: [Row; 32] = [
+/// All key bindings, in the order of the help screen.
+pub const KEYS: [KeyBinding; 32] = [
     (
         &[Right, Char('l'), Down, Char('j')],
         "→ l",
-        Order::Step(Way::Forward, 1),
+        KeyAction::Step(SeekDirection::Forward, 1),
         "next record or story line",
     ),
     (
         &[Left, Char('h'), Up, Char('k')],
         "← h",
-        Order::Step(Way::Back, 1),
+        KeyAction::Step(SeekDirection::Back, 1),
         "previous",
     ),
     (
         &[Char('L')],
         "Shift-→",
-        Order::Step(Way::Forward, LONG),
+        KeyAction::Step(SeekDirection::Forward, LONG_STEP),
         "ten forward (or L)",
     ),
     (
         &[Char('H')],
         "Shift-←",
-        Order::Step(Way::Back, LONG),
+        KeyAction::Step(SeekDirection::Back, LONG_STEP),
         "ten back (or H)",
     ),
     (
         &[PageDown],
         "PgDn",
-        Order::Step(Way::Forward, FAR),
+        KeyAction::Step(SeekDirection::Forward, PAGE_STEP),
         "a hundred forward",
     ),
     (
         &[PageUp],
         "PgUp",
-        Order::Step(Way::Back, FAR),
+        KeyAction::Step(SeekDirection::Back, PAGE_STEP),
         "a hundred back",
     ),
     (
         &[Home, Char('g')],
         "Home g",
-        Order::Edge(Way::Back),
+        KeyAction::Edge(SeekDirection::Back),
         "to the beginning",
     ),
     (
         &[End, Char('G')],
         "End G",
-        Order::Edge(Way::Forward),
+        KeyAction::Edge(SeekDirection::Forward),
         "to the end",
     ),
     (
         &[Char('n')],
         "n",
-        Order::Finding(Way::Forward),
+        KeyAction::Finding(SeekDirection::Forward),
         "next finding",
     ),
     (
         &[Char('N')],
         "N",
-        Order::Finding(Way::Back),
+        KeyAction::Finding(SeekDirection::Back),
         "previous finding",
     ),
-    (&[Enter], "Enter", Order::Choose, "choose from all findings"),
+    (
+        &[Enter],
+        "Enter",
+        KeyAction::Choose,
+        "choose from all findings",
+    ),
     (
         &[Char('b')],
         "b",
-        Order::Bounce(Way::Forward),
+        KeyAction::Bounce(SeekDirection::Forward),
         "next bounce",
     ),
     (
         &[Char('B')],
         "B",
-        Order::Bounce(Way::Back),
+        KeyAction::Bounce(SeekDirection::Back),
         "previous bounce",
     ),
     (
         &[Char('+'), Char('=')],
         "+",
-        Order::Zoom(Zoom::Closer),
+        KeyAction::Zoom(Zoom::In),
         "zoom the top line in",
     ),
     (
         &[Char('-')],
         "-",
-        Order::Zoom(Zoom::Wider),
+        KeyAction::Zoom(Zoom::Out),
         "zoom the top line out",
     ),
     (
         &[Char('0')],
         "0",
-        Order::Zoom(Zoom::Whole),
+        KeyAction::Zoom(Zoom::Whole),
         "the whole run on the top line",
     ),
     (
         &[Char('a')],
         "a",
-        Order::Ask(Question::Breakpoint),
+        KeyAction::Ask(PromptKind::Breakpoint),
         "add a breakpoint",
     ),
     (
         &[Char('c')],
         "c",
-        Order::Continue(Way::Forward),
+        KeyAction::Continue(SeekDirection::Forward),
         "on to the next breakpoint",
     ),
     (
         &[Char('C')],
         "C",
-        Order::Continue(Way::Back),
+        KeyAction::Continue(SeekDirection::Back),
         "back to the last breakpoint",
     ),
     (
         &[Char('d')],
         "d",
-        Order::Ask(Question::Delete),
+        KeyAction::Ask(PromptKind::Delete),
         "delete a breakpoint, or all",
     ),
     (
         &[Char('t')],
         "t",
-        Order::Ask(Question::Time),
+        KeyAction::Ask(PromptKind::Time),
         "go to a time, such as 1.2s",
     ),
     (
         &[Char('f')],
         "f",
-        Order::Ask(Question::Client),
+        KeyAction::Ask(PromptKind::Client),
         "follow a client, such as app/3",
     ),
     (
         &[Tab],
         "Tab",
-        Order::NextFlagged,
+        KeyAction::NextFlagged,
         "next client with a finding",
     ),
-    (&[Char('/')], "/", Order::Ask(Question::Words), "search"),
-    (&[Char('.')], ".", Order::Match(Way::Forward), "next match"),
-    (&[Char(',')], ",", Order::Match(Way::Back), "previous match"),
+    (
+        &[Char('/')],
+        "/",
+        KeyAction::Ask(PromptKind::Search),
+        "search",
+    ),
+    (
+        &[Char('.')],
+        ".",
+        KeyAction::Match(SeekDirection::Forward),
+        "next match",
+    ),
+    (
+        &[Char(',')],
+        ",",
+        KeyAction::Match(SeekDirection::Back),
+        "previous match",
+    ),
     (
         &[Char('s')],
         "s",
-        Order::Telling,
+        KeyAction::ToggleStory,
         "every record, or the story",
     ),
     (
         &[Char(']')],
         "]",
-        Order::Scroll(Way::Forward),
+        KeyAction::Scroll(SeekDirection::Forward),
         "show further nodes",
     ),
     (
         &[Char('[')],
         "[",
-        Order::Scroll(Way::Back),
+        KeyAction::Scroll(SeekDirection::Back),
         "show earlier nodes",
     ),
-    (&[Char('?')], "?", Order::Help, "this help"),
-    (&[Char('q')], "q", Order::Quit, "quit"),
-    (&[], "Ctrl-C", Order::Quit, "quit at once (exit code 130)"),
+    (&[Char('?')], "?", KeyAction::Help, "this help"),
+    (&[Char('q')], "q", KeyAction::Quit, "quit"),
+    (
+        &[],
+        "Ctrl-C",
+        KeyAction::Quit,
+        "quit at once (exit code 130)",
+    ),
 ];
 
-/// What a key asks for while nothing is being typed.
-pub fn order(key: KeyEvent) -> Option<Order> {
+/// Returns the action of a key while no prompt is open.
+pub fn action(key: KeyEvent) -> Option<KeyAction> {
     if key
         .modifiers
         .intersects(KeyModifiers::CONTROL | KeyModifiers::ALT)
@@ -246,34 +270,34 @@ pub fn order(key: KeyEvent) -> Option<Order> {
         return None;
     }
     let long = key.modifiers.contains(KeyModifiers::SHIFT);
-    let (_, _, order, _) = KEYS.iter().find(|(keys, ..)| keys.contains(&key.code))?;
-    if long && let Order::Step(way, 1) = *order {
-        return Some(Order::Step(way, LONG));
+    let (_, _, action, _) = KEYS.iter().find(|(keys, ..)| keys.contains(&key.code))?;
+    if long && let KeyAction::Step(direction, 1) = *action {
+        return Some(KeyAction::Step(direction, LONG_STEP));
     }
-    Some(*order)
+    Some(*action)
 }
 
-/// What a key does while an answer is being typed.
-pub fn edit(key: KeyEvent) -> Option<Edit> {
+/// Returns the action of a key while a prompt is open.
+pub fn edit(key: KeyEvent) -> Option<PromptEdit> {
     let control = key.modifiers.contains(KeyModifiers::CONTROL);
     if let Char(typed) = key.code {
         return match typed {
-            'u' if control => Some(Edit::Clear),
+            'u' if control => Some(PromptEdit::Clear),
             _ if control => None,
-            typed => Some(Edit::Type(typed)),
+            typed => Some(PromptEdit::Type(typed)),
         };
     }
     let table = [
-        (KeyCode::Backspace, Edit::Erase),
-        (Enter, Edit::Enter),
-        (KeyCode::Esc, Edit::Escape),
+        (KeyCode::Backspace, PromptEdit::Erase),
+        (Enter, PromptEdit::Enter),
+        (KeyCode::Esc, PromptEdit::Escape),
     ];
     let (_, edit) = table.into_iter().find(|(code, _)| *code == key.code)?;
     Some(edit)
 }
 
-/// Whether it is Ctrl-C.
-pub fn interrupts(key: KeyEvent) -> bool {
+/// Returns `true` for Ctrl-C.
+pub fn is_interrupt(key: KeyEvent) -> bool {
     key.code == Char('c') && key.modifiers.contains(KeyModifiers::CONTROL)
 }
 
@@ -307,22 +331,31 @@ mod tests {
 
     #[test]
     fn shift_makes_a_step_long() {
-        assert_eq!(order(key(Right)), Some(Order::Step(Way::Forward, 1)));
+        assert_eq!(
+            action(key(Right)),
+            Some(KeyAction::Step(SeekDirection::Forward, 1))
+        );
         let shifted = KeyEvent::new(Left, KeyModifiers::SHIFT);
-        assert_eq!(order(shifted), Some(Order::Step(Way::Back, 10)));
-        // Terminals say that Shift is down for capitals as well.
+        assert_eq!(
+            action(shifted),
+            Some(KeyAction::Step(SeekDirection::Back, 10))
+        );
+        // Terminals also report Shift for capital letters.
         let capital = KeyEvent::new(Char('C'), KeyModifiers::SHIFT);
-        assert_eq!(order(capital), Some(Order::Continue(Way::Back)));
+        assert_eq!(
+            action(capital),
+            Some(KeyAction::Continue(SeekDirection::Back))
+        );
     }
 
     #[test]
     fn control_is_for_editing_and_interrupts() {
         let control = |c| KeyEvent::new(Char(c), KeyModifiers::CONTROL);
-        assert_eq!(order(control('c')), None);
-        assert!(interrupts(control('c')) && !interrupts(key(Char('c'))));
-        assert_eq!(edit(control('u')), Some(Edit::Clear));
+        assert_eq!(action(control('c')), None);
+        assert!(is_interrupt(control('c')) && !is_interrupt(key(Char('c'))));
+        assert_eq!(edit(control('u')), Some(PromptEdit::Clear));
         assert_eq!(edit(control('x')), None);
-        assert_eq!(edit(key(Char('q'))), Some(Edit::Type('q')));
+        assert_eq!(edit(key(Char('q'))), Some(PromptEdit::Type('q')));
         assert_eq!(edit(key(Left)), None);
     }
 }

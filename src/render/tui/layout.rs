@@ -1,80 +1,80 @@
-//! Where the panes go, for the room that there is.
+//! The layout of the panes for a terminal size.
 
 use ratatui::layout::Rect;
 
-/// The smallest terminal on which something can be shown: columns and lines.
-pub const SMALLEST: (u16, u16) = (40, 12);
+/// The minimum terminal size, in columns and lines.
+pub const MIN_SIZE: (u16, u16) = (40, 12);
 
-/// Columns from which the panes stand side by side.
-const WIDE: u16 = 120;
+/// The minimum width at which the panes stand side by side.
+const MIN_SPLIT_WIDTH: u16 = 120;
 
-/// Lines from which panes have titles.
-const TITLED: u16 = 16;
+/// The minimum height at which panes have titles.
+const MIN_TITLED_HEIGHT: u16 = 16;
 
-/// How many lines each pane would like to have.
+/// The number of lines that each pane needs for its whole content.
 #[derive(Copy, Clone, Debug)]
-pub struct Wanted {
-    /// The nodes.
+pub struct PaneHeights {
+    /// The node pane.
     pub nodes: u16,
-    /// The clients.
+    /// The client pane.
     pub clients: u16,
-    /// The findings.
+    /// The findings pane.
     pub findings: u16,
-    /// The one that shows here, if one does: it goes before what clients do.
+    /// The finding at the cursor, if any. It has priority over the client pane.
     pub found: u16,
-    /// What is below all panes: it gets what it wants.
-    pub foot: u16,
+    /// The footer, which may take up to half the screen.
+    pub footer: u16,
 }
 
-/// Where each pane's text goes. A title, if there is one, is on the line above.
+/// The content area of each pane. A pane's title is on the line above its area.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Panes {
-    /// The nodes.
+pub struct PaneAreas {
+    /// The node pane.
     pub nodes: Rect,
-    /// The clients.
+    /// The client pane.
     pub clients: Rect,
-    /// The records.
+    /// The record pane.
     pub story: Rect,
-    /// The findings.
+    /// The findings pane.
     pub findings: Rect,
     /// Prompt, notices and status.
-    pub foot: Rect,
-    /// Whether there are titles.
+    pub footer: Rect,
+    /// `true` if the panes have titles.
     pub titled: bool,
 }
 
-/// Columns of the panes next to the story, or of all.
+/// Returns the width of every pane except the record pane.
 pub fn side(area: Rect) -> u16 {
-    if area.width >= WIDE {
+    if area.width >= MIN_SPLIT_WIDTH {
         area.width * 2 / 5
     } else {
         area.width
     }
 }
 
-/// Places the panes.
-pub fn place(area: Rect, wanted: Wanted) -> Panes {
-    let titled = area.height >= TITLED;
+/// Lays out the panes in `area`.
+pub fn arrange(area: Rect, wanted: PaneHeights) -> PaneAreas {
+    let titled = area.height >= MIN_TITLED_HEIGHT;
     let title = u16::from(titled);
-    let foot = wanted.foot.min(area.height / 2);
-    let body = area.height - foot;
-    let wide = area.width >= WIDE;
+    let footer = wanted.footer.min(area.height / 2);
+    let body = area.height - footer;
+    let wide = area.width >= MIN_SPLIT_WIDTH;
     let side = side(area);
     let titles = if wide { 3 * title } else { 4 * title };
     let room = body - titles.min(body);
-    // The story is what one reads: it has a third of the room at least.
-    let story_least = if wide { 0 } else { (room / 3).max(3).min(room) };
-    let mut left = room - story_least;
-    let mut take = |wanted: u16, most: u16| {
-        let taken = wanted.min(most).min(left);
+    // The record pane matters most, so it gets at least a third of the lines.
+    let story_min = if wide { 0 } else { (room / 3).max(3).min(room) };
+    let mut left = room - story_min;
+    let mut take = |wanted: u16, max: u16| {
+        let taken = wanted.min(max).min(left);
         left -= taken;
         taken
     };
-    let most = room - story_least;
-    let found = wanted.found.min(most / 3);
-    // Something is left for the client.
-    let nodes = take(wanted.nodes, most.saturating_sub(2 + found).max(1));
-    let clients = take(wanted.clients, most.saturating_sub(nodes + found).max(1));
+    let max = room - story_min;
+    let found = wanted.found.min(max / 3);
+    // Leave two lines for the client pane.
+    let nodes = take(wanted.nodes, max.saturating_sub(2 + found).max(1));
+    let clients = take(wanted.clients, max.saturating_sub(nodes + found).max(1));
     let findings = if wide {
         u16::MAX
     } else {
@@ -95,7 +95,7 @@ pub fn place(area: Rect, wanted: Wanted) -> Panes {
     };
     let (nodes, clients) = (stack(nodes), stack(clients));
     let (story, findings) = if wide {
-        // A column stays free between the two.
+        // Leave one blank column between the two sides.
         let story = Rect {
             x: area.x + side + 1,
             y: area.y + title,
@@ -107,16 +107,16 @@ pub fn place(area: Rect, wanted: Wanted) -> Panes {
         let story = stack(room - nodes.height - clients.height - findings);
         (story, stack(findings))
     };
-    Panes {
+    PaneAreas {
         nodes,
         clients,
         story,
         findings,
-        foot: Rect {
+        footer: Rect {
             x: area.x,
             y: area.y + body,
             width: area.width,
-            height: foot,
+            height: footer,
         },
         titled,
     }
@@ -126,15 +126,15 @@ pub fn place(area: Rect, wanted: Wanted) -> Panes {
 mod tests {
     use super::*;
 
-    fn panes(width: u16, height: u16, nodes: u16) -> Panes {
-        let wanted = Wanted {
+    fn panes(width: u16, height: u16, nodes: u16) -> PaneAreas {
+        let wanted = PaneHeights {
             nodes,
             clients: 3,
             findings: 20,
             found: 4,
-            foot: 2,
+            footer: 2,
         };
-        place(Rect::new(0, 0, width, height), wanted)
+        arrange(Rect::new(0, 0, width, height), wanted)
     }
 
     #[test]
@@ -147,9 +147,9 @@ mod tests {
                     assert!(panes.nodes.height >= 1, "{context}");
                     assert!(panes.clients.height >= 1, "{context}");
                     assert!(panes.story.height >= 3, "{context}");
-                    assert_eq!(panes.foot.bottom(), height, "{context}");
+                    assert_eq!(panes.footer.bottom(), height, "{context}");
                     for pane in [panes.nodes, panes.clients, panes.story, panes.findings] {
-                        assert!(pane.bottom() <= panes.foot.y, "{context}");
+                        assert!(pane.bottom() <= panes.footer.y, "{context}");
                         assert!(pane.right() <= width, "{context}");
                     }
                 }

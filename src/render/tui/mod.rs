@@ -1,13 +1,13 @@
-//! `rebound tui`: a run in a terminal, stepped forward and back.
+//! The terminal debugger of `rebound tui`, which steps through a run in both directions.
 
 mod app;
 mod breakpoints;
-mod course;
 mod cursor;
 mod findings;
-mod foot;
+mod footer;
 mod keys;
 mod layout;
+mod overview;
 mod panes;
 mod prompt;
 mod recording;
@@ -25,75 +25,77 @@ use signal_hook::consts::SIGINT;
 
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use app::{App, Next};
+use app::{App, LoopControl};
 use recording::Recording;
-pub use recording::Window;
+pub use recording::RecordingWindow;
 pub use terminal::check as check_terminal;
-use terminal::{Input, Screen};
+use terminal::{Screen, TerminalInput};
 use text::Palette;
 
 /// Opens the viewer on the run of `case`, following `chosen`, until the user quits.
 pub fn open(
     case: &Case,
     chosen: Option<ClientId>,
-    window: Window,
+    window: RecordingWindow,
     marks: Vec<StoryLine>,
     out: &Output,
 ) -> Result<Exit, Failure> {
-    let recording = Recording::new(case, window)?.marked(marks);
+    let recording = Recording::new(case, window)?.with_marks(marks);
     if recording.records().is_empty() {
         return Err(Failure::usage(format!(
             "nothing happens from {} until {}",
             window.from, window.until
         )));
     }
-    let mut app = App::opened(&recording, chosen);
+    let mut app = App::open_at_finding(&recording, chosen);
     let palette = Palette {
         coloured: out.coloured(),
     };
-    match show(&mut app, palette)? {
-        Input::Signal(signal) => terminal::end_by(signal)?,
-        Input::Key(_) | Input::Resized | Input::Nothing => {}
+    match event_loop(&mut app, palette)? {
+        TerminalInput::Signal(signal) => terminal::raise_signal(signal)?,
+        TerminalInput::Key(_) | TerminalInput::Resized | TerminalInput::Nothing => {}
     }
     Ok(recording.report().verdict.into())
 }
 
-/// Shows the run; the terminal is given back afterwards. Returns what ended it.
-fn show(app: &mut App<'_>, palette: Palette) -> Result<Input, Failure> {
+/// Runs the event loop and then restores the terminal. Returns the input that ended the loop.
+fn event_loop(app: &mut App<'_>, palette: Palette) -> Result<TerminalInput, Failure> {
     let mut screen = Screen::enter()?;
     loop {
         screen.draw(|frame| view::draw(app, palette, frame))?;
         let mut input = screen.next()?;
-        // Keys that came while drawing are obeyed before it is drawn again.
-        while input != Input::Nothing {
+        // Handle all queued keys before the next redraw.
+        while input != TerminalInput::Nothing {
             match input {
-                Input::Key(key) if keys::interrupts(key) => return Ok(Input::Signal(SIGINT)),
-                Input::Key(key) => {
-                    if press(app, key) == Next::Quit {
+                TerminalInput::Key(key) if keys::is_interrupt(key) => {
+                    return Ok(TerminalInput::Signal(SIGINT));
+                }
+                TerminalInput::Key(key) => {
+                    if press(app, key) == LoopControl::Quit {
                         return Ok(input);
                     }
                 }
-                Input::Signal(_) => return Ok(input),
-                Input::Resized | Input::Nothing => {}
+                TerminalInput::Signal(_) => return Ok(input),
+                TerminalInput::Resized | TerminalInput::Nothing => {}
             }
             input = screen.pending()?;
         }
     }
 }
 
-/// Does what a key means just now.
-fn press(app: &mut App<'_>, key: ratatui::crossterm::event::KeyEvent) -> Next {
+/// Dispatches a key to the prompt or to its binding.
+fn press(app: &mut App<'_>, key: ratatui::crossterm::event::KeyEvent) -> LoopControl {
     if app.prompt().is_some() {
         if let Some(edit) = keys::edit(key) {
             app.edit(edit);
         }
-        return Next::GoOn;
+        return LoopControl::Continue;
     }
-    match keys::order(key) {
-        Some(order) => app.order(order),
+    match keys::action(key) {
+        Some(action) => app.perform(action),
         None => {
             app.dismiss();
-            Next::GoOn
+            LoopControl::Continue
         }
     }
 }

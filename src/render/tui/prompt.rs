@@ -1,96 +1,96 @@
-//! A question at the foot of the screen, and the answer as it is typed.
+//! The footer's one-line text prompt.
 
-use super::keys::Edit;
+use super::keys::PromptEdit;
 
-/// What is asked.
+/// The purpose of a prompt.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Question {
-    /// What to break on.
+pub enum PromptKind {
+    /// Add a breakpoint.
     Breakpoint,
-    /// Which breakpoint to delete.
+    /// Delete a breakpoint.
     Delete,
-    /// Which time to go to.
+    /// Go to a time.
     Time,
-    /// Which client to follow.
+    /// Follow a client.
     Client,
-    /// Which words to look for.
-    Words,
+    /// Search the records.
+    Search,
 }
 
-impl Question {
-    /// What stands in front of the answer.
+impl PromptKind {
+    /// Returns the label in front of the input.
     pub const fn words(self) -> &'static str {
         match self {
-            Question::Breakpoint => "break on: ",
-            Question::Delete => "delete breakpoint: ",
-            Question::Time => "go to time: ",
-            Question::Client => "follow client: ",
-            Question::Words => "look for: ",
+            PromptKind::Breakpoint => "break on: ",
+            PromptKind::Delete => "delete breakpoint: ",
+            PromptKind::Time => "go to time: ",
+            PromptKind::Client => "follow client: ",
+            PromptKind::Search => "look for: ",
         }
     }
 }
 
-/// Longest answer, in characters.
-const LONGEST: usize = 200;
+/// The maximum length of the input, in characters.
+const MAX_INPUT_CHARS: usize = 200;
 
-/// An answer that is being typed.
+/// An open prompt and its input.
 #[derive(Clone, Debug)]
 pub struct Prompt {
-    question: Question,
+    question: PromptKind,
     answer: String,
 }
 
-/// What became of it.
+/// The state of a prompt after an edit.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Typed {
-    /// It is not complete.
+pub enum PromptState {
+    /// The prompt is still open.
     More,
-    /// It is complete.
+    /// The input was submitted.
     Done,
-    /// There is none.
+    /// The prompt was cancelled.
     Dropped,
 }
 
 impl Prompt {
-    /// An empty answer.
-    pub fn new(question: Question) -> Prompt {
+    /// Opens a prompt with empty input.
+    pub fn new(question: PromptKind) -> Prompt {
         Prompt {
             question,
             answer: String::new(),
         }
     }
 
-    /// What is asked.
-    pub fn question(&self) -> Question {
+    /// Returns the prompt's purpose.
+    pub fn question(&self) -> PromptKind {
         self.question
     }
 
-    /// The answer so far.
+    /// Returns the input so far.
     pub fn answer(&self) -> &str {
         &self.answer
     }
 
-    /// Goes on typing.
-    pub fn edit(&mut self, edit: Edit) -> Typed {
+    /// Applies an edit.
+    pub fn edit(&mut self, edit: PromptEdit) -> PromptState {
         match edit {
-            Edit::Type(typed) => {
-                if self.answer.chars().count() < LONGEST && !typed.is_control() {
+            PromptEdit::Type(typed) => {
+                if self.answer.chars().count() < MAX_INPUT_CHARS && !typed.is_control() {
                     self.answer.push(typed);
                 }
-                Typed::More
+                PromptState::More
             }
-            // Nothing is left to be erased: then it is the question that goes.
-            Edit::Erase if self.answer.is_empty() => Typed::Dropped,
-            Edit::Erase => {
+            // Backspace on empty input closes the prompt.
+            PromptEdit::Erase if self.answer.is_empty() => PromptState::Dropped,
+            PromptEdit::Erase => {
                 self.answer.pop();
-                Typed::More
+                PromptState::More
             }
-            Edit::Clear => {
+            PromptEdit::Clear => {
                 self.answer.clear();
-                Typed::More
+                PromptState::More
             }
-            Edit::Enter => Typed::Done,
-            Edit::Escape => Typed::Dropped,
+            PromptEdit::Enter => PromptState::Done,
+            PromptEdit::Escape => PromptState::Dropped,
         }
     }
 }
@@ -101,27 +101,27 @@ mod tests {
 
     #[test]
     fn an_answer_is_typed_erased_and_ended() {
-        let mut prompt = Prompt::new(Question::Time);
+        let mut prompt = Prompt::new(PromptKind::Time);
         for typed in "2ß".chars() {
-            assert_eq!(prompt.edit(Edit::Type(typed)), Typed::More);
+            assert_eq!(prompt.edit(PromptEdit::Type(typed)), PromptState::More);
         }
-        assert_eq!(prompt.edit(Edit::Erase), Typed::More);
+        assert_eq!(prompt.edit(PromptEdit::Erase), PromptState::More);
         assert_eq!(prompt.answer(), "2");
-        assert_eq!(prompt.edit(Edit::Type('\t')), Typed::More);
-        assert_eq!(prompt.edit(Edit::Type('s')), Typed::More);
+        assert_eq!(prompt.edit(PromptEdit::Type('\t')), PromptState::More);
+        assert_eq!(prompt.edit(PromptEdit::Type('s')), PromptState::More);
         assert_eq!(prompt.answer(), "2s");
-        assert_eq!(prompt.edit(Edit::Enter), Typed::Done);
-        assert_eq!(prompt.edit(Edit::Clear), Typed::More);
-        assert_eq!(prompt.edit(Edit::Erase), Typed::Dropped);
-        assert_eq!(prompt.edit(Edit::Escape), Typed::Dropped);
+        assert_eq!(prompt.edit(PromptEdit::Enter), PromptState::Done);
+        assert_eq!(prompt.edit(PromptEdit::Clear), PromptState::More);
+        assert_eq!(prompt.edit(PromptEdit::Erase), PromptState::Dropped);
+        assert_eq!(prompt.edit(PromptEdit::Escape), PromptState::Dropped);
     }
 
     #[test]
     fn an_answer_has_an_end() {
-        let mut prompt = Prompt::new(Question::Words);
+        let mut prompt = Prompt::new(PromptKind::Search);
         for _ in 0..10_000 {
-            prompt.edit(Edit::Type('x'));
+            prompt.edit(PromptEdit::Type('x'));
         }
-        assert_eq!(prompt.answer().len(), LONGEST);
+        assert_eq!(prompt.answer().len(), MAX_INPUT_CHARS);
     }
 }

@@ -1,7 +1,7 @@
-//! A run kept in memory, so that one can look at any of its records, in whichever order.
+//! An in-memory recording of a run, with random access to its records.
 //!
-//! What is so at a record is folded from the nearest checkpoint before it, which makes a step
-//! back as quick as one forward.
+//! The state at a record is replayed from the nearest earlier checkpoint, so a step back is as fast
+//! as a step forward.
 
 use rebound_engine::Time;
 use rebound_net::Note as NetNote;
@@ -10,164 +10,163 @@ use rebound_sim::results::{Finding, RunReport};
 use rebound_sim::scenario::Names;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{Note as NodeNote, Role};
-use rebound_view::{Filter, Run, Story, StoryLine};
+use rebound_view::{RunState, Story, StoryFilter, StoryLine};
 
-use super::course::{Course, Stretch};
-use super::cursor::{Place, Way};
-use super::findings::Found;
+use super::cursor::{CursorPosition, SeekDirection};
+use super::findings::LocatedFinding;
+use super::overview::{Overview, TimeSpan};
 use crate::exit::Failure;
 use rebound_batch::verify::Case;
 
-/// Records between two checkpoints, for every hundred clients: the more clients, the larger is
-/// a checkpoint.
-const EVERY: usize = 1_024;
+/// Records between two checkpoints, per hundred clients. More clients make a checkpoint larger.
+const CHECKPOINT_INTERVAL: usize = 1_024;
 
-/// Most records that are kept, some 300 MB of them.
-const MOST: usize = 2_000_000;
+/// The maximum number of records kept, about 300 MB.
+const MAX_RECORDS: usize = 2_000_000;
 
-/// Most findings of one cause that can be gone to.
-const FINDINGS: u64 = 1_000;
+/// The maximum number of findings kept per cause.
+const MAX_FINDINGS: u64 = 1_000;
 
-/// The stretch of a run that is kept.
+/// The part of a run that is recorded.
 #[derive(Copy, Clone, Debug)]
-pub struct Window {
-    /// Nothing earlier.
+pub struct RecordingWindow {
+    /// The inclusive start.
     pub from: Time,
-    /// Nothing as late or later.
+    /// The exclusive end.
     pub until: Time,
 }
 
-/// A run, or a stretch of one.
+/// The records of a run, or of a window of it.
 pub struct Recording<'a> {
     names: Names<'a>,
     clients: u32,
     report: RunReport,
-    kept: Kept,
-    /// What was found, in the order in which it shows.
-    findings: Vec<Found>,
-    /// What the story says of the run's cause.
+    store: RecordStore,
+    /// The findings, in time order.
+    findings: Vec<LocatedFinding>,
+    /// The turning points from `rebound cause`, to be merged into the story.
     marks: Vec<StoryLine>,
 }
 
-/// A line of the story, and where it belongs.
+/// A story line with its position in the recording.
 #[derive(Clone, Debug)]
-pub struct Told {
-    /// Right after the record that it concerns.
-    pub place: Place,
-    /// The line.
+pub struct PlacedLine {
+    /// The position just after the record that the line describes.
+    pub position: CursorPosition,
+    /// The story line.
     pub line: StoryLine,
 }
 
 impl<'a> Recording<'a> {
-    /// Makes the run.
+    /// Executes `case` and records the part in `window`.
     ///
     /// # Errors
-    /// If the model panics.
-    pub fn new(case: &'a Case, window: Window) -> Result<Recording<'a>, Failure> {
-        Recording::with_room(case, window, MOST)
+    /// Fails if the model panics.
+    pub fn new(case: &'a Case, window: RecordingWindow) -> Result<Recording<'a>, Failure> {
+        Recording::with_limit(case, window, MAX_RECORDS)
     }
 
-    /// Like [`Recording::new`], with room for this many records.
+    /// Like [`Recording::new`], but keeps at most `limit` records.
     ///
     /// # Errors
-    /// As there.
-    pub fn with_room(
+    /// Fails if the model panics.
+    pub fn with_limit(
         case: &'a Case,
-        window: Window,
-        most: usize,
+        window: RecordingWindow,
+        limit: usize,
     ) -> Result<Recording<'a>, Failure> {
         let clients = case.plan.clients() as usize;
         let names = case.names();
-        let mut kept = Kept {
+        let mut store = RecordStore {
             window,
-            every: EVERY * (clients / 100).max(1),
-            most,
-            now: Run::new(&case.plan, case.behaviour),
+            interval: CHECKPOINT_INTERVAL * (clients / 100).max(1),
+            limit,
+            now: RunState::new(&case.plan, case.behaviour),
             checkpoints: Vec::new(),
             records: Vec::new(),
-            turns: Vec::new(),
+            role_changes: Vec::new(),
             before: 0,
             dropped: 0,
-            course: Course::default(),
+            overview: Overview::default(),
         };
-        let report = case.run(&mut kept)?;
-        if kept.checkpoints.is_empty() {
-            kept.checkpoints.push(kept.now.clone());
+        let report = case.run(&mut store)?;
+        if store.checkpoints.is_empty() {
+            store.checkpoints.push(store.now.clone());
         }
         let mut recording = Recording {
             names,
             clients: case.plan.clients(),
             report,
-            kept,
+            store,
             findings: Vec::new(),
             marks: Vec::new(),
         };
-        recording.findings = recording.find_findings();
+        recording.findings = recording.locate_findings();
         Ok(recording)
     }
 
-    /// The same, with lines about its cause in its story.
+    /// Adds the turning points of a root cause analysis to the story.
     #[must_use]
-    pub fn marked(self, marks: Vec<StoryLine>) -> Recording<'a> {
+    pub fn with_marks(self, marks: Vec<StoryLine>) -> Recording<'a> {
         Recording { marks, ..self }
     }
 
-    /// What the run returned.
+    /// Returns the run's report.
     pub fn report(&self) -> &RunReport {
         &self.report
     }
 
-    /// What its hosts are called.
+    /// Returns the names of the hosts.
     pub fn names(&self) -> Names<'a> {
         self.names
     }
 
-    /// How many clients there are.
+    /// Returns the number of clients.
     pub fn clients(&self) -> u32 {
         self.clients
     }
 
-    /// When the stretch begins.
+    /// Returns the start of the recorded window.
     pub fn start(&self) -> Time {
-        self.kept.window.from
+        self.store.window.from
     }
 
-    /// The records that are kept.
+    /// Returns the recorded records.
     pub fn records(&self) -> &[Record] {
-        &self.kept.records
+        &self.store.records
     }
 
-    /// How many records there were before those.
+    /// Returns the number of records before the window.
     pub fn before(&self) -> u64 {
-        self.kept.before
+        self.store.before
     }
 
-    /// How many records of the window had no room.
+    /// Returns the number of records in the window that exceeded the limit.
     pub fn dropped(&self) -> u64 {
-        self.kept.dropped
+        self.store.dropped
     }
 
-    /// What was found, in the order in which it shows.
-    pub fn findings(&self) -> &[Found] {
+    /// Returns the findings, in time order.
+    pub fn findings(&self) -> &[LocatedFinding] {
         &self.findings
     }
 
-    /// What the report says of it.
-    pub fn finding(&self, found: &Found) -> &Finding {
+    /// Returns the report's entry for a finding.
+    pub fn finding(&self, found: &LocatedFinding) -> &Finding {
         &self.report.findings[found.number]
     }
 
-    /// Whom the finding of this number is about.
+    /// Returns the client of the finding with this index.
     pub fn client_of(&self, number: usize) -> Option<ClientId> {
         self.finding(&self.findings[number]).client_id()
     }
 
-    /// The number of the most important finding that is kept: of this client, if it has one.
+    /// Returns the index of the most important recorded finding, preferring those of `client`.
     pub fn worst(&self, client: Option<ClientId>) -> Option<usize> {
         let names = self.names;
         let name = client.map(|client| names.client(client));
         let kept = self.findings.iter().enumerate();
-        let kept = kept.filter(|(_, found)| found.place.is_some());
+        let kept = kept.filter(|(_, found)| found.position.is_some());
         let worst = kept.min_by_key(|(_, found)| {
             let others = name.is_some() && self.finding(found).client != name;
             (others, found.rank)
@@ -175,138 +174,151 @@ impl<'a> Recording<'a> {
         worst.map(|(number, _)| number)
     }
 
-    /// Where the operator or a Sentinel acts first.
-    pub fn first_act(&self) -> Option<Place> {
+    /// Returns the position of the first action of the operator or a Sentinel.
+    pub fn first_action(&self) -> Option<CursorPosition> {
         let acts = |record: &Record| match record.event {
             Event::Node(_, NodeNote::Operator { .. }) => true,
             Event::Sentinel { what, .. } => !what.is_of_process(),
             Event::Node(..) | Event::Net(_) | Event::Client(..) | Event::Fault { .. } => false,
         };
         let first = self.records().iter().position(acts);
-        first.map(|record| Place(record + 1))
+        first.map(|record| CursorPosition(record + 1))
     }
 
-    /// What happens when, in short.
-    pub fn course(&self) -> &Course {
-        &self.kept.course
+    /// Returns the events for the overview.
+    pub fn overview(&self) -> &Overview {
+        &self.store.overview
     }
 
-    /// From the beginning of what is kept to its last record.
-    pub fn stretch(&self) -> Stretch {
+    /// Returns the span from the start of the window to the last record.
+    pub fn span(&self) -> TimeSpan {
         let last = self.records().last().map_or(self.start(), |last| last.at);
-        Stretch {
+        TimeSpan {
             from: self.start(),
             until: last,
         }
     }
 
-    /// The record that has happened last.
-    pub fn record_at(&self, place: Place) -> Option<&Record> {
-        self.records().get(place.0.checked_sub(1)?)
+    /// Returns the record just before `position`.
+    pub fn record_at(&self, position: CursorPosition) -> Option<&Record> {
+        self.records().get(position.0.checked_sub(1)?)
     }
 
-    /// Whether a node becomes a primary or ceases to be one with this record.
-    pub fn turns_at(&self, place: Place) -> bool {
-        self.kept.turns.binary_search(&place).is_ok()
+    /// Returns `true` if the record just before `position` promotes or demotes a node.
+    pub fn changes_role_at(&self, position: CursorPosition) -> bool {
+        self.store.role_changes.binary_search(&position).is_ok()
     }
 
-    /// Right after the first record at that time or later; the end if there is none.
-    pub fn at_time(&self, time: Time) -> Place {
-        Place(self.records().partition_point(|record| record.at < time) + 1)
+    /// Returns the position just after the first record at or after `time`. It is past the end if
+    /// there is none.
+    pub fn at_time(&self, time: Time) -> CursorPosition {
+        CursorPosition(self.records().partition_point(|record| record.at < time) + 1)
     }
 
-    /// What is so at a place.
-    pub fn run_at(&self, place: Place) -> Run {
-        let (first, checkpoint) = self.checkpoint(place);
+    /// Returns the state of the run at `position`.
+    pub fn run_at(&self, position: CursorPosition) -> RunState {
+        let (first, checkpoint) = self.checkpoint(position);
         let mut run = checkpoint.clone();
-        for record in &self.records()[first..place.0] {
+        for record in &self.records()[first..position.0] {
             run.observe(record);
         }
         run
     }
 
-    /// All records from one place to another in words, a line each.
-    pub fn lines(&self, from: Place, to: Place) -> Vec<StoryLine> {
+    /// Returns one story line for each record between two positions.
+    pub fn lines(&self, from: CursorPosition, to: CursorPosition) -> Vec<StoryLine> {
         let mut run = self.run_at(from);
         let mut story = Story::default();
-        let all = Filter::all();
+        let all = StoryFilter::all();
         let records = &self.records()[from.0..to.0];
-        let tell = |record: &Record| {
+        let render = |record: &Record| {
             run.observe(record);
-            story.tell(&run, record, &all)
+            story.render(&run, record, &all)
         };
-        records.iter().flat_map(tell).collect()
+        records.iter().flat_map(render).collect()
     }
 
-    /// What is worth telling of the run, with the commands of `client`.
-    pub fn story(&self, client: Option<ClientId>) -> Vec<Told> {
-        let mut run = self.kept.checkpoints[0].clone();
+    /// Returns the condensed story, with the commands of `client`.
+    pub fn story(&self, client: Option<ClientId>) -> Vec<PlacedLine> {
+        let mut run = self.store.checkpoints[0].clone();
         let mut story = Story::default();
-        let filter = Filter::story(client.into_iter().collect());
-        let mut told: Vec<Told> = Vec::new();
-        let add = |lines: Vec<StoryLine>, told: &mut Vec<Told>, now: Place| {
+        let filter = StoryFilter::story(client.into_iter().collect());
+        let mut placed: Vec<PlacedLine> = Vec::new();
+        let add = |lines: Vec<StoryLine>, placed: &mut Vec<PlacedLine>, now: CursorPosition| {
             let at = self.record_at(now).map(|record| record.at.nanos());
             let last = lines.len().saturating_sub(1);
             for (number, line) in lines.into_iter().enumerate() {
-                let after = told.last().map_or(Place(0), |told| told.place);
-                let place = if number == last && at == Some(line.at_ns) {
+                let after = placed
+                    .last()
+                    .map_or(CursorPosition(0), |placed| placed.position);
+                let position = if number == last && at == Some(line.at_ns) {
                     now
                 } else {
-                    // It was held back, and belongs to an earlier record.
+                    // The line was deferred, so it describes an earlier record.
                     self.first_at(line.at_ns, after, client).unwrap_or(now)
                 };
-                let place = place.max(after);
-                told.push(Told { place, line });
+                let position = position.max(after);
+                placed.push(PlacedLine { position, line });
             }
         };
-        for (place, record) in self.records().iter().enumerate() {
+        for (position, record) in self.records().iter().enumerate() {
             run.observe(record);
-            let lines = story.tell(&run, record, &filter);
-            add(lines, &mut told, Place(place + 1));
+            let lines = story.render(&run, record, &filter);
+            add(lines, &mut placed, CursorPosition(position + 1));
         }
-        add(story.finish(&run), &mut told, Place(self.records().len()));
+        add(
+            story.finish(&run),
+            &mut placed,
+            CursorPosition(self.records().len()),
+        );
         for line in self.marks.iter().cloned() {
-            let place = self
+            let position = self
                 .at_time(Time(line.at_ns))
-                .min(Place(self.records().len()));
-            let before = told.partition_point(|told| told.place < place);
-            told.insert(before, Told { place, line });
+                .min(CursorPosition(self.records().len()));
+            let before = placed.partition_point(|placed| placed.position < position);
+            placed.insert(before, PlacedLine { position, line });
         }
-        told
+        placed
     }
 
-    /// The nearest place beyond `start` whose record has `needle`, in small letters, in its
-    /// words.
-    pub fn search(&self, start: Place, way: Way, needle: &str) -> Option<Place> {
+    /// Returns the nearest position beyond `start` whose line contains `needle`, ignoring case.
+    /// `needle` must be lower case.
+    pub fn search(
+        &self,
+        start: CursorPosition,
+        direction: SeekDirection,
+        needle: &str,
+    ) -> Option<CursorPosition> {
         let end = self.records().len();
-        let every = self.kept.every;
+        let interval = self.store.interval;
         let has = |line: &StoryLine| {
             let other = line.other.as_deref().unwrap_or_default();
             let text = format!("{} {} {other}", line.who, line.words);
             text.to_lowercase().contains(needle)
         };
         let found = |from: usize, to: usize| {
-            let lines = self.lines(Place(from), Place(to));
-            let place = match way {
-                Way::Forward => lines.iter().position(has),
-                Way::Back => lines.iter().rposition(has),
+            let lines = self.lines(CursorPosition(from), CursorPosition(to));
+            let position = match direction {
+                SeekDirection::Forward => lines.iter().position(has),
+                SeekDirection::Back => lines.iter().rposition(has),
             };
-            place.map(|place| Place(from + place + 1))
+            position.map(|position| CursorPosition(from + position + 1))
         };
-        match way {
-            Way::Forward => {
-                let block = |from: usize| found(from, (from + every).min(end));
-                (start.0..end).step_by(every).find_map(block)
+        match direction {
+            SeekDirection::Forward => {
+                let block = |from: usize| found(from, (from + interval).min(end));
+                (start.0..end).step_by(interval).find_map(block)
             }
-            Way::Back => {
+            SeekDirection::Back => {
                 let start = start.0.saturating_sub(1);
-                let block = |block: usize| found(block * every, ((block + 1) * every).min(start));
-                (0..start.div_ceil(every)).rev().find_map(block)
+                let block =
+                    |block: usize| found(block * interval, ((block + 1) * interval).min(start));
+                (0..start.div_ceil(interval)).rev().find_map(block)
             }
         }
     }
 
-    /// Whether a record is about a client: anything but the messages as they arrive.
+    /// Returns `true` if a record is about `client`. Message deliveries do not count.
     pub fn concerns(&self, record: &Record, client: ClientId) -> bool {
         let host = self.names.client_host(client);
         match record.event {
@@ -319,37 +331,30 @@ impl<'a> Recording<'a> {
             | Event::Fault { from, to, .. } => from == host || to == host,
             Event::Node(_, NodeNote::Gate { peer, .. }) => peer == host,
             Event::Client(whose, _) => whose == client,
-            Event::Net(NetNote::Delivered { .. })
-            | Event::Node(
-                _,
-                NodeNote::Released { .. }
-                | NodeNote::Role { .. }
-                | NodeNote::Failover { .. }
-                | NodeNote::Cluster(_)
-                | NodeNote::Repeated { .. }
-                | NodeNote::Published { .. }
-                | NodeNote::Resync { .. }
-                | NodeNote::Process(_)
-                | NodeNote::Operator { .. },
-            )
-            | Event::Sentinel { .. } => false,
+            Event::Net(NetNote::Delivered { .. }) | Event::Node(..) | Event::Sentinel { .. } => {
+                false
+            }
         }
     }
 
-    /// What was found at a place.
-    pub fn findings_at(&self, place: Place) -> impl Iterator<Item = &Finding> {
+    /// Returns the findings at `position`.
+    pub fn findings_at(&self, position: CursorPosition) -> impl Iterator<Item = &Finding> {
         let here = self.findings.iter();
-        let here = here.filter(move |found| found.place == Some(place));
+        let here = here.filter(move |found| found.position == Some(position));
         here.map(|found| self.finding(found))
     }
 
-    /// The checkpoint at or before a place, and how many records had happened by then.
-    fn checkpoint(&self, place: Place) -> (usize, &Run) {
-        let number = (place.0 / self.kept.every).min(self.kept.checkpoints.len() - 1);
-        (number * self.kept.every, &self.kept.checkpoints[number])
+    /// Returns the latest checkpoint at or before `position`, after the number of records before
+    /// it.
+    fn checkpoint(&self, position: CursorPosition) -> (usize, &RunState) {
+        let number = (position.0 / self.store.interval).min(self.store.checkpoints.len() - 1);
+        (
+            number * self.store.interval,
+            &self.store.checkpoints[number],
+        )
     }
 
-    /// The records at a time: how many there are before them, and with them.
+    /// Returns the start and end index of the records at an instant.
     fn at_instant(&self, at_ns: u64) -> (usize, usize) {
         let records = self.records();
         let first = records.partition_point(|record| record.at.nanos() < at_ns);
@@ -357,85 +362,93 @@ impl<'a> Recording<'a> {
         (first, end)
     }
 
-    /// The first record at a time and beyond `after` that is about `client`, if any is;
-    /// otherwise the last one at that time. None where nothing of that time is kept.
-    fn first_at(&self, at_ns: u64, after: Place, client: Option<ClientId>) -> Option<Place> {
+    /// Returns the position of the first record about `client` at this instant and beyond `after`,
+    /// or else of the instant's last record. `None` without a client or a record at that instant.
+    fn first_at(
+        &self,
+        at_ns: u64,
+        after: CursorPosition,
+        client: Option<ClientId>,
+    ) -> Option<CursorPosition> {
         let (first, end) = self.at_instant(at_ns);
         let client = client?;
-        let about = |place: &usize| self.concerns(&self.records()[*place], client);
-        let found = (first.max(after.0)..end).find(about).map(|place| place + 1);
-        found.or((first < end).then_some(end)).map(Place)
+        let about = |position: &usize| self.concerns(&self.records()[*position], client);
+        let found = (first.max(after.0)..end)
+            .find(about)
+            .map(|position| position + 1);
+        found.or((first < end).then_some(end)).map(CursorPosition)
     }
 
-    /// Where a finding shows: with the last record at that time about its client, or else the last
-    /// one up to that time. None where that time is not kept.
-    fn find(&self, finding: &Finding) -> Option<Place> {
+    /// Returns a finding's position: the last record about its client at its instant, or else the
+    /// last record up to it. `None` if the instant was not recorded.
+    fn locate(&self, finding: &Finding) -> Option<CursorPosition> {
         let at = Time(finding.shows_at());
         let (first, end) = self.at_instant(at.nanos());
-        let full = self.kept.dropped > 0 && end == self.records().len();
-        if at < self.kept.window.from || at >= self.kept.window.until || full {
+        let full = self.store.dropped > 0 && end == self.records().len();
+        if at < self.store.window.from || at >= self.store.window.until || full {
             return None;
         }
         let client = finding.client_id();
-        let about = |place: &usize| {
-            let record = &self.records()[*place];
-            // A client that follows a redirect may dial at the same instant, which shows less.
+        let about = |position: &usize| {
+            let record = &self.records()[*position];
+            // A client may also dial at the instant of a hop, but the hop is the informative
+            // record.
             let hops = matches!(record.event, Event::Client(_, ClientNote::Hop { .. }));
             (hops || finding.chain.is_empty())
                 && client.is_some_and(|client| self.concerns(record, client))
         };
         let found = (first..end).rfind(about);
-        Some(Place(found.map_or(end, |place| place + 1)))
+        Some(CursorPosition(found.map_or(end, |position| position + 1)))
     }
 
-    fn find_findings(&self) -> Vec<Found> {
+    fn locate_findings(&self) -> Vec<LocatedFinding> {
         let worst = self.report.worst_first();
         let find = |(number, finding): (usize, &Finding)| {
             let same = |worst: &&Finding| std::ptr::eq(*worst, finding);
-            Found {
+            LocatedFinding {
                 number,
                 rank: worst.iter().position(same).unwrap_or(worst.len()),
-                place: self.find(finding),
+                position: self.locate(finding),
             }
         };
         let findings = self.report.findings.iter().enumerate();
-        let mut findings: Vec<Found> = findings.map(find).collect();
-        findings.sort_by_key(|found| (self.finding(found).shows_at(), found.place, found.rank));
+        let mut findings: Vec<LocatedFinding> = findings.map(find).collect();
+        findings.sort_by_key(|found| (self.finding(found).shows_at(), found.position, found.rank));
         findings
     }
 }
 
-/// Keeps the records of a window while the run goes on.
-struct Kept {
-    window: Window,
-    every: usize,
-    most: usize,
-    now: Run,
-    /// Before the records number 0, `every`, twice `every` and so on.
-    checkpoints: Vec<Run>,
+/// The sink that stores the records of a window.
+struct RecordStore {
+    window: RecordingWindow,
+    interval: usize,
+    limit: usize,
+    now: RunState,
+    /// The states before records 0, `interval`, `2 * interval` and so on.
+    checkpoints: Vec<RunState>,
     records: Vec<Record>,
-    turns: Vec<Place>,
+    role_changes: Vec<CursorPosition>,
     before: u64,
     dropped: u64,
-    course: Course,
+    overview: Overview,
 }
 
-impl Sink for Kept {
+impl Sink for RecordStore {
     fn findings(&self) -> u64 {
-        FINDINGS
+        MAX_FINDINGS
     }
 
     fn record(&mut self, record: &Record) {
         if record.at >= self.window.until {
             return;
         }
-        if self.records.len() >= self.most {
+        if self.records.len() >= self.limit {
             self.dropped += 1;
             return;
         }
         let kept = record.at >= self.window.from;
         if kept {
-            if self.records.len().is_multiple_of(self.every) {
+            if self.records.len().is_multiple_of(self.interval) {
                 self.checkpoints.push(self.now.clone());
             }
             self.records.push(*record);
@@ -446,12 +459,12 @@ impl Sink for Kept {
             && kept
             && self.now.node(node).is.role != role
         {
-            self.turns.push(Place(self.records.len()));
+            self.role_changes.push(CursorPosition(self.records.len()));
             if role == Role::Primary {
-                self.course.promotes(record.at);
+                self.overview.on_promotion(record.at);
             }
         }
         self.now.observe(record);
-        self.course.note(record, &self.now);
+        self.overview.note(record, &self.now);
     }
 }

@@ -1,48 +1,50 @@
-//! The pane with the records around the cursor.
+//! The record pane, which lists the records or story lines around the cursor.
 
 use ratatui::text::Line;
 use rebound_view::StoryLine;
 
-use super::app::{App, Telling};
-use super::cursor::Place;
-use super::panes::{LONGEST, ROOMY};
-use super::text::{Palette, Text, Tone};
+use super::app::{App, ListMode};
+use super::cursor::CursorPosition;
+use super::panes::{MAX_LINES, ROOMY_WIDTH};
+use super::text::{Palette, StyledText, Tone};
 use crate::render::text::format::instant;
+use crate::render::text::table::Align;
 
-/// The title above the records.
+/// Returns the pane's title.
 pub fn title(app: &App<'_>) -> String {
-    match (app.telling(), app.followed()) {
-        (Telling::Everything, _) => "Records (• in the story)".to_owned(),
-        (Telling::Story, None) => "Story".to_owned(),
-        (Telling::Story, Some(client)) => {
+    match (app.list_mode(), app.followed()) {
+        (ListMode::Everything, _) => "Records (• in the story)".to_owned(),
+        (ListMode::Story, None) => "Story".to_owned(),
+        (ListMode::Story, Some(client)) => {
             format!("Story of {}", app.recording().names().client(client))
         }
     }
 }
 
-/// A record in words, or a line of the story.
-struct Row {
+/// One record or story line in the pane.
+struct RecordRow {
     line: StoryLine,
-    /// Whether it is in the story.
+    /// `true` if the condensed story includes it.
     told: bool,
-    /// Where it stands to the cursor.
+    /// The marker in the left margin.
     mark: &'static str,
     here: bool,
 }
 
-/// The records around the cursor.
+/// Renders the pane.
 pub fn story(app: &App<'_>, width: usize, height: usize, palette: Palette) -> Vec<Line<'static>> {
-    let (rows, here) = match app.telling() {
-        Telling::Everything => records_around(app, height),
-        Telling::Story => told_around(app, height),
+    let (rows, here) = match app.list_mode() {
+        ListMode::Everything => records_around(app, height),
+        ListMode::Story => story_around(app, height),
     };
     let lines: Vec<Vec<Line<'static>>> = rows
         .iter()
         .map(|row| row_lines(app, row, width, palette))
         .collect();
-    if app.place() == Place(0) {
-        let start = Text::default().with(Tone::Here, "▶ before the first of these records");
-        let mut all = vec![start.cut(width, palette)];
+    if app.position() == CursorPosition(0) {
+        let start =
+            StyledText::default().with(Tone::Selected, "▶ before the first of these records");
+        let mut all = vec![start.truncate(width, palette)];
         all.extend(lines.into_iter().flatten());
         all.truncate(height);
         return all;
@@ -50,7 +52,7 @@ pub fn story(app: &App<'_>, width: usize, height: usize, palette: Palette) -> Ve
     let above: usize = lines[..here].iter().map(Vec::len).sum();
     let own = lines.get(here).map_or(0, Vec::len);
     let all: Vec<_> = lines.into_iter().flatten().collect();
-    // The present is a little below the middle: what led to it is worth more than what follows.
+    // The cursor sits below the middle, because the past matters more than what follows.
     let before = (height.saturating_sub(own)) * 2 / 3;
     let skip = above
         .saturating_sub(before)
@@ -58,18 +60,20 @@ pub fn story(app: &App<'_>, width: usize, height: usize, palette: Palette) -> Ve
     all.into_iter().skip(skip).take(height).collect()
 }
 
-fn records_around(app: &App<'_>, height: usize) -> (Vec<Row>, usize) {
+fn records_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     let recording = app.recording();
-    let Place(now) = app.place();
+    let CursorPosition(now) = app.position();
     let from = now.saturating_sub(height + 1);
     let to = (now + height).min(recording.records().len());
-    let lines = recording.lines(Place(from), Place(to));
+    let lines = recording.lines(CursorPosition(from), CursorPosition(to));
     let told = app.story();
     let rows = lines.into_iter().enumerate().map(|(number, line)| {
-        let place = Place(from + number + 1);
-        let here = place == app.place();
-        let first = told.partition_point(|told| told.place < place);
-        let told = told.get(first).is_some_and(|told| told.place == place);
+        let position = CursorPosition(from + number + 1);
+        let here = position == app.position();
+        let first = told.partition_point(|told| told.position < position);
+        let told = told
+            .get(first)
+            .is_some_and(|told| told.position == position);
         let mark = if here {
             "▶"
         } else if told {
@@ -77,7 +81,7 @@ fn records_around(app: &App<'_>, height: usize) -> (Vec<Row>, usize) {
         } else {
             " "
         };
-        Row {
+        RecordRow {
             line,
             told,
             mark,
@@ -87,19 +91,19 @@ fn records_around(app: &App<'_>, height: usize) -> (Vec<Row>, usize) {
     (rows.collect(), (now - from).saturating_sub(1))
 }
 
-fn told_around(app: &App<'_>, height: usize) -> (Vec<Row>, usize) {
+fn story_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     let told = app.story();
-    let passed = told.partition_point(|told| told.place <= app.place());
+    let passed = told.partition_point(|told| told.position <= app.position());
     let from = passed.saturating_sub(height + 1);
     let to = (passed + height).min(told.len());
     let rows = told[from..to].iter().enumerate().map(|(number, told)| {
         let here = from + number + 1 == passed;
-        let mark = match (here, told.place == app.place()) {
+        let mark = match (here, told.position == app.position()) {
             (true, true) => "▶",
             (true, false) => "▷",
             (false, _) => " ",
         };
-        Row {
+        RecordRow {
             line: told.line.clone(),
             told: true,
             mark,
@@ -109,33 +113,48 @@ fn told_around(app: &App<'_>, height: usize) -> (Vec<Row>, usize) {
     (rows.collect(), (passed - from).saturating_sub(1))
 }
 
-fn row_lines(app: &App<'_>, row: &Row, width: usize, palette: Palette) -> Vec<Line<'static>> {
-    let who = if width < ROOMY {
+fn row_lines(app: &App<'_>, row: &RecordRow, width: usize, palette: Palette) -> Vec<Line<'static>> {
+    let who = if width < ROOMY_WIDTH {
         format!("{} ", row.line.who)
     } else {
         let widest = app.recording().names().width();
-        format!("{:<widest$}  ", row.line.who)
+        Align::Left.pad(&row.line.who, widest) + "  "
     };
     let words = match (row.here, row.line.bounce, row.told) {
-        (true, ..) => Tone::Here,
+        (true, ..) => Tone::Selected,
         (false, true, _) => Tone::Bad,
         (false, false, true) => Tone::Plain,
         (false, false, false) => Tone::Faint,
     };
-    let time = if row.here { Tone::Here } else { Tone::Faint };
-    let text = Text::default()
+    let time = if row.here {
+        Tone::Selected
+    } else {
+        Tone::Faint
+    };
+    let text = StyledText::default()
         .with(
-            if row.here { Tone::Here } else { Tone::Strong },
+            if row.here {
+                Tone::Selected
+            } else {
+                Tone::Strong
+            },
             format!("{} ", row.mark),
         )
         .with(time, format!("{:>9} ", instant(row.line.at_ns)))
-        .with(if row.here { Tone::Here } else { Tone::Strong }, who)
+        .with(
+            if row.here {
+                Tone::Selected
+            } else {
+                Tone::Strong
+            },
+            who,
+        )
         .with(words, row.line.words.clone());
     if row.here {
-        let mut lines = text.wrapped(width, 2, palette);
-        lines.truncate(LONGEST);
+        let mut lines = text.wrap(width, 2, palette);
+        lines.truncate(MAX_LINES);
         lines
     } else {
-        vec![text.cut(width, palette)]
+        vec![text.truncate(width, palette)]
     }
 }

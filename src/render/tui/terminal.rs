@@ -1,4 +1,4 @@
-//! The terminal: taken over, read from, and given back whatever happens.
+//! Terminal handling: raw mode, input, and restoration on every exit path.
 
 use std::io::{IsTerminal, Stdout, Write, stdin, stdout};
 use std::sync::Arc;
@@ -17,46 +17,46 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
 use crate::exit::Failure;
 
-/// Whether the terminal is ours.
-static TAKEN: AtomicBool = AtomicBool::new(false);
+/// `true` while the terminal is in raw mode on the alternate screen.
+static RAW_MODE: AtomicBool = AtomicBool::new(false);
 
-/// How long to wait for a key before looking for a signal.
-const PATIENCE: Duration = Duration::from_millis(100);
+/// The interval at which signals are polled while waiting for a key.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long a signal may wait to be obeyed: less than anybody would.
-const GRACE: Duration = Duration::from_millis(500);
+/// The time that the event loop gets to handle a signal before the watchdog does.
+const SIGNAL_GRACE: Duration = Duration::from_millis(500);
 
-/// A terminal that was taken over. It is given back when this is dropped.
+/// The terminal in raw mode on the alternate screen. Dropping it restores the terminal.
 pub struct Screen {
     terminal: Terminal<CrosstermBackend<Stdout>>,
     /// The latest signal, or zero.
     signal: Arc<AtomicUsize>,
 }
 
-/// What comes from outside.
+/// An input of the event loop.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Input {
-    /// A key.
+pub enum TerminalInput {
+    /// A key press.
     Key(KeyEvent),
-    /// The terminal has another size.
+    /// A change of the terminal's size.
     Resized,
-    /// The system wants the program to end.
+    /// A termination signal.
     Signal(i32),
-    /// Nothing yet.
+    /// No input arrived.
     Nothing,
 }
 
-/// Whether there is a terminal to draw on and to read keys from.
+/// Checks that standard input and output are a usable terminal.
 ///
 /// # Errors
-/// A message that says what does without one.
+/// Returns a usage error that suggests `rebound replay --state`.
 pub fn check() -> Result<(), Failure> {
     let instead = "rebound replay --state shows the state at an instant without one";
-    for (there, what) in [
+    for (ready, what) in [
         (stdin().is_terminal(), "standard input"),
         (stdout().is_terminal(), "standard output"),
     ] {
-        if !there {
+        if !ready {
             return Err(Failure::usage(format!(
                 "tui needs a terminal; {what} is not one: {instead}"
             )));
@@ -71,10 +71,10 @@ pub fn check() -> Result<(), Failure> {
 }
 
 impl Screen {
-    /// Takes the terminal over.
+    /// Switches to raw mode and the alternate screen.
     ///
     /// # Errors
-    /// If the system or the terminal does not allow it.
+    /// Fails if signal handlers cannot be installed or the terminal refuses.
     pub fn enter() -> Result<Screen, Failure> {
         let signal = Arc::new(AtomicUsize::new(0));
         for wanted in [SIGTERM, SIGHUP, SIGINT] {
@@ -82,16 +82,16 @@ impl Screen {
             signal_hook::flag::register_usize(wanted, Arc::clone(&signal), number)
                 .map_err(|error| cannot("listen for signals", &error))?;
         }
-        end_what_hangs(Arc::clone(&signal));
-        // What a panic prints must not be lost with the other screen.
-        let usual = std::panic::take_hook();
+        spawn_signal_watchdog(Arc::clone(&signal));
+        // Restore first, or the panic message would vanish with the alternate screen.
+        let previous_hook = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             restore();
-            usual(panic);
+            previous_hook(panic);
         }));
-        // Whether there are colours is decided by who draws.
+        // The palette decides about colours, so crossterm must not.
         style::force_color_output(true);
-        TAKEN.store(true, Ordering::SeqCst);
+        RAW_MODE.store(true, Ordering::SeqCst);
         let taken = enable_raw_mode()
             .and_then(|()| execute!(stdout(), EnterAlternateScreen))
             .and_then(|()| Terminal::new(CrosstermBackend::new(stdout())));
@@ -104,10 +104,10 @@ impl Screen {
         }
     }
 
-    /// Draws.
+    /// Draws a frame.
     ///
     /// # Errors
-    /// If nothing can be written.
+    /// Fails if the terminal cannot be written.
     pub fn draw(&mut self, draw: impl FnOnce(&mut ratatui::Frame<'_>)) -> Result<(), Failure> {
         match self.terminal.draw(draw) {
             Ok(_) => Ok(()),
@@ -115,34 +115,33 @@ impl Screen {
         }
     }
 
-    /// What comes next; waits a little for it.
+    /// Waits up to [`POLL_INTERVAL`] for an input.
     ///
     /// # Errors
-    /// If nothing can be read.
-    pub fn next(&mut self) -> Result<Input, Failure> {
-        self.take(PATIENCE)
+    /// Fails if the terminal cannot be read.
+    pub fn next(&mut self) -> Result<TerminalInput, Failure> {
+        self.take(POLL_INTERVAL)
     }
 
-    /// What has come already.
+    /// Returns a queued input without waiting.
     ///
     /// # Errors
-    /// If nothing can be read.
-    pub fn pending(&mut self) -> Result<Input, Failure> {
+    /// Fails if the terminal cannot be read.
+    pub fn pending(&mut self) -> Result<TerminalInput, Failure> {
         self.take(Duration::ZERO)
     }
 
-    fn take(&mut self, patience: Duration) -> Result<Input, Failure> {
-        let event =
-            poll(patience).and_then(|there| if there { read().map(Some) } else { Ok(None) });
-        // A terminal that goes away says so twice: by a signal and by an error.
+    fn take(&mut self, timeout: Duration) -> Result<TerminalInput, Failure> {
+        let event = poll(timeout).and_then(|ready| if ready { read().map(Some) } else { Ok(None) });
+        // A hang-up causes both a signal and a read error. Report the signal.
         match i32::try_from(self.signal.load(Ordering::SeqCst)) {
-            Ok(signal) if signal != 0 => return Ok(Input::Signal(signal)),
+            Ok(signal) if signal != 0 => return Ok(TerminalInput::Signal(signal)),
             Ok(_) | Err(_) => {}
         }
         let event = event.map_err(|error| cannot("read from the terminal", &error))?;
         Ok(match event {
-            Some(Event::Key(key)) if key.kind != KeyEventKind::Release => Input::Key(key),
-            Some(Event::Resize(..)) => Input::Resized,
+            Some(Event::Key(key)) if key.kind != KeyEventKind::Release => TerminalInput::Key(key),
+            Some(Event::Resize(..)) => TerminalInput::Resized,
             Some(
                 Event::Key(_)
                 | Event::FocusGained
@@ -150,7 +149,7 @@ impl Screen {
                 | Event::Mouse(_)
                 | Event::Paste(_),
             )
-            | None => Input::Nothing,
+            | None => TerminalInput::Nothing,
         })
     }
 }
@@ -161,36 +160,36 @@ impl Drop for Screen {
     }
 }
 
-/// Ends the program if a signal is not obeyed. From a terminal that has gone away nothing can be
-/// read, and who tries is never told so: the library reads again and again.
-fn end_what_hangs(signal: Arc<AtomicUsize>) {
+/// Starts a thread that ends the process if a signal goes unhandled. After a hang-up, crossterm
+/// retries its read forever and never returns to the event loop.
+fn spawn_signal_watchdog(signal: Arc<AtomicUsize>) {
     std::thread::spawn(move || {
         loop {
-            std::thread::sleep(PATIENCE);
-            let came = i32::try_from(signal.load(Ordering::SeqCst)).unwrap_or_default();
-            if came != 0 {
-                std::thread::sleep(GRACE);
+            std::thread::sleep(POLL_INTERVAL);
+            let received = i32::try_from(signal.load(Ordering::SeqCst)).unwrap_or_default();
+            if received != 0 {
+                std::thread::sleep(SIGNAL_GRACE);
                 restore();
-                let _ = end_by(came);
+                let _ = raise_signal(received);
             }
         }
     });
 }
 
-/// Gives the terminal back, once.
+/// Restores the terminal. Further calls do nothing.
 fn restore() {
-    if TAKEN.swap(false, Ordering::SeqCst) {
+    if RAW_MODE.swap(false, Ordering::SeqCst) {
         let _ = execute!(stdout(), LeaveAlternateScreen, Show);
         let _ = disable_raw_mode();
         let _ = stdout().flush();
     }
 }
 
-/// Ends the program as the signal would have ended it.
+/// Terminates the process with the signal's default action.
 ///
 /// # Errors
-/// If that fails.
-pub fn end_by(signal: i32) -> Result<(), Failure> {
+/// Fails if the signal cannot be raised.
+pub fn raise_signal(signal: i32) -> Result<(), Failure> {
     signal_hook::low_level::emulate_default_handler(signal)
         .map_err(|error| cannot("end by a signal", &error))
 }
@@ -207,7 +206,7 @@ mod tests {
 
     use super::*;
 
-    /// Not by itself: the test below runs it on a terminal.
+    /// A helper that the next test runs on a pseudo-terminal.
     #[test]
     #[ignore = "needs a terminal, and panics"]
     fn panics() {
@@ -224,7 +223,11 @@ mod tests {
         let modes = || format!("{:?}", pair.master.get_termios().expect("modes"));
         let before = modes();
         let mut command = CommandBuilder::new(std::env::current_exe().expect("a program"));
-        command.args(["--ignored", "--exact", "tui::terminal::tests::panics"]);
+        command.args([
+            "--ignored",
+            "--exact",
+            "render::tui::terminal::tests::panics",
+        ]);
         command.env("TERM", "xterm");
         let mut reader = pair.master.try_clone_reader().expect("a reader");
         let mut child = pair.slave.spawn_command(command).expect("a program");
@@ -233,14 +236,14 @@ mod tests {
         let mut bytes = [0; 65_536];
         let count = reader.read(&mut bytes).expect("output");
         let text = String::from_utf8_lossy(&bytes[..count]).into_owned();
-        let place = |part: &str| {
+        let position = |part: &str| {
             text.find(part)
                 .unwrap_or_else(|| panic!("no {part:?} in {text:?}"))
         };
-        // The other screen is entered and left, and only then is the panic reported.
-        let (enter, leave) = (place("\x1b[?1049h"), place("\x1b[?1049l"));
+        // The panic is reported only after the alternate screen has been left.
+        let (enter, leave) = (position("\x1b[?1049h"), position("\x1b[?1049l"));
         assert!(
-            enter < leave && leave < place("in the middle of drawing"),
+            enter < leave && leave < position("in the middle of drawing"),
             "{text:?}"
         );
     }

@@ -1,36 +1,37 @@
-//! Text with tones, broken or cut to fit. A tone never says what no word or mark says.
+//! Styled text that is wrapped or truncated to fit. Colour never carries information on its own.
 
 use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
+use textwrap::core::display_width;
 
-/// How a piece of text looks.
+/// The semantic style of a piece of text.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Tone {
-    /// As the terminal likes it.
+    /// The terminal's default.
     Plain,
-    /// Names and what matters most.
+    /// Names and key facts.
     Strong,
-    /// What is in order.
+    /// A healthy state.
     Good,
-    /// What is not.
+    /// An error or a fault.
     Bad,
-    /// What is about to change.
-    Doubtful,
-    /// What may be overlooked.
+    /// A transitional state.
+    Warning,
+    /// Secondary detail.
     Faint,
-    /// Where one is.
-    Here,
+    /// The cursor or the selection.
+    Selected,
 }
 
-/// Whether there are colours.
+/// The mapping from tones to terminal styles.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Palette {
-    /// Whether there are.
+    /// `false` to use only bold, dim and reverse.
     pub coloured: bool,
 }
 
 impl Palette {
-    /// A tone as a terminal escape.
+    /// Returns the style of a tone.
     pub fn style(self, tone: Tone) -> Style {
         let plain = Style::default();
         let colour = |style: Style, colour| {
@@ -45,32 +46,32 @@ impl Palette {
             Tone::Strong => plain.add_modifier(Modifier::BOLD),
             Tone::Good => colour(plain, Color::Green),
             Tone::Bad => colour(plain.add_modifier(Modifier::BOLD), Color::Red),
-            Tone::Doubtful => colour(plain, Color::Yellow),
+            Tone::Warning => colour(plain, Color::Yellow),
             Tone::Faint => plain.add_modifier(Modifier::DIM),
-            Tone::Here => plain.add_modifier(Modifier::REVERSED),
+            Tone::Selected => plain.add_modifier(Modifier::REVERSED),
         }
     }
 }
 
-/// Text in pieces of one tone each.
+/// A sequence of text pieces, each with its tone.
 #[derive(Clone, Debug, Default)]
-pub struct Text(Vec<(Tone, String)>);
+pub struct StyledText(Vec<(Tone, String)>);
 
-impl Text {
-    /// With one more piece at its end.
-    pub fn with(mut self, tone: Tone, piece: impl Into<String>) -> Text {
+impl StyledText {
+    /// Returns the text with a piece appended.
+    pub fn with(mut self, tone: Tone, piece: impl Into<String>) -> StyledText {
         self.0.push((tone, piece.into()));
         self
     }
 
-    /// Adds a piece at its end.
+    /// Appends a piece.
     pub fn push(&mut self, tone: Tone, piece: impl Into<String>) {
         self.0.push((tone, piece.into()));
     }
 
-    /// On one line, with `…` for what has no room.
-    pub fn cut(&self, width: usize, palette: Palette) -> Line<'static> {
-        let whole: usize = self.0.iter().map(|(_, piece)| columns(piece)).sum();
+    /// Renders one line of at most `width` columns, truncated with `…`.
+    pub fn truncate(&self, width: usize, palette: Palette) -> Line<'static> {
+        let whole: usize = self.0.iter().map(|(_, piece)| display_width(piece)).sum();
         let mut left = if whole > width {
             width.saturating_sub(1)
         } else {
@@ -79,7 +80,7 @@ impl Text {
         let mut spans = Vec::new();
         for (tone, piece) in &self.0 {
             let (start, rest) = split(piece, left);
-            left -= columns(start);
+            left -= display_width(start);
             spans.push(Span::styled(start.to_owned(), palette.style(*tone)));
             if !rest.is_empty() {
                 spans.push(Span::styled("…", palette.style(*tone)));
@@ -89,8 +90,8 @@ impl Text {
         Line::from(spans)
     }
 
-    /// Broken between words; what is not on the first line is indented.
-    pub fn wrapped(&self, width: usize, indent: usize, palette: Palette) -> Vec<Line<'static>> {
+    /// Wraps the text at spaces, indenting every line but the first.
+    pub fn wrap(&self, width: usize, indent: usize, palette: Palette) -> Vec<Line<'static>> {
         let indent = indent.min(width / 2);
         let mut lines: Vec<Vec<Span<'static>>> = vec![Vec::new()];
         let mut used = 0;
@@ -100,24 +101,24 @@ impl Text {
                 loop {
                     let first = lines.len() == 1;
                     let start = if first { 0 } else { indent };
-                    let fits = used + columns(word.trim_end()) <= width;
+                    let fits = used + display_width(word.trim_end()) <= width;
                     if !fits && used > start {
                         lines.push(vec![Span::raw(" ".repeat(indent))]);
                         used = indent;
                         continue;
                     }
-                    // A word that is longer than a line is broken anywhere.
+                    // A word longer than a line is broken at the edge.
                     let (now, rest) = if fits {
                         (word, "")
                     } else {
                         split(word, width - used)
                     };
-                    let now = if columns(now) > width - used {
+                    let now = if display_width(now) > width - used {
                         now.trim_end()
                     } else {
                         now
                     };
-                    used += columns(now);
+                    used += display_width(now);
                     push(&mut lines, now, palette.style(*tone));
                     if rest.is_empty() || now.is_empty() {
                         break;
@@ -140,19 +141,11 @@ fn push(lines: &mut [Vec<Span<'static>>], word: &str, style: Style) {
     }
 }
 
-/// The columns that `text` takes.
-pub fn columns(text: &str) -> usize {
-    if text.is_ascii() {
-        return text.len();
-    }
-    Span::raw(text).width()
-}
-
-/// As much of the beginning of `text` as has room, and the rest.
+/// Splits `text` after its longest prefix of at most `room` columns.
 fn split(text: &str, room: usize) -> (&str, &str) {
     let mut used = 0;
     for (at, c) in text.char_indices() {
-        used += columns(&text[at..at + c.len_utf8()]);
+        used += display_width(&text[at..at + c.len_utf8()]);
         if used > room {
             return text.split_at(at);
         }
@@ -172,47 +165,47 @@ mod tests {
 
     #[test]
     fn text_is_broken_between_words() {
-        let text = Text::default()
+        let text = StyledText::default()
             .with(Tone::Strong, "old  ")
             .with(Tone::Plain, "replica of new, ")
             .with(Tone::Bad, "link down");
         assert_eq!(
-            texts(&text.wrapped(16, 5, BARE)),
+            texts(&text.wrap(16, 5, BARE)),
             ["old  replica of ", "     new, link ", "     down"]
         );
-        assert_eq!(texts(&text.wrapped(80, 5, BARE)).len(), 1);
+        assert_eq!(texts(&text.wrap(80, 5, BARE)).len(), 1);
     }
 
     #[test]
     fn a_long_word_is_broken_anywhere() {
-        let text = Text::default().with(Tone::Plain, "abcdefghijkl xy");
+        let text = StyledText::default().with(Tone::Plain, "abcdefghijkl xy");
         assert_eq!(
-            texts(&text.wrapped(5, 1, BARE)),
+            texts(&text.wrap(5, 1, BARE)),
             ["abcde", " fghi", " jkl ", " xy"]
         );
         for width in 1..6 {
-            for line in texts(&text.wrapped(width, 2, BARE)) {
-                assert!(columns(&line) <= width, "{width}: {line:?}");
+            for line in texts(&text.wrap(width, 2, BARE)) {
+                assert!(display_width(&line) <= width, "{width}: {line:?}");
             }
         }
     }
 
     #[test]
     fn what_is_cut_says_so() {
-        let text = Text::default()
+        let text = StyledText::default()
             .with(Tone::Plain, "ab")
             .with(Tone::Bad, "cdef");
-        assert_eq!(text.cut(6, BARE).to_string(), "abcdef");
-        assert_eq!(text.cut(5, BARE).to_string(), "abcd…");
-        assert_eq!(text.cut(2, BARE).to_string(), "a…");
-        let wide = Text::default().with(Tone::Plain, "日本語");
-        assert_eq!(wide.cut(5, BARE).to_string(), "日本…");
-        assert_eq!(wide.cut(4, BARE).to_string(), "日…");
+        assert_eq!(text.truncate(6, BARE).to_string(), "abcdef");
+        assert_eq!(text.truncate(5, BARE).to_string(), "abcd…");
+        assert_eq!(text.truncate(2, BARE).to_string(), "a…");
+        let wide = StyledText::default().with(Tone::Plain, "日本語");
+        assert_eq!(wide.truncate(5, BARE).to_string(), "日本…");
+        assert_eq!(wide.truncate(4, BARE).to_string(), "日…");
     }
 
     #[test]
     fn without_colours_there_are_none() {
-        for tone in [Tone::Good, Tone::Bad, Tone::Doubtful] {
+        for tone in [Tone::Good, Tone::Bad, Tone::Warning] {
             assert_eq!(BARE.style(tone).fg, None);
             assert!(Palette { coloured: true }.style(tone).fg.is_some());
         }

@@ -1,76 +1,80 @@
-//! Draws what is looked at.
+//! Composition of the whole screen from the overview, the panes and the overlays.
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 use ratatui::widgets::Paragraph;
+use textwrap::core::display_width;
 
-use super::app::{App, Front};
-use super::course::{self, LEGEND};
+use super::app::{App, Overlay};
 use super::keys::KEYS;
-use super::layout::{self, SMALLEST, Wanted};
-use super::panes::{self, Detail};
-use super::text::{Palette, Text, Tone, columns};
-use super::{findings, foot, records};
+use super::layout::{self, MIN_SIZE, PaneHeights};
+use super::overview::{self, LEGEND};
+use super::panes::{self, NodeDetail};
+use super::text::{Palette, StyledText, Tone};
+use super::{findings, footer, records};
 
-/// Lines from which the run's course has one.
-const COURSE: u16 = 14;
+/// The minimum height at which the overview is shown.
+const MIN_OVERVIEW_HEIGHT: u16 = 14;
 
-/// Lines from which its marks are explained below it.
-const EXPLAINED: u16 = 30;
+/// The minimum height at which the overview has a legend.
+const MIN_LEGEND_HEIGHT: u16 = 30;
 
-/// Columns of a key and what it does.
-const ENTRY: usize = 40;
+/// The width of one help entry.
+const HELP_ENTRY_WIDTH: usize = 40;
 
-/// Columns of the key alone.
-const KEY: usize = 8;
+/// The width of the key label in a help entry.
+const HELP_KEY_WIDTH: usize = 8;
 
-/// Draws everything.
+/// Draws one frame.
 pub fn draw(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>) {
     let area = frame.area();
-    if area.width < SMALLEST.0 || area.height < SMALLEST.1 {
+    if area.width < MIN_SIZE.0 || area.height < MIN_SIZE.1 {
         let words = format!(
             "This terminal has {} by {}; rebound tui needs {} by {}. q quits.",
-            area.width, area.height, SMALLEST.0, SMALLEST.1
+            area.width, area.height, MIN_SIZE.0, MIN_SIZE.1
         );
-        let text = Text::default().with(Tone::Plain, words);
+        let text = StyledText::default().with(Tone::Plain, words);
         show(
             frame,
             area,
-            text.wrapped(usize::from(area.width).max(1), 0, palette),
+            text.wrap(usize::from(area.width).max(1), 0, palette),
         );
         return;
     }
-    match app.front() {
-        Some(Front::Help(down)) => help(frame, area, down, palette),
-        Some(Front::Findings(chosen)) => choice(app, chosen, palette, frame, area),
+    match app.overlay() {
+        Some(Overlay::Help(down)) => help(frame, area, down, palette),
+        Some(Overlay::Findings(chosen)) => findings_overlay(app, chosen, palette, frame, area),
         None => {
-            let area = course(app, palette, frame, area);
-            all(app, palette, frame, area);
+            let area = draw_overview(app, palette, frame, area);
+            draw_panes(app, palette, frame, area);
         }
     }
 }
 
-/// Draws the run's course on the first line, if there is room; returns what is left.
-fn course(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) -> Rect {
-    if area.height < COURSE {
+/// Draws the overview if there is room, and returns the remaining area.
+fn draw_overview(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) -> Rect {
+    if area.height < MIN_OVERVIEW_HEIGHT {
         return area;
     }
     let recording = app.recording();
-    let places = recording.findings().iter().filter_map(|found| found.place);
-    let records = places.filter_map(|place| recording.record_at(place));
+    let places = recording
+        .findings()
+        .iter()
+        .filter_map(|found| found.position);
+    let records = places.filter_map(|position| recording.record_at(position));
     let findings = records.map(|record| record.at);
     let width = usize::from(area.width);
-    let stretch = app.stretch();
-    let mut lines = vec![course::line(
-        recording.course(),
-        stretch,
+    let span = app.span();
+    let mut lines = vec![overview::line(
+        recording.overview(),
+        span,
         findings,
         app.now(),
         (width, palette),
     )];
-    if area.height >= EXPLAINED {
-        lines.push(course::legend().cut(width, palette));
+    if area.height >= MIN_LEGEND_HEIGHT {
+        lines.push(overview::legend().truncate(width, palette));
     }
     let height = lines.len() as u16;
     show(frame, Rect { height, ..area }, lines);
@@ -81,8 +85,14 @@ fn course(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) ->
     }
 }
 
-/// Draws all findings, to choose one.
-fn choice(app: &App<'_>, chosen: usize, palette: Palette, frame: &mut Frame<'_>, area: Rect) {
+/// Draws the overlay for choosing a finding.
+fn findings_overlay(
+    app: &App<'_>,
+    chosen: usize,
+    palette: Palette,
+    frame: &mut Frame<'_>,
+    area: Rect,
+) {
     let width = usize::from(area.width);
     let room = usize::from(area.height).saturating_sub(2);
     let rows = findings::rows(app, Some(chosen), width, palette);
@@ -90,35 +100,39 @@ fn choice(app: &App<'_>, chosen: usize, palette: Palette, frame: &mut Frame<'_>,
     lines.extend(findings::shown(rows, chosen, room));
     lines.resize(room + 1, Line::default());
     let keys = "↓ ↑ choose, Enter goes there, Esc goes back";
-    lines.push(Text::default().with(Tone::Here, keys).cut(width, palette));
+    lines.push(
+        StyledText::default()
+            .with(Tone::Selected, keys)
+            .truncate(width, palette),
+    );
     show(frame, area, lines);
 }
 
-fn all(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) {
-    let now = app.recording().run_at(app.place());
+fn draw_panes(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) {
+    let now = app.recording().run_at(app.position());
     let side = usize::from(layout::side(area));
-    let mut nodes = panes::nodes(app, &now, (Detail::Whole, side), palette);
+    let mut nodes = panes::nodes(app, &now, (NodeDetail::Whole, side), palette);
     let clients = panes::clients(app, &now, side, palette);
     let mut findings = findings::rows(app, app.found(), side, palette);
     let found = app.found().map_or(0, |found| findings[found].len());
-    let below = foot::lines(app, usize::from(area.width), palette);
+    let below = footer::lines(app, usize::from(area.width), palette);
     let lines = |n: usize| u16::try_from(n).unwrap_or(u16::MAX);
-    let place = |nodes: &[Vec<Line<'_>>]| {
-        layout::place(
+    let arrange = |nodes: &[Vec<Line<'_>>]| {
+        layout::arrange(
             area,
-            Wanted {
+            PaneHeights {
                 nodes: lines(nodes.iter().map(Vec::len).sum()),
                 clients: lines(clients.len()),
                 findings: lines(findings.iter().map(Vec::len).sum()),
                 found: lines(found),
-                foot: lines(below.len()),
+                footer: lines(below.len()),
             },
         )
     };
-    let mut places = place(&nodes);
+    let mut places = arrange(&nodes);
     if nodes.iter().map(Vec::len).sum::<usize>() > usize::from(places.nodes.height) {
-        nodes = panes::nodes(app, &now, (Detail::Brief, side), palette);
-        places = place(&nodes);
+        nodes = panes::nodes(app, &now, (NodeDetail::Brief, side), palette);
+        places = arrange(&nodes);
     }
     let (width, height) = (
         usize::from(places.story.width),
@@ -141,14 +155,14 @@ fn all(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>, area: Rect) {
     show(frame, places.story, story);
     let room = usize::from(places.findings.height);
     if let Some(found) = app.found() {
-        findings::shortened(&mut findings[found], room, (side, palette));
+        findings::truncate_row(&mut findings[found], room, (side, palette));
     }
     let findings = findings::shown(findings, app.near_finding(), room);
     show(frame, places.findings, findings.collect());
-    show(frame, places.foot, below);
+    show(frame, places.footer, below);
 }
 
-/// The nodes from `first` on; the last line says how many have no room.
+/// Returns the lines of the nodes from `first` on. The last line counts the nodes that do not fit.
 fn nodes_shown(
     nodes: Vec<Vec<Line<'static>>>,
     first: usize,
@@ -166,7 +180,7 @@ fn nodes_shown(
     let mut shown = first;
     for node in nodes.into_iter().skip(first) {
         let last = shown + 1 == count;
-        // A line is kept for what has no room.
+        // Reserve a line for the count.
         let room = if last { room } else { room.saturating_sub(1) };
         if lines.len() + node.len() > room && !lines.is_empty() {
             break;
@@ -178,9 +192,9 @@ fn nodes_shown(
     if shown < count && lines.len() < room {
         let words = format!("… {} more: ] and [ show other nodes", count - shown);
         lines.push(
-            Text::default()
-                .with(Tone::Doubtful, words)
-                .cut(pane.width.into(), palette),
+            StyledText::default()
+                .with(Tone::Warning, words)
+                .truncate(pane.width.into(), palette),
         );
     }
     lines
@@ -195,14 +209,14 @@ fn title(frame: &mut Frame<'_>, pane: Rect, words: &str, palette: Palette) {
     show(frame, line, vec![rule(words, pane.width.into(), palette)]);
 }
 
-/// A line across, with words.
+/// Renders a horizontal rule with a title.
 fn rule(words: &str, width: usize, palette: Palette) -> Line<'static> {
-    let rule = "─".repeat(width.saturating_sub(columns(words) + 4));
-    Text::default()
+    let rule = "─".repeat(width.saturating_sub(display_width(words) + 4));
+    StyledText::default()
         .with(Tone::Faint, "── ")
         .with(Tone::Strong, words)
         .with(Tone::Faint, format!(" {rule}"))
-        .cut(width, palette)
+        .truncate(width, palette)
 }
 
 fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
@@ -213,17 +227,20 @@ fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
         .chain([("", "On the top line:")])
         .chain(LEGEND)
         .collect();
-    // As many columns as it takes, if they have room.
+    // Use as many columns as needed and as fit.
     let columns = entries.len().div_ceil(room.max(1));
-    let columns = columns.min(width / ENTRY).max(1);
+    let columns = columns.min(width / HELP_ENTRY_WIDTH).max(1);
     let height = entries.len().div_ceil(columns);
     let row = |row: usize| {
-        let mut text = Text::default();
+        let mut text = StyledText::default();
         for (left, what) in entries.iter().skip(row).step_by(height) {
-            text.push(Tone::Strong, format!("{left:>KEY$}  "));
-            text.push(Tone::Plain, format!("{what:<0$}", ENTRY - KEY - 2));
+            text.push(Tone::Strong, format!("{left:>HELP_KEY_WIDTH$}  "));
+            text.push(
+                Tone::Plain,
+                format!("{what:<0$}", HELP_ENTRY_WIDTH - HELP_KEY_WIDTH - 2),
+            );
         }
-        text.cut(width, palette)
+        text.truncate(width, palette)
     };
     let more = if height > room {
         "↓ ↑ show more, Esc goes back"
@@ -232,7 +249,11 @@ fn help(frame: &mut Frame<'_>, area: Rect, down: usize, palette: Palette) {
     };
     let skip = down.min(height.saturating_sub(room));
     let mut lines: Vec<_> = (skip..height).take(room).map(row).collect();
-    lines.push(Text::default().with(Tone::Here, more).cut(width, palette));
+    lines.push(
+        StyledText::default()
+            .with(Tone::Selected, more)
+            .truncate(width, palette),
+    );
     show(frame, area, lines);
 }
 

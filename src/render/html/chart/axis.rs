@@ -1,90 +1,92 @@
-//! Axes: where ticks are, and which of their labels have room.
+//! Axis ticks and their labels.
 
 use rebound_engine::Duration;
 
-use crate::render::html::svg::{Anchor, Svg, text_width};
+use crate::render::html::svg::{Svg, TextAnchor, text_width};
 use crate::render::text::format::grouped;
 
-/// What a number on an axis is.
+/// The unit of an axis.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Unit {
-    /// Things.
+pub enum AxisUnit {
+    /// A plain count.
     Count,
     /// Nanoseconds.
     Nanos,
 }
 
-/// Ticks from zero to at least `most`, at 1, 2 or 5 times a power of ten; about `wanted`.
-pub fn linear(most: f64, wanted: usize) -> Vec<f64> {
-    if most.is_nan() || most <= 0.0 {
+/// Returns about `wanted` ticks from zero to at least `max`. The step is 1, 2 or 5 times a power of
+/// ten.
+pub fn linear(max: f64, wanted: usize) -> Vec<f64> {
+    if max.is_nan() || max <= 0.0 {
         return vec![0.0];
     }
-    let rough = most / wanted.max(1) as f64;
+    let rough = max / wanted.max(1) as f64;
     let power = 10_f64.powf(rough.log10().floor());
     let step = [1.0, 2.0, 5.0, 10.0]
         .into_iter()
         .map(|factor| factor * power)
         .find(|step| *step >= rough * 0.75)
         .unwrap_or(power * 10.0);
-    let count = (most / step).ceil() as usize;
+    let count = (max / step).ceil() as usize;
     (0..=count).map(|index| index as f64 * step).collect()
 }
 
-/// Powers of ten from the first at or above `least` to the last at or below `most`.
-pub fn powers(least: u64, most: u64) -> Vec<u64> {
+/// Returns the powers of ten in `min..=max`.
+pub fn powers(min: u64, max: u64) -> Vec<u64> {
     let powers = (0..20).map(|exponent| 10_u64.pow(exponent));
     powers
-        .filter(|power| (least.max(1)..=most).contains(power))
+        .filter(|power| (min.max(1)..=max).contains(power))
         .collect()
 }
 
-/// Ticks of a logarithmic axis: powers of ten, and twice and five times them where these are few.
-pub fn logarithmic(least: u64, most: u64) -> Vec<u64> {
-    let tens = powers(least, most);
+/// Returns the ticks of a logarithmic axis: powers of ten, plus their multiples by 2 and 5 if there
+/// are fewer than three.
+pub fn logarithmic(min: u64, max: u64) -> Vec<u64> {
+    let tens = powers(min, max);
     if tens.len() >= 3 {
         return tens;
     }
-    powers(1, most)
+    powers(1, max)
         .into_iter()
         .flat_map(|power| [power, power.saturating_mul(2), power.saturating_mul(5)])
-        .filter(|tick| (least.max(1)..=most).contains(tick))
+        .filter(|tick| (min.max(1)..=max).contains(tick))
         .collect()
 }
 
-/// A tick's label.
-pub fn label(unit: Unit, value: f64) -> String {
+/// Formats a tick value compactly, such as `25k` or `2.5s`.
+pub fn label(unit: AxisUnit, value: f64) -> String {
     match unit {
-        Unit::Nanos => Duration(value.max(0.0).round() as u64).to_string(),
-        Unit::Count if value >= 1e9 => format!("{}G", plain(value / 1e9)),
-        Unit::Count if value >= 1e6 => format!("{}M", plain(value / 1e6)),
-        Unit::Count if value >= 1e4 => format!("{}k", plain(value / 1e3)),
-        Unit::Count if value >= 1e3 => grouped(value.round() as u64),
-        Unit::Count => plain(value),
+        AxisUnit::Nanos => Duration(value.max(0.0).round() as u64).to_string(),
+        AxisUnit::Count if value >= 1e9 => format!("{}G", trim_decimals(value / 1e9)),
+        AxisUnit::Count if value >= 1e6 => format!("{}M", trim_decimals(value / 1e6)),
+        AxisUnit::Count if value >= 1e4 => format!("{}k", trim_decimals(value / 1e3)),
+        AxisUnit::Count if value >= 1e3 => grouped(value.round() as u64),
+        AxisUnit::Count => trim_decimals(value),
     }
 }
 
-/// Without digits that tell nothing.
-fn plain(value: f64) -> String {
+/// Formats a number with up to three decimals and no trailing zeros.
+fn trim_decimals(value: f64) -> String {
     let text = format!("{value:.3}");
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
-/// Space between two labels.
+/// The minimum gap between two labels.
 const GAP: f64 = 8.0;
 
-/// Writes labels below a horizontal axis, those that have room, from the first on; none leaves the
-/// picture, which ends at `right`.
-pub fn below(svg: &mut Svg, y: f64, right: f64, ticks: &[(f64, String)]) {
+/// Draws the ticks of a horizontal axis and those labels that do not overlap. `right` is the right
+/// edge of the chart.
+pub fn draw_x_ticks(svg: &mut Svg, y: f64, right: f64, ticks: &[(f64, String)]) {
     let mut free_from = f64::NEG_INFINITY;
     for (x, text) in ticks {
         let half = text_width(text) / 2.0;
-        // Labels at the end are moved in, rather than cut off.
+        // Shift the outermost labels inwards instead of clipping them.
         let middle = x.max(half).min(right - half);
         svg.line("tick", (*x, y), (*x, y + 4.0));
         if middle - half < free_from {
             continue;
         }
-        svg.text("label", (middle, y + 18.0), Anchor::Middle, text);
+        svg.text("label", (middle, y + 18.0), TextAnchor::Middle, text);
         free_from = middle + half + GAP;
     }
 }
@@ -114,8 +116,8 @@ mod tests {
             (25_000.0, "25k"),
             (1.5e6, "1.5M"),
         ] {
-            assert_eq!(label(Unit::Count, value), text);
+            assert_eq!(label(AxisUnit::Count, value), text);
         }
-        assert_eq!(label(Unit::Nanos, 2.5e9), "2.5s");
+        assert_eq!(label(AxisUnit::Nanos, 2.5e9), "2.5s");
     }
 }

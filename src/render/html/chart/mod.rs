@@ -1,68 +1,70 @@
-//! Charts. Each is drawn for wide and for narrow pages, since text must keep its size, and comes
-//! with its data as a table.
+//! SVG charts.
+//!
+//! Text must not shrink with the page, so a figure is drawn in a wide and a narrow version. It also
+//! comes with its data as a table.
 
 mod axis;
 mod heat;
 mod histogram;
 mod intervals;
 mod share;
-mod strip;
+mod time_series;
 
 use super::svg::Svg;
 use super::table::Table;
 use super::{Markup, markup};
 
-pub use axis::{Unit, label};
-pub use heat::{Heat, heat_map};
-pub use histogram::{Axes, Column, Columns, histogram, range};
-pub use intervals::{Interval, intervals};
-pub use share::{Part, share_bar};
-pub use strip::{Strip, strip};
+pub use axis::{AxisUnit, label};
+pub use heat::{HeatMapData, heat_map};
+pub use histogram::{Bin, BinSeries, HistogramAxes, histogram, range};
+pub use intervals::{IntervalRow, intervals};
+pub use share::{BarSegment, share_bar};
+pub use time_series::{TimeSeries, time_series};
 
-/// How wide a chart is drawn.
+/// The two widths at which a chart is drawn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Width {
-    /// For a page on a desk or on paper.
+pub enum ChartWidth {
+    /// For desktop screens and print.
     Wide,
-    /// For a page in a hand.
+    /// For phones.
     Narrow,
 }
 
-impl Width {
-    /// In a picture's units.
+impl ChartWidth {
+    /// Returns the width in SVG units.
     pub const fn units(self) -> f64 {
         match self {
-            Width::Wide => 720.0,
-            Width::Narrow => 344.0,
+            ChartWidth::Wide => 720.0,
+            ChartWidth::Narrow => 344.0,
         }
     }
 
-    /// The class by which styles know it.
+    /// Returns the CSS class.
     const fn class(self) -> &'static str {
         match self {
-            Width::Wide => "wide",
-            Width::Narrow => "narrow",
+            ChartWidth::Wide => "wide",
+            ChartWidth::Narrow => "narrow",
         }
     }
 }
 
-/// A chart with its name, what it shows in words, and its data.
-pub struct Figure<'a> {
-    /// Its name.
+/// The text and data that surround a chart.
+pub struct ChartFigure<'a> {
+    /// The chart's title.
     pub name: &'a str,
-    /// What there is to be seen.
+    /// The explanation after the title.
     pub caption: Markup,
-    /// The data.
+    /// The chart's data.
     pub table: &'a Table,
-    /// What stands between the picture and its data.
+    /// Markup between the chart and its table.
     pub below: Markup,
-    /// What scripts know the picture's frame by.
+    /// The element ID by which scripts find the figure.
     pub id: Option<&'static str>,
 }
 
-/// The figure, drawn twice; styles show the one that fits.
-pub fn figure(of: &Figure<'_>, draw: impl Fn(Width) -> (Svg, Markup)) -> Markup {
-    let picture = |width: Width| {
+/// Renders a figure with its chart at both widths. CSS shows the one that fits.
+pub fn figure(of: &ChartFigure<'_>, draw: impl Fn(ChartWidth) -> (Svg, Markup)) -> Markup {
+    let chart = |width: ChartWidth| {
         let (svg, attributes) = draw(width);
         let attributes = markup!(" class=\"chart {}\"{}", width.class(), attributes);
         svg.render(of.name, &attributes)
@@ -76,8 +78,8 @@ pub fn figure(of: &Figure<'_>, draw: impl Fn(Width) -> (Svg, Markup)) -> Markup 
         id,
         of.name,
         of.caption,
-        picture(Width::Wide),
-        picture(Width::Narrow),
+        chart(ChartWidth::Wide),
+        chart(ChartWidth::Narrow),
         of.below,
         of.table.render()
     )

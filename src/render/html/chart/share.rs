@@ -1,26 +1,26 @@
-//! Parts of a whole as one stacked bar, with words and numbers below it.
+//! Stacked bar of shares, with a legend.
 
-use super::Width;
+use super::ChartWidth;
 use crate::render::html::svg::Svg;
 use crate::render::html::{Markup, markup};
 use crate::render::text::format::{grouped, share};
 
-/// A part.
-pub struct Part<'a> {
-    /// Its name.
+/// One segment of the bar.
+pub struct BarSegment<'a> {
+    /// The label in the legend.
     pub name: &'a str,
-    /// Its class, which gives the colour.
+    /// The CSS class that sets the colour.
     pub class: &'a str,
-    /// How much it is.
+    /// The segment's size.
     pub count: u64,
 }
 
-/// The bar and its legend; `name` says what the whole is.
-pub fn share_bar(name: &str, parts: &[Part<'_>]) -> Markup {
+/// Renders the bar and its legend. `name` labels the total.
+pub fn share_bar(name: &str, parts: &[BarSegment<'_>]) -> Markup {
     let whole: u64 = parts
         .iter()
         .fold(0, |sum, part| sum.saturating_add(part.count));
-    let words = |part: &Part<'_>| {
+    let words = |part: &BarSegment<'_>| {
         format!(
             "{} {} ({})",
             grouped(part.count),
@@ -28,16 +28,16 @@ pub fn share_bar(name: &str, parts: &[Part<'_>]) -> Markup {
             share(part.count, whole)
         )
     };
-    let spoken: Vec<String> = parts.iter().map(words).collect();
-    let label = format!("{name}: {}", spoken.join(", "));
+    let labels: Vec<String> = parts.iter().map(words).collect();
+    let label = format!("{name}: {}", labels.join(", "));
     let mut html = markup!("<div class=\"shares\">\n");
-    for width in [Width::Wide, Width::Narrow] {
+    for width in [ChartWidth::Wide, ChartWidth::Narrow] {
         let svg = bar(width, parts, whole);
         let class = markup!(" class=\"chart {}\"", width.class());
         html.push(svg.render(&label, &class));
     }
     html.push(markup!("<ul class=\"legend\">"));
-    for (part, words) in parts.iter().zip(&spoken) {
+    for (part, words) in parts.iter().zip(&labels) {
         html.push(markup!(
             "<li><span class=\"swatch {}\" aria-hidden=\"true\"></span>{}</li>",
             part.class,
@@ -48,26 +48,26 @@ pub fn share_bar(name: &str, parts: &[Part<'_>]) -> Markup {
     html
 }
 
-/// The minimum width of a part above zero: something is never drawn as nothing.
-const LEAST: f64 = 3.0;
-/// Between parts.
+/// The minimum width of a non-empty segment, which keeps it visible.
+const MIN_SEGMENT_WIDTH: f64 = 3.0;
+/// The gap between segments.
 const GAP: f64 = 2.0;
 
-fn bar(width: Width, parts: &[Part<'_>], whole: u64) -> Svg {
+fn bar(width: ChartWidth, parts: &[BarSegment<'_>], whole: u64) -> Svg {
     const HEIGHT: f64 = 28.0;
     let mut svg = Svg::new(width.units(), HEIGHT);
-    let there: Vec<&Part<'_>> = parts.iter().filter(|part| part.count > 0).collect();
-    if there.is_empty() {
+    let non_empty: Vec<&BarSegment<'_>> = parts.iter().filter(|part| part.count > 0).collect();
+    if non_empty.is_empty() {
         svg.rect("empty", (0.0, 0.0), (width.units(), HEIGHT), "nothing ran");
         return svg;
     }
-    let least = LEAST * there.len() as f64;
-    let room = width.units() - GAP * (there.len() - 1) as f64 - least;
+    let min = MIN_SEGMENT_WIDTH * non_empty.len() as f64;
+    let room = width.units() - GAP * (non_empty.len() - 1) as f64 - min;
     let mut x = 0.0;
-    for part in there {
-        let wide = LEAST + room * (part.count as f64 / whole as f64);
-        let told = format!("{} {}", grouped(part.count), part.name);
-        svg.rect(part.class, (x, 0.0), (wide, HEIGHT), &told);
+    for part in non_empty {
+        let wide = MIN_SEGMENT_WIDTH + room * (part.count as f64 / whole as f64);
+        let tooltip = format!("{} {}", grouped(part.count), part.name);
+        svg.rect(part.class, (x, 0.0), (wide, HEIGHT), &tooltip);
         x += wide + GAP;
     }
     svg
@@ -79,12 +79,12 @@ mod tests {
 
     #[test]
     fn one_in_a_million_is_seen() {
-        let part = |class, count| Part {
+        let part = |class, count| BarSegment {
             name: class,
             class,
             count,
         };
-        let html = |parts: &[Part<'_>]| share_bar("runs", parts).into_text();
+        let html = |parts: &[BarSegment<'_>]| share_bar("runs", parts).into_text();
         let some = html(&[part("clean", 999_999), part("flagged", 1)]);
         assert!(
             some.contains("class=\"flagged\" x=\"717\" y=\"0\" width=\"3\""),

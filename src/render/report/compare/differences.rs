@@ -1,14 +1,13 @@
-//! How far each behaviour is from the first, figure by figure: dots with intervals, relative to
-//! zero.
+//! The section of a comparison that plots each behaviour's difference from the first.
 
 use rebound_batch::compare::{Difference, IntervalMethod, Metric, ScenarioComparison, Unit};
 
-use crate::render::html::chart::{Interval, intervals};
+use crate::render::html::chart::{IntervalRow, intervals};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::comparison::conclusion::NEGLIGIBLE;
 use crate::render::text::comparison::rows::{change, difference, spread};
 
-/// A panel for each figure in which any behaviour differs.
+/// Renders one forest plot for each metric in which any behaviour differs.
 pub fn panels(method: &IntervalMethod, scenario: &ScenarioComparison) -> Markup {
     let Some((first, others)) = scenario.behaviours.split_first() else {
         return Markup::default();
@@ -74,9 +73,9 @@ fn panel<'a>(
     before: f64,
     name: &dyn Fn(usize) -> &'a str,
 ) -> Markup {
-    let rows: Vec<Interval<'_>> = found
+    let rows: Vec<IntervalRow<'_>> = found
         .iter()
-        .map(|(index, d)| Interval {
+        .map(|(index, d)| IntervalRow {
             name: name(*index),
             mean: d.mean,
             low: d.low,
@@ -89,10 +88,10 @@ fn panel<'a>(
                 }
                 Unit::Runs | Unit::Count | Unit::Nanos => change(metric, d.mean),
             },
-            told: format!("{}: {}", name(*index), difference(metric, *d)),
+            tooltip: format!("{}: {}", name(*index), difference(metric, *d)),
         })
         .collect();
-    let spoken: Vec<&str> = rows.iter().map(|row| row.told.as_str()).collect();
+    let spoken: Vec<&str> = rows.iter().map(|row| row.tooltip.as_str()).collect();
     let label = format!("{}: {}", metric.words(), spoken.join("; "));
     let tick = |value: f64| {
         if value == 0.0 {

@@ -1,9 +1,9 @@
-//! The page of a comparison.
+//! The HTML page of a comparison.
 
-mod course;
 mod differences;
-mod lead;
-mod remedies;
+mod metrics;
+mod over_time;
+mod summary;
 
 use rebound_batch::compare::{CompareReport, ScenarioComparison};
 
@@ -11,7 +11,7 @@ use super::look;
 use crate::render::html::{self, Markup, Page, markup};
 use crate::render::text::format::{grouped, unconfirmed};
 
-/// The page, as HTML.
+/// Renders the page.
 pub fn page(report: &CompareReport) -> String {
     let seeds = format!("seeds {}..{}", report.seeds.from, report.seeds.to);
     let title = match &report.scenarios[..] {
@@ -32,7 +32,7 @@ pub fn page(report: &CompareReport) -> String {
     if report.scenarios.is_empty() {
         body.push(markup!("<p>Nothing was compared.</p>\n"));
     }
-    body.push(lead::scenarios(report));
+    body.push(summary::scenarios(report));
     for (number, scenario) in report.scenarios.iter().enumerate() {
         body.push(section(report, number, scenario));
     }
@@ -46,11 +46,12 @@ pub fn page(report: &CompareReport) -> String {
     .render()
 }
 
-/// Whose rules no real server has confirmed.
-fn from_source(scenario: &ScenarioComparison) -> Markup {
+/// Renders a note for each behaviour whose rules were not validated against a real server.
+fn unvalidated_notes(scenario: &ScenarioComparison) -> Markup {
     let columns = scenario.behaviours.iter();
-    let told = columns.filter_map(|column| column.not_compared.as_deref());
-    told.map(|what| markup!("<p class=\"faint\">{}.</p>\n", unconfirmed(what)))
+    let notes = columns.filter_map(|column| column.not_compared.as_deref());
+    notes
+        .map(|what| markup!("<p class=\"faint\">{}.</p>\n", unconfirmed(what)))
         .collect()
 }
 
@@ -59,11 +60,11 @@ fn section(report: &CompareReport, number: usize, scenario: &ScenarioComparison)
         "<section>\n<h2>{}</h2>\n{}{}{}{}{}\
          <p class=\"faint\">Scenario <code>{}</code></p>\n</section>\n",
         scenario.scenario,
-        lead::section(number, scenario),
-        remedies::table(scenario),
-        from_source(scenario),
+        summary::section(number, scenario),
+        metrics::table(scenario),
+        unvalidated_notes(scenario),
         differences::panels(&report.intervals, scenario),
-        course::panels(scenario),
+        over_time::panels(scenario),
         scenario.scenario_hash
     )
 }

@@ -1,13 +1,13 @@
-//! The part of a run's page that says why it shows what it shows.
+//! The root cause section of a run's page.
 
 use rebound_batch::CauseReport;
 
-use super::in_diagram;
+use super::timeline_fragment;
 use crate::render::html::{Markup, markup};
 use crate::render::text::format::{count, instant};
 
-/// The instants at which it was decided, each of which leads to its place in the diagram, and the
-/// steps without which the run would not show it.
+/// Renders the turning points, linked to the timeline, and the steps without which the finding
+/// disappears.
 pub fn section(cause: &CauseReport) -> Markup {
     let mut html = markup!(
         "<section>\n<h2 id=\"cause\">Cause of {}</h2>\n",
@@ -27,7 +27,7 @@ pub fn section(cause: &CauseReport) -> Markup {
         .map(|mark| {
             markup!(
                 "<li><a href=\"{}\">{}</a> {}</li>\n",
-                in_diagram(mark.at_ns, None),
+                timeline_fragment(mark.at_ns, None),
                 instant(mark.at_ns),
                 mark.words
             )

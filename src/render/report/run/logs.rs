@@ -8,7 +8,7 @@ use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::{count, instant};
 
 /// A page shows this many lines. `rebound replay --kind log` prints all of them.
-const MOST_LINES: usize = 5_000;
+const MAX_LINES: usize = 5_000;
 
 /// The log lines of a run, in order.
 #[derive(Default)]
@@ -18,9 +18,9 @@ pub struct ServerLogs {
 }
 
 impl ServerLogs {
-    /// Adds a line.
+    /// Adds a line, or counts it if the limit is reached.
     pub fn push(&mut self, names: Names<'_>, at: Time, host: HostId, text: &str) {
-        if self.lines.len() < MOST_LINES {
+        if self.lines.len() < MAX_LINES {
             self.lines
                 .push((at, names.host(host), plain(text).to_string()));
         } else {

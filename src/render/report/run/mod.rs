@@ -1,16 +1,15 @@
-//! The page of a run. It begins with what went wrong, in a sentence and a picture. The diagram of the
-//! whole run follows, then the findings, which link to the diagram, and the figures.
+//! The HTML page of a run: a summary, the timeline, the findings and the metrics.
 
-mod beside;
+mod capture;
 mod cause;
-mod diagram;
-mod drawn;
-mod lead;
 mod logs;
+mod side_by_side;
+mod summary;
+mod timeline;
 
-pub use beside::{Beside, page as pages_beside};
-use drawn::Shown;
-pub use drawn::{Drawn, draw};
+use capture::RunDetails;
+pub use capture::{RunPageData, capture};
+pub use side_by_side::{SideBySide, page as side_by_side_page};
 
 use rebound_batch::across::Followed;
 use rebound_engine::Duration;
@@ -23,10 +22,10 @@ use crate::render::text::format::{
     unconfirmed, writes,
 };
 
-/// The page, as HTML.
-pub fn page(run: &Drawn, since: &[Followed]) -> String {
+/// Renders the page.
+pub fn page(run: &RunPageData, since: &[Followed]) -> String {
     let report = &run.report;
-    let shown = run.shown.as_ref();
+    let details = run.details.as_ref();
     let title = format!(
         "{} under {}, seed {}",
         report.scenario, report.behaviour, report.seed
@@ -36,42 +35,44 @@ pub fn page(run: &Drawn, since: &[Followed]) -> String {
         report.verdict.name(),
         found_by(report)
     );
-    let skip = match shown {
+    let skip = match details {
         Ok(_) => Markup::fixed("<a class=\"skip\" href=\"#diagram\">To the diagram</a>\n"),
         Err(_) => Markup::default(),
     };
     let body = [
         skip,
         html::heading(&title, &verdict),
-        lead::answer(report),
-        shown
-            .map(|shown| html::caveats(&shown.warnings))
+        summary::answer(report),
+        details
+            .map(|details| html::caveats(&details.warnings))
             .unwrap_or_default(),
-        shown.map(about).unwrap_or_default(),
+        details.map(about).unwrap_or_default(),
         followed::section(since),
-        lead::section(run),
+        summary::section(run),
         run.cause
             .as_ref()
             .map_or_else(Markup::default, cause::section),
-        diagram::section(shown.map(|shown| &shown.picture)),
-        findings(report, shown.is_ok()),
-        shown.map(|shown| shown.logs.section()).unwrap_or_default(),
+        timeline::section(details.map(|details| &details.timeline)),
+        findings(report, details.is_ok()),
+        details
+            .map(|details| details.logs.section())
+            .unwrap_or_default(),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",
             html::facts(&facts(report))
         ),
     ];
-    let styles = [look::STYLES, &[diagram::STYLE]].concat();
-    let scripts = match shown {
-        Ok(_) => [look::SCRIPTS, &diagram::SCRIPTS].concat(),
+    let styles = [look::STYLES, &[timeline::STYLE]].concat();
+    let scripts = match details {
+        Ok(_) => [look::SCRIPTS, &timeline::SCRIPTS].concat(),
         Err(_) => look::SCRIPTS.to_vec(),
     };
     Page {
         title: &title,
         body: body.into_iter().collect(),
-        data: shown.ok().map(|shown| {
-            let one = (report.behaviour.as_str(), &shown.picture);
-            diagram::data(std::iter::once(one))
+        data: details.ok().map(|details| {
+            let one = (report.behaviour.as_str(), &details.timeline);
+            timeline::data(std::iter::once(one))
         }),
         styles: &styles,
         scripts: &scripts,
@@ -79,13 +80,13 @@ pub fn page(run: &Drawn, since: &[Followed]) -> String {
     .render()
 }
 
-/// What the run's scenario is about, and where it comes from.
-fn about(shown: &Shown) -> Markup {
+/// Renders the scenario's description and source.
+fn about(details: &RunDetails) -> Markup {
     let mut html = Markup::default();
-    if let Some(description) = &shown.description {
+    if let Some(description) = &details.description {
         html.push(markup!("<p class=\"about\">{}</p>\n", description));
     }
-    if let Some(source) = &shown.source {
+    if let Some(source) = &details.source {
         html.push(markup!(
             "<details class=\"about\">\n<summary>Source</summary>\n<p>{}</p>\n\
              </details>\n",
@@ -95,7 +96,7 @@ fn about(shown: &Shown) -> Markup {
     html
 }
 
-/// The figures of a run, each with its name; runs of one scenario have the same ones.
+/// Returns the labelled metrics of a run. Runs of one scenario have the same labels.
 fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
@@ -127,13 +128,13 @@ fn facts(report: &RunReport) -> Vec<(&'static str, Markup)> {
     facts
 }
 
-fn findings(report: &RunReport, drawn: bool) -> Markup {
+fn findings(report: &RunReport, has_timeline: bool) -> Markup {
     let mut html = markup!("<section>\n<h2 id=\"findings\">Findings</h2>\n");
     if report.findings.is_empty() {
         html.push(markup!("<p>No check found anything.</p>\n"));
     }
     for finding in &report.findings {
-        html.push(tell(finding, drawn));
+        html.push(finding_article(finding, has_timeline));
     }
     let kept = report.findings.len() as u64;
     let total: u64 = report
@@ -150,7 +151,7 @@ fn findings(report: &RunReport, drawn: bool) -> Markup {
     html
 }
 
-fn tell(finding: &Finding, drawn: bool) -> Markup {
+fn finding_article(finding: &Finding, has_timeline: bool) -> Markup {
     let who: Markup = format::about(finding)
         .map(|part| markup!(", {}", part))
         .collect();
@@ -161,7 +162,7 @@ fn tell(finding: &Finding, drawn: bool) -> Markup {
         who,
         finding.why
     );
-    if drawn {
+    if has_timeline {
         html.push(markup!(
             "<p><a href=\"{}\">Show it in the diagram</a></p>\n",
             link(finding)
@@ -178,21 +179,21 @@ fn tell(finding: &Finding, drawn: bool) -> Markup {
     html
 }
 
-/// Where a finding is in the diagram.
+/// Returns the URL fragment that shows a finding on the timeline.
 fn link(finding: &Finding) -> String {
-    in_diagram(finding.shows_at(), finding.client.as_deref())
+    timeline_fragment(finding.shows_at(), finding.client.as_deref())
 }
 
-/// A place in the diagram.
-fn in_diagram(at_ns: u64, client: Option<&str>) -> String {
+/// Returns the URL fragment for a time and client on the timeline.
+fn timeline_fragment(at_ns: u64, client: Option<&str>) -> String {
     let client = client.map_or(String::new(), |client| {
-        format!("&client={}", in_link(client))
+        format!("&client={}", percent_encode(client))
     });
     format!("#t={at_ns}ns{client}")
 }
 
-/// A client's name in a link: what has a meaning there is escaped.
-fn in_link(name: &str) -> String {
+/// Percent-encodes a client's name for a URL fragment.
+fn percent_encode(name: &str) -> String {
     let mut text = String::new();
     for byte in name.bytes() {
         match byte {
@@ -203,8 +204,8 @@ fn in_link(name: &str) -> String {
     text
 }
 
-/// Hops of a chain that are shown at its beginning, and again at its end.
-const SHOWN: usize = 20;
+/// The number of hops shown at each end of a long redirect chain.
+const HOPS_SHOWN: usize = 20;
 
 fn chain(hops: &[ChainHop]) -> Markup {
     let mut table = Table::new("The redirects of the command")
@@ -213,12 +214,14 @@ fn chain(hops: &[ChainHop]) -> Markup {
         .text("To")
         .text("Back?")
         .text("The node's own state");
-    for (place, hop) in hops.iter().enumerate() {
-        if hops.len() > 2 * SHOWN && place == SHOWN {
-            let left = (hops.len() - 2 * SHOWN) as u64;
+    for (finding_link, hop) in hops.iter().enumerate() {
+        if hops.len() > 2 * HOPS_SHOWN && finding_link == HOPS_SHOWN {
+            let left = (hops.len() - 2 * HOPS_SHOWN) as u64;
             table.row(vec![Cell::text(&format!("… {} more", grouped(left)))]);
         }
-        if hops.len() > 2 * SHOWN && (SHOWN..hops.len() - SHOWN).contains(&place) {
+        if hops.len() > 2 * HOPS_SHOWN
+            && (HOPS_SHOWN..hops.len() - HOPS_SHOWN).contains(&finding_link)
+        {
             continue;
         }
         table.row(vec![

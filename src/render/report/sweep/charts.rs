@@ -4,17 +4,18 @@ use rebound_sim::results::{Bucket, DetailReport, HeatMap, HeatRow, SweepReport};
 use rebound_sim::scenario::{shell_path, shell_word};
 use serde::Serialize;
 
-use super::summary::told;
+use super::summary::replay_line;
 use crate::render::html::chart::{
-    Axes, Column, Columns, Figure, Heat, Part, Unit, figure, heat_map, histogram, range, share_bar,
+    AxisUnit, BarSegment, Bin, BinSeries, ChartFigure, HeatMapData, HistogramAxes, figure,
+    heat_map, histogram, range, share_bar,
 };
 use crate::render::html::{Cell, Markup, Table, command, markup};
 use crate::render::text::format::{grouped, share, short_span};
 
-/// Runs by verdict.
+/// Renders the bar of runs by verdict.
 pub fn verdicts(report: &SweepReport) -> Markup {
     let verdicts = &report.verdicts;
-    let part = |class, count| Part {
+    let part = |class, count| BarSegment {
         name: class,
         class,
         count,
@@ -30,7 +31,7 @@ pub fn verdicts(report: &SweepReport) -> Markup {
     markup!("<section>\n<h2>Verdicts</h2>\n{}</section>\n", bar)
 }
 
-/// Commands by redirects and bounces.
+/// Renders the histogram of commands by number of redirects and bounces.
 pub fn chains(report: &SweepReport) -> Markup {
     let kinds = match &report.detail {
         Some(detail) => vec![
@@ -39,18 +40,18 @@ pub fn chains(report: &SweepReport) -> Markup {
         ],
         None => vec![("redirects", "hops", from_histogram(report))],
     };
-    let (name, across) = match &report.detail {
+    let (name, x_label) = match &report.detail {
         Some(_) => (
             "Redirects and bounces per command",
             "redirects, bounces of one command",
         ),
         None => ("Redirects per command", "redirects of one command"),
     };
-    let axes = Axes {
-        across,
-        unit: Unit::Count,
-        nought: "0",
-        up: "commands",
+    let axes = HistogramAxes {
+        x_label,
+        unit: AxisUnit::Count,
+        zero_label: "0",
+        y_label: "commands",
     };
     let caption = match &report.detail {
         Some(_) => {
@@ -62,46 +63,46 @@ pub fn chains(report: &SweepReport) -> Markup {
              has the rest."
         }
     };
-    let html = spread(name, caption, axes, &kinds);
+    let html = histogram_figure(name, caption, axes, &kinds);
     markup!(
         "<section>\n<h2>Redirects per command</h2>\n{}</section>\n",
         html
     )
 }
 
-/// Clients by their longest outage.
+/// Renders the histogram of clients by their longest outage.
 pub fn outages(detail: &DetailReport) -> Markup {
     let kinds = [
         ("reads", "reads", columns(&detail.read_outages_ns)),
         ("writes", "writes", columns(&detail.write_outages_ns)),
     ];
-    let axes = Axes {
-        across: "longest outage of a client",
-        unit: Unit::Nanos,
-        nought: "none",
-        up: "clients",
+    let axes = HistogramAxes {
+        x_label: "longest outage of a client",
+        unit: AxisUnit::Nanos,
+        zero_label: "none",
+        y_label: "clients",
     };
     let caption = "Clients of all runs by the longest time in which their reads, or their writes, \
                    went unserved: from the first that was redirected, postponed, refused or lost \
                    to the next that was served.";
-    let html = spread("Longest outage per client", caption, axes, &kinds);
+    let html = histogram_figure("Longest outage per client", caption, axes, &kinds);
     markup!("<section>\n<h2>Unavailability</h2>\n{}</section>\n", html)
 }
 
-/// A histogram of several kinds, each with its name, class and columns.
-fn spread(
+/// Renders a histogram figure. Each series is a name, a CSS class and its bins.
+fn histogram_figure(
     name: &str,
     caption: &str,
-    axes: Axes<'_>,
-    kinds: &[(&str, &str, Vec<Column>)],
+    axes: HistogramAxes<'_>,
+    kinds: &[(&str, &str, Vec<Bin>)],
 ) -> Markup {
-    let mut table = Table::new(name).text(if axes.unit == Unit::Nanos {
+    let mut table = Table::new(name).text(if axes.unit == AxisUnit::Nanos {
         "Outage"
     } else {
         "Redirects"
     });
     for (name, _, _) in kinds {
-        table = table.number(&format!("{}, by {name}", axes.up));
+        table = table.number(&format!("{}, by {name}", axes.y_label));
     }
     let mut ranges: Vec<(u64, u64)> = kinds
         .iter()
@@ -110,7 +111,7 @@ fn spread(
     ranges.sort_unstable();
     ranges.dedup();
     for (from, to) in ranges {
-        let column = Column { from, to, count: 0 };
+        let column = Bin { from, to, count: 0 };
         let mut row = vec![Cell::text(&range(axes.unit, &column))];
         for (_, _, columns) in kinds {
             let found = columns.iter().find(|column| column.from == from);
@@ -131,7 +132,7 @@ fn spread(
         })
         .collect();
     figure(
-        &Figure {
+        &ChartFigure {
             name,
             caption: markup!("{} {}", caption, legend),
             table: &table,
@@ -139,12 +140,12 @@ fn spread(
             id: None,
         },
         |width| {
-            let columns: Vec<Columns<'_>> = kinds
+            let columns: Vec<BinSeries<'_>> = kinds
                 .iter()
-                .map(|(name, class, columns)| Columns {
+                .map(|(name, class, columns)| BinSeries {
                     name: match axes.unit {
-                        Unit::Count => "commands",
-                        Unit::Nanos => name,
+                        AxisUnit::Count => "commands",
+                        AxisUnit::Nanos => name,
                     },
                     class,
                     columns: columns.clone(),
@@ -155,8 +156,8 @@ fn spread(
     )
 }
 
-fn columns(buckets: &[Bucket]) -> Vec<Column> {
-    let column = |bucket: &Bucket| Column {
+fn columns(buckets: &[Bucket]) -> Vec<Bin> {
+    let column = |bucket: &Bucket| Bin {
         from: bucket.from,
         to: bucket.to.max(bucket.from.saturating_add(1)),
         count: bucket.count,
@@ -164,14 +165,14 @@ fn columns(buckets: &[Bucket]) -> Vec<Column> {
     buckets.iter().map(column).collect()
 }
 
-fn from_histogram(report: &SweepReport) -> Vec<Column> {
+fn from_histogram(report: &SweepReport) -> Vec<Bin> {
     let last = report.hops.histogram.len().saturating_sub(1);
     let counts = report.hops.histogram.iter().enumerate();
     let column = |(place, count): (usize, &u64)| {
         let from = place as u64;
         let open = place == last && place > 0;
         let to = if open { report.hops.max_chain } else { from };
-        Column {
+        Bin {
             from,
             to: to.max(from).saturating_add(1),
             count: *count,
@@ -181,7 +182,7 @@ fn from_histogram(report: &SweepReport) -> Vec<Column> {
     used.map(column).collect()
 }
 
-/// Where there is no detail: how to get it.
+/// Renders a note on how to get the charts that need `--detail`.
 pub fn without_detail(report: &SweepReport) -> Markup {
     let path = if report.scenario_path.is_empty() {
         format!("{}.json", report.scenario)
@@ -201,31 +202,34 @@ pub fn without_detail(report: &SweepReport) -> Markup {
     )
 }
 
-/// What the script of the map reads.
+/// The data for the heat map's script.
 #[derive(Serialize)]
-struct MapData<'a> {
+struct HeatMapScriptData<'a> {
     #[serde(flatten)]
     map: &'a HeatMap,
-    /// For each row the command that tells the story of its worst seed.
+    /// For each row, the command that replays its worst seed.
     stories: Vec<String>,
 }
 
-/// The map with what scripts say about its cells, as JSON.
+/// Returns the JSON for the heat map's script.
 pub fn map_data(report: &SweepReport, map: &HeatMap) -> Option<String> {
-    let stories = map.rows.iter().map(|row| told(report, worst_of(row)));
+    let stories = map
+        .rows
+        .iter()
+        .map(|row| replay_line(report, worst_seed(row)));
     let stories = stories.collect();
-    serde_json::to_string(&MapData { map, stories }).ok()
+    serde_json::to_string(&HeatMapScriptData { map, stories }).ok()
 }
 
-/// The seed of a row with the most redirects; an earlier build did not say which.
-fn worst_of(row: &HeatRow) -> &str {
+/// Returns the row's seed with the most redirects, or its first seed if an older report lacks that.
+fn worst_seed(row: &HeatRow) -> &str {
     match &*row.worst_seed {
         "" => &row.from,
         seed => seed,
     }
 }
 
-/// Redirects by seed and time.
+/// Renders the heat map of redirects by seed and time.
 pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
     let section = |body: Markup| {
         markup!(
@@ -242,7 +246,7 @@ pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
     }
     let per_row = map.seeds_per_row.max(1);
     let first = map.rows.first().map_or(0, |row| seed(&row.from));
-    // A file that no sweep wrote may have rows anywhere; a sweep's lie within 64.
+    // A sweep has at most 64 rows, but an edited report could make the map arbitrarily tall.
     let place = |from: u64| (from.saturating_sub(first) / per_row).min(255) as usize;
     let name = |from: u64| match per_row {
         1 => from.to_string(),
@@ -257,9 +261,9 @@ pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
             (name(seed(&row.from)), cells.collect())
         })
         .collect();
-    let places: Vec<usize> = map.rows.iter().map(|row| place(seed(&row.from))).collect();
+    let slots: Vec<usize> = map.rows.iter().map(|row| place(seed(&row.from))).collect();
     let table = rows_as_table(report, map);
-    let (each, whose) = match per_row {
+    let (each, which_seed) = match per_row {
         1 => ("a row is a seed".to_owned(), ""),
         many => (
             format!("a row is {} neighbouring seeds", grouped(many)),
@@ -272,10 +276,10 @@ pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
          there{}. <output class=\"readout\"></output>",
         short_span(map.column_ns),
         each,
-        whose
+        which_seed
     );
     section(figure(
-        &Figure {
+        &ChartFigure {
             name: "Redirects by seed and time",
             caption,
             table: &table,
@@ -288,9 +292,9 @@ pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
         |width| {
             heat_map(
                 width,
-                &Heat {
+                &HeatMapData {
                     rows: &rows,
-                    places: &places,
+                    slots: &slots,
                     cell_ns: map.column_ns.max(1),
                     row_name: "seed",
                 },
@@ -299,12 +303,13 @@ pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
     ))
 }
 
-/// A seed in a report, which somebody may have written by hand.
+/// Parses a seed leniently, since the report may have been edited.
 fn seed(text: &str) -> u64 {
     text.parse().unwrap_or(0)
 }
 
-/// Each row's sum, and where most of it is: cell by cell nobody would read it.
+/// Returns the heat map's table. It has each row's total and peak, since all cells would be
+/// unreadable.
 fn rows_as_table(report: &SweepReport, map: &HeatMap) -> Table {
     let mut table = Table::new("Redirects by seed, and when most of them happened")
         .number("From seed")
@@ -341,7 +346,7 @@ fn rows_as_table(report: &SweepReport, map: &HeatMap) -> Table {
             Cell::number(&grouped(sum), sum as f64),
             Cell::text(&when),
             Cell::text(&most),
-            Cell::html(command(&told(report, worst_of(row)))),
+            Cell::html(command(&replay_line(report, worst_seed(row)))),
         ]);
     }
     table

@@ -1,7 +1,7 @@
-//! The page of a sweep.
+//! The HTML page of a sweep.
 
-mod apart;
 mod charts;
+mod flagged_vs_clean;
 mod summary;
 
 use rebound_batch::across::Followed;
@@ -11,7 +11,7 @@ use super::{followed, look};
 use crate::render::html::Page;
 pub use summary::verdict;
 
-/// The page, as HTML.
+/// Renders the page.
 pub fn page(report: &SweepReport, since: &[Followed]) -> String {
     let spread = match &report.detail {
         Some(detail) => [
@@ -29,7 +29,7 @@ pub fn page(report: &SweepReport, since: &[Followed]) -> String {
         summary::facts(report),
         summary::findings(report),
         summary::worst(report),
-        apart::section(report),
+        flagged_vs_clean::section(report),
         charts::chains(report),
         spread,
     ];
@@ -37,7 +37,6 @@ pub fn page(report: &SweepReport, since: &[Followed]) -> String {
     Page {
         title: &summary::title(report),
         body: body.into_iter().collect(),
-        // What the map's cells hold.
         data: map.and_then(|map| charts::map_data(report, map)),
         styles: look::STYLES,
         scripts: look::SCRIPTS,

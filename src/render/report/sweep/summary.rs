@@ -1,4 +1,4 @@
-//! A sweep in words and tables: verdicts, figures, findings by check, the worst seeds.
+//! The text sections of a sweep's page: verdict, totals, findings by check, and the worst seeds.
 
 use rebound_sim::results::{SeedList, SweepReport, Verdict};
 
@@ -9,7 +9,7 @@ use crate::render::text::format::{
 };
 use crate::render::text::summary::{Answer, step_count};
 
-/// The window's title.
+/// Returns the page title.
 pub fn title(report: &SweepReport) -> String {
     format!(
         "{} under {}, seeds {}..{}",
@@ -17,7 +17,7 @@ pub fn title(report: &SweepReport) -> String {
     )
 }
 
-/// What was swept and how it went.
+/// Renders the title, the verdict and the impact.
 pub fn heading(report: &SweepReport) -> Markup {
     let class = verdict(report).name();
     let word = if report.verdicts.total() == 0 {
@@ -30,7 +30,7 @@ pub fn heading(report: &SweepReport) -> Markup {
         class,
         word,
         grouped(report.seeds.done),
-        grouped(asked(report))
+        grouped(requested_seeds(report))
     );
     let mut html = html::heading(&title(report), &below);
     let answer = Answer::of_sweep(report);
@@ -38,25 +38,26 @@ pub fn heading(report: &SweepReport) -> Markup {
     html
 }
 
-/// What the sweep comes to. Any seed that was not run could be flagged.
+/// Returns the overall verdict. An unfinished sweep is never clean, since any missing seed could be
+/// flagged.
 pub fn verdict(report: &SweepReport) -> Verdict {
     let verdicts = &report.verdicts;
     if verdicts.flagged > 0 {
         Verdict::Flagged
-    } else if verdicts.inconclusive > 0 || report.seeds.done < asked(report) {
+    } else if verdicts.inconclusive > 0 || report.seeds.done < requested_seeds(report) {
         Verdict::Inconclusive
     } else {
         Verdict::Clean
     }
 }
 
-/// Seeds that were to be run.
-fn asked(report: &SweepReport) -> u64 {
+/// Returns the number of seeds requested.
+fn requested_seeds(report: &SweepReport) -> u64 {
     let number = |text: &str| text.parse::<u64>().unwrap_or(0);
     number(&report.seeds.to).saturating_sub(number(&report.seeds.from))
 }
 
-/// The sums over all runs.
+/// Renders the totals over all runs.
 pub fn facts(report: &SweepReport) -> Markup {
     let text = |text: String| markup!("{}", text);
     let code = |text: &str| markup!("<code>{}</code>", text);
@@ -93,7 +94,7 @@ pub fn facts(report: &SweepReport) -> Markup {
     html::facts(&facts)
 }
 
-/// Findings by check, those in most runs first.
+/// Renders the findings by check, ordered by the number of runs affected.
 pub fn findings(report: &SweepReport) -> Markup {
     let mut checks: Vec<(&String, u64)> = report
         .findings
@@ -130,7 +131,7 @@ pub fn findings(report: &SweepReport) -> Markup {
         let story = if first.is_empty() {
             Markup::default()
         } else {
-            command(&told(report, first))
+            command(&replay_line(report, first))
         };
         table.row(vec![
             Cell::text(check),
@@ -148,7 +149,7 @@ pub fn findings(report: &SweepReport) -> Markup {
     )
 }
 
-/// The seeds with the longest chains, and the lowest flagged and inconclusive ones.
+/// Renders the seeds with the longest chains, and the lowest flagged and inconclusive seeds.
 pub fn worst(report: &SweepReport) -> Markup {
     let mut section = markup!("<section>\n<h2>Seeds worth a look</h2>\n");
     if report.worst_seeds.is_empty() {
@@ -165,7 +166,7 @@ pub fn worst(report: &SweepReport) -> Markup {
                 seed_cell(&seed.seed),
                 Cell::number(&grouped(seed.max_chain), seed.max_chain as f64)
                     .bar(part(seed.max_chain, most.unwrap_or(0))),
-                Cell::html(command(&told(report, &seed.seed))),
+                Cell::html(command(&replay_line(report, &seed.seed))),
             ]);
         }
         section.push(table.render());
@@ -194,8 +195,8 @@ fn lowest(what: &str, seeds: &SeedList) -> Markup {
     )
 }
 
-/// The command that tells the story of a seed.
-pub fn told(report: &SweepReport, seed: &str) -> String {
+/// Returns the `rebound replay` command for a seed.
+pub fn replay_line(report: &SweepReport, seed: &str) -> String {
     replay::line(
         &report.scenario_path,
         &report.scenario,
@@ -204,7 +205,7 @@ pub fn told(report: &SweepReport, seed: &str) -> String {
     )
 }
 
-/// Seeds are longer than what a number in a script can hold; for an order that is near enough.
+/// The `f64` sort key loses precision for large seeds, which is harmless for sorting.
 fn seed_cell(seed: &str) -> Cell {
     Cell::number(seed, seed.parse::<u64>().unwrap_or(0) as f64)
 }

@@ -3,11 +3,11 @@
 use rebound_sim::results::CheckId;
 
 use super::*;
-use crate::render::tui::app::Front;
+use crate::render::tui::app::Overlay;
 
 /// The record that has happened last.
 fn record(app: &App<'_>) -> Record {
-    let record = app.recording().record_at(app.place());
+    let record = app.recording().record_at(app.position());
     *record.expect("a record")
 }
 
@@ -19,8 +19,8 @@ fn found(app: &App<'_>) -> (CheckId, String, String) {
     (finding.check, client, Time(finding.shows_at()).to_string())
 }
 
-fn whole() -> Window {
-    Window {
+fn whole() -> RecordingWindow {
+    RecordingWindow {
         from: Time::ZERO,
         until: Time::NEVER,
     }
@@ -30,7 +30,7 @@ fn whole() -> Window {
 fn a_run_opens_at_its_worst_finding() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let app = App::opened(&recording, None);
+    let app = App::open_at_finding(&recording, None);
     let worst = recording.report().worst_first()[0];
     assert_eq!(worst.check, CheckId::Bounce);
     assert_eq!(record(&app).at, Time(worst.shows_at()));
@@ -53,7 +53,7 @@ fn a_run_opens_at_its_worst_finding() {
     }
     // Who asks for a client sees what it met.
     let client = case.names().client_named("arrivals/8").expect("a client");
-    let app = App::opened(&recording, Some(client));
+    let app = App::open_at_finding(&recording, Some(client));
     assert_eq!(app.followed(), Some(client));
     assert_eq!(found(&app).1, "arrivals/8");
 }
@@ -62,7 +62,7 @@ fn a_run_opens_at_its_worst_finding() {
 fn a_run_without_findings_opens_where_the_operator_acts() {
     let clean = case("clean-failover.json");
     let recording = Recording::new(&clean, until(1_500)).expect("no panic");
-    let app = App::opened(&recording, None);
+    let app = App::open_at_finding(&recording, None);
     assert!(matches!(
         record(&app).event,
         Event::Node(_, NodeNote::Operator { .. })
@@ -71,7 +71,10 @@ fn a_run_without_findings_opens_where_the_operator_acts() {
     assert_shows(&screen(&app, 80, 24), &["the operator's FAILOVER TO new"]);
     // Before that there is nothing but its beginning.
     let recording = Recording::new(&clean, until(900)).expect("no panic");
-    assert_eq!(App::opened(&recording, None).place(), Place(0));
+    assert_eq!(
+        App::open_at_finding(&recording, None).position(),
+        CursorPosition(0)
+    );
 }
 
 #[test]
@@ -111,10 +114,10 @@ fn findings_are_met_one_after_the_other() {
 fn a_finding_is_chosen_from_the_list() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let mut app = App::opened(&recording, None);
-    let here = app.place();
+    let mut app = App::open_at_finding(&recording, None);
+    let here = app.position();
     keys(&mut app, "<Enter>");
-    assert_eq!(app.front(), Some(Front::Findings(0)));
+    assert_eq!(app.overlay(), Some(Overlay::Findings(0)));
     keys(&mut app, "jjjjjj");
     let text = screen(&app, 60, 15);
     assert_shows(
@@ -129,16 +132,16 @@ fn a_finding_is_chosen_from_the_list() {
     let end = why.split(' ').next_back().expect("a word");
     assert_shows(&text, &[end]);
     keys(&mut app, "<Esc>");
-    assert_eq!((app.front(), app.place()), (None, here));
+    assert_eq!((app.overlay(), app.position()), (None, here));
     keys(&mut app, "<Enter><End>");
     let last = recording.findings().len() - 1;
-    assert_eq!(app.front(), Some(Front::Findings(last)));
+    assert_eq!(app.overlay(), Some(Overlay::Findings(last)));
     let text = screen(&app, 60, 15);
     let row = text.lines().position(|line| line.starts_with('▶'));
     assert!(row.is_some_and(|row| row > 5), "it scrolls: {text}");
     keys(&mut app, "<Enter>");
-    assert_eq!((app.front(), app.found()), (None, Some(last)));
-    assert_eq!(Some(app.place()), recording.findings()[last].place);
+    assert_eq!((app.overlay(), app.found()), (None, Some(last)));
+    assert_eq!(Some(app.position()), recording.findings()[last].position);
 }
 
 #[test]
@@ -153,7 +156,7 @@ fn without_findings_there_is_none_to_go_to() {
         ("b", "no bounce from here to the end"),
     ] {
         keys(&mut app, key);
-        assert_eq!(app.place(), Place(0));
+        assert_eq!(app.position(), CursorPosition(0));
         assert_shows(&screen(&app, 80, 24), &[words]);
     }
 }
@@ -163,10 +166,10 @@ fn a_finding_between_two_records_has_a_place() {
     // Two seconds after a primary died to the nanosecond: nothing else happens just then.
     let case = case("cluster-primary-crash.json");
     let recording = Recording::new(&case, until(3_500)).expect("no panic");
-    let app = App::opened(&recording, None);
+    let app = App::open_at_finding(&recording, None);
     assert_eq!(found(&app).0, CheckId::NoPrimary);
     assert!(record(&app).at < Time(3_000_000_000));
-    let next = recording.records()[app.place().0];
+    let next = recording.records()[app.position().0];
     assert!(next.at > Time(3_000_000_000));
 }
 
@@ -184,14 +187,14 @@ fn bounces_are_met_one_after_the_other() {
     let records = recording.records().iter().enumerate();
     let bounces: Vec<_> = records
         .filter(|(_, record)| is_bounce(record))
-        .map(|(number, _)| Place(number + 1))
+        .map(|(number, _)| CursorPosition(number + 1))
         .collect();
     keys(&mut app, "b");
-    assert_eq!(app.place(), bounces[0]);
+    assert_eq!(app.position(), bounces[0]);
     keys(&mut app, "bb");
-    assert_eq!(app.place(), bounces[2]);
+    assert_eq!(app.position(), bounces[2]);
     keys(&mut app, "B");
-    assert_eq!(app.place(), bounces[1]);
+    assert_eq!(app.position(), bounces[1]);
 }
 
 #[test]
@@ -200,23 +203,23 @@ fn steps_go_along_what_is_listed() {
     let recording = Recording::new(&case, until(1_400)).expect("no panic");
     let mut app = App::new(&recording, Some(ClientId(0)));
     keys(&mut app, "<Right>L<PageDown>");
-    assert_eq!(app.place(), Place(111));
+    assert_eq!(app.position(), CursorPosition(111));
     keys(&mut app, "H<Left>");
-    assert_eq!(app.place(), Place(100));
+    assert_eq!(app.position(), CursorPosition(100));
     keys(&mut app, "<Home>s<Right>");
-    let mut told: Vec<Place> = app.story().iter().map(|told| told.place).collect();
+    let mut told: Vec<CursorPosition> = app.story().iter().map(|told| told.position).collect();
     told.dedup();
-    assert_eq!(app.place(), told[0]);
+    assert_eq!(app.position(), told[0]);
     keys(&mut app, "L");
-    assert_eq!(app.place(), told[10]);
+    assert_eq!(app.position(), told[10]);
     keys(&mut app, "<Left>");
-    assert_eq!(app.place(), told[9]);
+    assert_eq!(app.position(), told[9]);
     keys(&mut app, "<End><Right>");
     assert_shows(&screen(&app, 80, 24), &["the story has nothing from here"]);
 }
 
 /// The top line without its bounds.
-fn course(app: &App<'_>, width: u16) -> String {
+fn overview(app: &App<'_>, width: u16) -> String {
     let text = screen(app, width, 24);
     let line = text.lines().next().expect("a line");
     let inner = line
@@ -232,17 +235,17 @@ fn the_top_line_shows_the_whole_run() {
     let mut app = App::new(&recording, None);
     for width in [40, 60, 80, 120, 200] {
         keys(&mut app, "<Home>");
-        let line = course(&app, width);
+        let line = overview(&app, width);
         // The failover with its fault and what it does to clients, then the new primary.
         let marks = ["▼", "[", "x", "!", "▆", "]", "o", "P"];
         let places = marks.map(|mark| line.find(mark));
         assert!(places.iter().all(Option::is_some), "{width}: {line}");
         assert!(places.is_sorted(), "{width}: {line}");
         keys(&mut app, "<End>");
-        assert!(course(&app, width).ends_with('▼'), "{width}");
+        assert!(overview(&app, width).ends_with('▼'), "{width}");
         // 1.32 s of 8 s.
         keys(&mut app, "<Home>n");
-        let line = course(&app, width);
+        let line = overview(&app, width);
         let column = line.chars().position(|c| c == '▼').expect("a cursor");
         let share = column as f64 / line.chars().count() as f64;
         assert!((0.14..0.18).contains(&share), "{width}: {share} {line}");
@@ -254,10 +257,10 @@ fn the_top_line_shows_the_whole_run() {
 fn many_findings_hide_no_failover() {
     let case = case("sentinel-classic.json");
     let recording = Recording::new(&case, until(8_000)).expect("no panic");
-    let mut app = App::opened(&recording, None);
+    let mut app = App::open_at_finding(&recording, None);
     keys(&mut app, "<Home>");
     for width in [60, 80, 200] {
-        let line = course(&app, width);
+        let line = overview(&app, width);
         assert!(
             line.contains("!!!") && line.contains('P'),
             "{width}: {line}"
@@ -271,23 +274,23 @@ fn what_is_found_at_the_end_is_marked_there() {
     let recording = Recording::new(&case, whole()).expect("no panic");
     let app = App::new(&recording, None);
     assert_eq!(
-        recording.findings()[0].place,
-        Some(Place(recording.records().len()))
+        recording.findings()[0].position,
+        Some(CursorPosition(recording.records().len()))
     );
-    assert!(course(&app, 80).ends_with('!'));
+    assert!(overview(&app, 80).ends_with('!'));
 }
 
 #[test]
 fn the_top_line_can_show_a_part() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
-    let mut app = App::opened(&recording, None);
+    let mut app = App::open_at_finding(&recording, None);
     let all = screen(&app, 80, 24);
     keys(&mut app, "++");
-    let closer = screen(&app, 80, 24);
-    assert_shows(&closer, &["the top line shows 0s to 2s"]);
+    let zoom_level = screen(&app, 80, 24);
+    assert_shows(&zoom_level, &["the top line shows 0s to 2s"]);
     assert!(
-        closer
+        zoom_level
             .lines()
             .next()
             .is_some_and(|line| line.ends_with(" 2s"))
@@ -297,13 +300,13 @@ fn the_top_line_can_show_a_part() {
     assert!(screen(&app, 80, 24).starts_with("0s "));
     keys(&mut app, "t5s<Enter>");
     assert!(screen(&app, 80, 24).starts_with("4s "));
-    let line = course(&app, 80);
+    let line = overview(&app, 80);
     assert!(line.contains('▼') && !line.contains('!'), "{line}");
     keys(&mut app, "N-0");
     keys(&mut app, "<Home>n");
     assert_eq!(screen(&app, 80, 24).lines().next(), all.lines().next());
     keys(&mut app, &"+".repeat(100));
-    assert!(course(&app, 80).contains('▼'));
+    assert!(overview(&app, 80).contains('▼'));
 }
 
 #[test]

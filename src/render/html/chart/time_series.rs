@@ -1,17 +1,17 @@
-//! A value over time, small, to be compared with others of its kind.
+//! Small time-series chart, for side-by-side comparison.
 
-use super::axis::{self, Unit};
-use crate::render::html::svg::{Anchor, Svg, short};
+use super::axis::{self, AxisUnit};
+use crate::render::html::svg::{Svg, TextAnchor, coordinate};
 
-/// What is drawn.
-pub struct Strip<'a> {
-    /// The values, one for each stretch of time.
+/// The data of a time-series chart.
+pub struct TimeSeries<'a> {
+    /// One value per time bin.
     pub values: &'a [f64],
-    /// The length of a stretch, in nanoseconds.
+    /// The duration of a bin, in nanoseconds.
     pub step_ns: u64,
-    /// The greatest value of all that are held side by side.
-    pub most: f64,
-    /// The class, which gives the colour.
+    /// The maximum over all charts that share the scale.
+    pub max: f64,
+    /// The CSS class that sets the colour.
     pub class: &'a str,
 }
 
@@ -20,21 +20,21 @@ const TOP: f64 = 8.0;
 const PLOT: f64 = 84.0;
 const LEFT: f64 = 46.0;
 
-/// The picture, for a panel.
-pub fn strip(of: &Strip<'_>) -> Svg {
+/// Draws the chart at panel size.
+pub fn time_series(of: &TimeSeries<'_>) -> Svg {
     let floor = TOP + PLOT;
     let right = WIDTH - 4.0;
     let mut svg = Svg::new(WIDTH, floor + 24.0);
-    let scale = axis::linear(of.most, 3);
+    let scale = axis::linear(of.max, 3);
     let top = scale.last().copied().unwrap_or(0.0).max(f64::MIN_POSITIVE);
     let y = |value: f64| floor - (value / top).clamp(0.0, 1.0) * PLOT;
     for tick in &scale {
         svg.line("grid", (LEFT, y(*tick)), (right, y(*tick)));
-        let label = axis::label(Unit::Count, *tick);
+        let label = axis::label(AxisUnit::Count, *tick);
         svg.text(
             "label",
             (LEFT - 6.0, (y(*tick) + 4.0).min(floor)),
-            Anchor::End,
+            TextAnchor::End,
             &label,
         );
     }
@@ -44,10 +44,14 @@ pub fn strip(of: &Strip<'_>) -> Svg {
         let mut outline = String::new();
         for (index, value) in of.values.iter().enumerate() {
             let go = if index == 0 { "M" } else { "L" };
-            outline.push_str(&format!("{go}{} {}", short(x(index)), short(y(*value))));
-            outline.push_str(&format!("H{}", short(x(index + 1))));
+            outline.push_str(&format!(
+                "{go}{} {}",
+                coordinate(x(index)),
+                coordinate(y(*value))
+            ));
+            outline.push_str(&format!("H{}", coordinate(x(index + 1))));
         }
-        let area = format!("{outline}V{}H{}z", short(floor), short(LEFT));
+        let area = format!("{outline}V{}H{}z", coordinate(floor), coordinate(LEFT));
         svg.path(&format!("area {}", of.class), &area);
         svg.path(&format!("course {}", of.class), &outline);
     }
@@ -59,10 +63,10 @@ pub fn strip(of: &Strip<'_>) -> Svg {
         .map(|tick| {
             (
                 LEFT + tick / end * (right - LEFT),
-                axis::label(Unit::Nanos, tick),
+                axis::label(AxisUnit::Nanos, tick),
             )
         })
         .collect();
-    axis::below(&mut svg, floor, WIDTH, &ticks);
+    axis::draw_x_ticks(&mut svg, floor, WIDTH, &ticks);
     svg
 }

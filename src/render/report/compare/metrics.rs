@@ -1,4 +1,4 @@
-//! What runs under each behaviour gave: every figure, with bars to compare them.
+//! The table of all metrics of a comparison, by behaviour.
 
 use rebound_batch::compare::ScenarioComparison;
 
@@ -6,7 +6,7 @@ use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::comparison::rows::{Row, figures};
 use crate::render::text::format::count;
 
-/// Every figure of every behaviour. Bars are relative to the longest of their row.
+/// Renders the table. Bars are relative to the maximum of their row.
 pub fn table(scenario: &ScenarioComparison) -> Markup {
     let alike = |row: &Row| row.cells.iter().all(|cell| *cell == row.cells[0]);
     let (same, differ): (Vec<Row>, Vec<Row>) = figures(scenario).into_iter().partition(alike);

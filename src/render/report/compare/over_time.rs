@@ -1,44 +1,48 @@
-//! How runs went under each behaviour: small pictures over virtual time, on the same scales.
+//! The "Over time" section of a comparison: one small chart per behaviour, on shared scales.
 
 use rebound_batch::compare::{Course, ScenarioComparison};
 
-use crate::render::html::chart::{Strip, Unit, label, strip};
+use crate::render::html::chart::{AxisUnit, TimeSeries, label, time_series};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
 
-/// What is drawn.
+/// A quantity that is charted over time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Measure {
+enum TimeMeasure {
     Redirects,
     Postponed,
     Served,
 }
 
-impl Measure {
-    const ALL: [Measure; 3] = [Measure::Redirects, Measure::Postponed, Measure::Served];
+impl TimeMeasure {
+    const ALL: [TimeMeasure; 3] = [
+        TimeMeasure::Redirects,
+        TimeMeasure::Postponed,
+        TimeMeasure::Served,
+    ];
 
     const fn words(self) -> &'static str {
         match self {
-            Measure::Redirects => "Redirects per second",
-            Measure::Postponed => "Commands postponed at a time",
-            Measure::Served => "Commands served per second",
+            TimeMeasure::Redirects => "Redirects per second",
+            TimeMeasure::Postponed => "Commands postponed at a time",
+            TimeMeasure::Served => "Commands served per second",
         }
     }
 
     const fn class(self) -> &'static str {
         match self {
-            Measure::Redirects => "redirects",
-            Measure::Postponed => "postponed",
-            Measure::Served => "served",
+            TimeMeasure::Redirects => "redirects",
+            TimeMeasure::Postponed => "postponed",
+            TimeMeasure::Served => "served",
         }
     }
 
-    /// Of a run, on average, in each stretch.
+    /// Returns the mean per run for each time bin.
     fn values(self, course: &Course) -> Vec<f64> {
         let (sums, scale) = match self {
-            Measure::Redirects => (&course.redirects, 1e9),
-            Measure::Postponed => (&course.postponed_ns, 1.0),
-            Measure::Served => (&course.served, 1e9),
+            TimeMeasure::Redirects => (&course.redirects, 1e9),
+            TimeMeasure::Postponed => (&course.postponed_ns, 1.0),
+            TimeMeasure::Served => (&course.served, 1e9),
         };
         let pairs = sums.iter().zip(&course.covered_ns);
         pairs
@@ -50,7 +54,7 @@ impl Measure {
     }
 }
 
-/// The pictures, measure by measure.
+/// Renders the section, with one row of charts per measure.
 pub fn panels(scenario: &ScenarioComparison) -> Markup {
     let courses: Vec<(&str, &Course)> = scenario
         .behaviours
@@ -68,38 +72,35 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
          same scale.</p>\n",
         short_span(first.bin_ns)
     );
-    for measure in Measure::ALL {
+    for measure in TimeMeasure::ALL {
         html.push(row(scenario, measure, &courses));
     }
     html
 }
 
-fn row(scenario: &ScenarioComparison, measure: Measure, courses: &[(&str, &Course)]) -> Markup {
+fn row(scenario: &ScenarioComparison, measure: TimeMeasure, courses: &[(&str, &Course)]) -> Markup {
     let values: Vec<Vec<f64>> = courses
         .iter()
         .map(|(_, course)| measure.values(course))
         .collect();
-    let most = values
-        .iter()
-        .flatten()
-        .fold(0.0, |most: f64, v| most.max(*v));
+    let max = values.iter().flatten().fold(0.0, |max: f64, v| max.max(*v));
     let mut html = markup!("<h4>{}</h4>\n", measure.words());
-    if most == 0.0 {
+    if max == 0.0 {
         html.push(markup!("<p>None under any behaviour.</p>\n"));
         return html;
     }
     html.push(markup!("<div class=\"panels\">\n"));
     for ((name, course), values) in courses.iter().zip(&values) {
-        let picture = strip(&Strip {
+        let chart = time_series(&TimeSeries {
             values,
             step_ns: course.bin_ns.max(1),
-            most,
+            max,
             class: measure.class(),
         });
         let (index, peak) = peak(values);
-        let at_most = label(Unit::Count, rounded(peak));
-        let spoken = format!(
-            "{} under {name}: at most {at_most} at {}",
+        let peak_label = label(AxisUnit::Count, rounded(peak));
+        let alt_text = format!(
+            "{} under {name}: at most {peak_label} at {}",
             measure.words(),
             short_span(course.bin_ns.saturating_mul(index as u64))
         );
@@ -107,8 +108,8 @@ fn row(scenario: &ScenarioComparison, measure: Measure, courses: &[(&str, &Cours
             "<div class=\"panel\"><p class=\"name\">{} <span class=\"faint\">at most {}</span></p>\n\
              {}</div>\n",
             name,
-            at_most,
-            picture.render(&spoken, &markup!(" class=\"chart\""))
+            peak_label,
+            chart.render(&alt_text, &markup!(" class=\"chart\""))
         ));
     }
     let table = table(scenario, measure, courses, &values);
@@ -122,7 +123,7 @@ fn row(scenario: &ScenarioComparison, measure: Measure, courses: &[(&str, &Cours
 
 fn table(
     scenario: &ScenarioComparison,
-    measure: Measure,
+    measure: TimeMeasure,
     courses: &[(&str, &Course)],
     values: &[Vec<f64>],
 ) -> Table {
@@ -131,13 +132,13 @@ fn table(
     for (name, _) in courses {
         table = table.number(name);
     }
-    let stretches = values.iter().map(Vec::len).max().unwrap_or(0);
+    let bins = values.iter().map(Vec::len).max().unwrap_or(0);
     let bin_ns = courses.first().map_or(0, |(_, course)| course.bin_ns);
-    for index in 0..stretches {
+    for index in 0..bins {
         let from = bin_ns.saturating_mul(index as u64);
         let mut row = vec![Cell::number(&short_span(from), from as f64)];
         row.extend(values.iter().map(|values| match values.get(index) {
-            Some(value) => Cell::number(&label(Unit::Count, rounded(*value)), *value),
+            Some(value) => Cell::number(&label(AxisUnit::Count, rounded(*value)), *value),
             None => Cell::text(""),
         }));
         table.row(row);
@@ -145,7 +146,7 @@ fn table(
     table
 }
 
-/// Three digits say enough.
+/// Rounds to three significant digits.
 fn rounded(value: f64) -> f64 {
     if value <= 0.0 {
         return 0.0;
@@ -154,7 +155,7 @@ fn rounded(value: f64) -> f64 {
     (value / unit).round() * unit
 }
 
-/// The first stretch with the greatest value.
+/// Returns the index and value of the first maximum.
 fn peak(values: &[f64]) -> (usize, f64) {
     let mut peak = (0, 0.0);
     for (index, value) in values.iter().enumerate() {
@@ -179,8 +180,8 @@ mod tests {
             failed: vec![0, 0, 0],
             postponed_ns: vec![1_000_000_000, 0, 0],
         };
-        assert_eq!(Measure::Redirects.values(&course), [2.0, 2.0, 0.0]);
-        assert_eq!(Measure::Postponed.values(&course), [0.5, 0.0, 0.0]);
+        assert_eq!(TimeMeasure::Redirects.values(&course), [2.0, 2.0, 0.0]);
+        assert_eq!(TimeMeasure::Postponed.values(&course), [0.5, 0.0, 0.0]);
         assert_eq!(peak(&[1.0, 3.0, 3.0]), (1, 3.0));
         assert_eq!((rounded(0.0), rounded(1_234.0)), (0.0, 1_230.0));
     }

@@ -10,12 +10,12 @@ use rebound_engine::Time;
 use rebound_sim::client::{ClientId, Note as ClientNote};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::Note as NodeNote;
-use rebound_view::{Filter, Run, Story, StoryKind, StoryLine};
+use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 
-use super::app::{App, Next, Telling};
+use super::app::{App, ListMode, LoopControl};
 use super::breakpoints::Breakpoint;
-use super::cursor::{Place, Way};
-use super::recording::{Recording, Window};
+use super::cursor::{CursorPosition, SeekDirection};
+use super::recording::{Recording, RecordingWindow};
 use super::text::Palette;
 use super::{press, view};
 
@@ -35,8 +35,8 @@ fn case(scenario: &str) -> Case {
     }
 }
 
-fn until(millis: u64) -> Window {
-    Window {
+fn until(millis: u64) -> RecordingWindow {
+    RecordingWindow {
         from: Time::ZERO,
         until: Time(millis * 1_000_000),
     }
@@ -49,8 +49,8 @@ fn trace(case: &Case) -> Vec<Record> {
 }
 
 /// Presses keys one after the other; those in angle brackets have names.
-fn keys(app: &mut App<'_>, keys: &str) -> Next {
-    let mut next = Next::GoOn;
+fn keys(app: &mut App<'_>, keys: &str) -> LoopControl {
+    let mut next = LoopControl::Continue;
     let mut rest = keys;
     while let Some(first) = rest.chars().next() {
         let named = [
@@ -103,15 +103,15 @@ fn every_place_is_what_the_run_was_there() {
     let kept = recording.records().len();
     assert_eq!(recording.records(), &records[..kept]);
     assert!(records[kept].at >= window.until && records[kept - 1].at < window.until);
-    let (mut run, mut story) = (Run::new(&case.plan, case.behaviour), Story::default());
+    let (mut run, mut story) = (RunState::new(&case.plan, case.behaviour), Story::default());
     let tell = |record: &Record| {
         run.observe(record);
-        story.tell(&run, record, &Filter::all())
+        story.render(&run, record, &StoryFilter::all())
     };
     let lines: Vec<_> = records.iter().flat_map(tell).collect();
     let all = || (0..case.plan.clients()).map(ClientId);
     // Backwards, across checkpoints and between them.
-    for place in [
+    for position in [
         kept,
         kept - 1,
         2_049,
@@ -124,18 +124,22 @@ fn every_place_is_what_the_run_was_there() {
         1,
         0,
     ] {
-        let mut expected = Run::new(&case.plan, case.behaviour);
-        records[..place]
+        let mut expected = RunState::new(&case.plan, case.behaviour);
+        records[..position]
             .iter()
             .for_each(|record| expected.observe(record));
-        let found = recording.run_at(Place(place));
-        assert_eq!(found.report(1, all()), expected.report(1, all()), "{place}");
-        assert_eq!(found.changed(), expected.changed(), "{place}");
-        let from = place.saturating_sub(3);
+        let found = recording.run_at(CursorPosition(position));
         assert_eq!(
-            recording.lines(Place(from), Place(place)),
-            lines[from..place],
-            "{place}"
+            found.report(1, all()),
+            expected.report(1, all()),
+            "{position}"
+        );
+        assert_eq!(found.changed(), expected.changed(), "{position}");
+        let from = position.saturating_sub(3);
+        assert_eq!(
+            recording.lines(CursorPosition(from), CursorPosition(position)),
+            lines[from..position],
+            "{position}"
         );
     }
 }
@@ -144,25 +148,25 @@ fn every_place_is_what_the_run_was_there() {
 fn a_stretch_begins_with_what_was_before() {
     let case = case("handover-slow.json");
     let whole = Recording::new(&case, until(1_320)).expect("no panic");
-    let window = Window {
+    let window = RecordingWindow {
         from: Time(1_300_000_000),
         ..until(1_320)
     };
     let part = Recording::new(&case, window).expect("no panic");
     let before = usize::try_from(part.before()).expect("a place");
     assert_eq!(part.records(), &whole.records()[before..]);
-    let end = Place(part.records().len());
+    let end = CursorPosition(part.records().len());
     let clients = || (0..case.plan.clients()).map(ClientId);
-    for place in [Place(0), Place(7), end] {
-        let same = Place(before + place.0);
+    for position in [CursorPosition(0), CursorPosition(7), end] {
+        let same = CursorPosition(before + position.0);
         assert_eq!(
-            part.run_at(place).report(1, clients()),
+            part.run_at(position).report(1, clients()),
             whole.run_at(same).report(1, clients())
         );
     }
     assert_eq!(
-        part.lines(Place(0), Place(5)),
-        whole.lines(Place(before), Place(before + 5))
+        part.lines(CursorPosition(0), CursorPosition(5)),
+        whole.lines(CursorPosition(before), CursorPosition(before + 5))
     );
     assert_eq!(part.report(), whole.report());
 }
@@ -170,14 +174,14 @@ fn a_stretch_begins_with_what_was_before() {
 #[test]
 fn a_run_that_is_too_long_is_cut_and_says_so() {
     let case = case("handover-slow.json");
-    let recording = Recording::with_room(&case, until(1_400), 3_000).expect("no panic");
+    let recording = Recording::with_limit(&case, until(1_400), 3_000).expect("no panic");
     assert_eq!(recording.records().len(), 3_000);
     assert!(recording.dropped() > 10_000);
     assert!(
         recording
             .findings()
             .iter()
-            .all(|found| found.place.is_none())
+            .all(|found| found.position.is_none())
     );
     let app = App::new(&recording, Some(ClientId(0)));
     assert_shows(
@@ -235,7 +239,10 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
     keys(&mut app, "abounce<Enter>");
     let mut hits = |breakpoint: &str| {
         keys(&mut app, &format!("dall<Enter><Home>a{breakpoint}<Enter>c"));
-        recording.record_at(app.place()).copied().expect(breakpoint)
+        recording
+            .record_at(app.position())
+            .copied()
+            .expect(breakpoint)
     };
     // The first turn is old's demotion, in the middle of its failover.
     let turn = hits("role");
@@ -273,7 +280,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
         recording
             .records()
             .iter()
-            .take(app.place().0 - 1)
+            .take(app.position().0 - 1)
             .all(|r| !recording.concerns(r, client))
     );
 
@@ -282,17 +289,17 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
         &mut app,
         "dall<Enter><Home>arole old<Enter>afailover<Enter>cc",
     );
-    let second = app.place();
+    let second = app.position();
     keys(&mut app, "c");
-    let third = app.place();
+    let third = app.position();
     assert!(third > second);
     keys(&mut app, "C");
-    assert_eq!(app.place(), second);
+    assert_eq!(app.position(), second);
     keys(&mut app, "d1<Enter>");
     assert_eq!(app.breakpoints().len(), 1);
     // Nothing further: one stays where one is.
     keys(&mut app, "dall<Enter>arole new<Enter>c");
-    assert_eq!(app.place(), second);
+    assert_eq!(app.position(), second);
     assert_shows(
         &screen(&app, 80, 24),
         &["no breakpoint is hit from here to the end"],
@@ -307,38 +314,38 @@ fn times_words_and_the_story_are_found_both_ways() {
     let mut app = App::new(&recording, Some(client));
     let at = |app: &App<'_>| {
         recording
-            .record_at(app.place())
+            .record_at(app.position())
             .expect("a record")
             .at
             .to_string()
     };
     keys(&mut app, "t1.3s<Enter>");
-    let here = app.place();
+    let here = app.position();
     assert!(recording.records()[here.0 - 1].at >= Time(1_300_000_000));
     assert!(recording.records()[here.0 - 2].at < Time(1_300_000_000));
     keys(&mut app, "s<Right>");
     assert_eq!(at(&app), "1.319829s");
-    let first = app.place();
+    let first = app.position();
     keys(&mut app, "<Right><Left>");
-    assert_eq!(app.place(), first);
+    assert_eq!(app.position(), first);
     keys(&mut app, "s");
     keys(&mut app, "/Demotes Itself<Enter>");
     assert_eq!(at(&app), "1.319829s");
     keys(&mut app, "<End>,");
     assert_eq!(at(&app), "1.319829s");
     keys(&mut app, "/BOUNCE<Enter>");
-    let bounce = app.place();
+    let bounce = app.position();
     keys(&mut app, "..,");
-    assert!(app.place() > bounce);
+    assert!(app.position() > bounce);
     keys(&mut app, ",");
-    assert_eq!(app.place(), bounce);
+    assert_eq!(app.position(), bounce);
     keys(&mut app, "/no such words<Enter>");
-    assert_eq!(app.place(), bounce);
+    assert_eq!(app.position(), bounce);
     assert!(app.notice().is_some_and(|notice| notice.bad));
     keys(&mut app, "<Esc>s");
-    assert_eq!(app.telling(), Telling::Story);
-    assert_eq!(keys(&mut app, "?q"), Next::GoOn);
-    assert_eq!(keys(&mut app, "q"), Next::Quit);
+    assert_eq!(app.list_mode(), ListMode::Story);
+    assert_eq!(keys(&mut app, "?q"), LoopControl::Continue);
+    assert_eq!(keys(&mut app, "q"), LoopControl::Quit);
 }
 
 #[test]
@@ -348,12 +355,12 @@ fn told_records_stand_where_they_happened() {
     let client = case.names().client_named("arrivals/1").expect("a client");
     let story = recording.story(Some(client));
     assert!(story.len() > 20);
-    assert!(story.is_sorted_by_key(|told| told.place));
+    assert!(story.is_sorted_by_key(|told| told.position));
     let issued = story
         .iter()
         .find(|told| told.line.words == "issues SET #0")
         .expect("told");
-    let record = recording.record_at(issued.place).expect("a record");
+    let record = recording.record_at(issued.position).expect("a record");
     assert!(
         matches!(record.event, Event::Client(whose, ClientNote::Issued { .. }) if whose == client)
     );
@@ -434,7 +441,7 @@ fn the_middle_of_the_failover_is_seen_on_every_terminal() {
     assert_shows(&first, &["or story line"]);
     assert_shows(&last, &["fault begins, ends"]);
     keys(&mut app, "<Esc>");
-    assert_eq!(app.front(), None);
+    assert_eq!(app.overlay(), None);
 }
 
 #[test]
@@ -445,7 +452,7 @@ fn no_size_and_no_place_is_too_much() {
         "sentinel-coordinated.json",
     ] {
         let case = case(scenario);
-        let recording = Recording::with_room(&case, until(3_000), 20_000).expect("no panic");
+        let recording = Recording::with_limit(&case, until(3_000), 20_000).expect("no panic");
         let client = (recording.clients() > 0).then_some(ClientId(0));
         let mut app = App::new(&recording, client);
         for step in [
@@ -479,7 +486,7 @@ fn no_size_and_no_place_is_too_much() {
 #[test]
 fn many_nodes_are_scrolled() {
     let case = case("cluster-failover.json");
-    let recording = Recording::with_room(&case, until(3_000), 20_000).expect("no panic");
+    let recording = Recording::with_limit(&case, until(3_000), 20_000).expect("no panic");
     let mut app = App::new(&recording, Some(ClientId(0)));
     keys(&mut app, "<End>");
     let names = recording.names();
@@ -498,14 +505,20 @@ fn many_nodes_are_scrolled() {
 fn the_search_goes_over_checkpoints() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_400)).expect("no panic");
-    let end = Place(recording.records().len());
-    let found = |start, way| recording.search(start, way, "demotes itself");
-    let place = found(Place(0), Way::Forward).expect("a demotion");
-    assert_eq!(found(end, Way::Back), Some(place));
-    assert_eq!(found(place, Way::Forward), None);
-    assert_eq!(found(place, Way::Back), None);
-    assert_eq!(found(Place(place.0 - 1), Way::Forward), Some(place));
-    assert_eq!(found(Place(place.0 + 1), Way::Back), Some(place));
+    let end = CursorPosition(recording.records().len());
+    let found = |start, direction| recording.search(start, direction, "demotes itself");
+    let position = found(CursorPosition(0), SeekDirection::Forward).expect("a demotion");
+    assert_eq!(found(end, SeekDirection::Back), Some(position));
+    assert_eq!(found(position, SeekDirection::Forward), None);
+    assert_eq!(found(position, SeekDirection::Back), None);
+    assert_eq!(
+        found(CursorPosition(position.0 - 1), SeekDirection::Forward),
+        Some(position)
+    );
+    assert_eq!(
+        found(CursorPosition(position.0 + 1), SeekDirection::Back),
+        Some(position)
+    );
 }
 
 #[test]
@@ -521,12 +534,12 @@ fn marks_of_the_cause_stand_in_the_story() {
         words: "DECIDES".to_owned(),
     };
     let recording = Recording::new(&case, until(1_400)).expect("no panic");
-    let recording = recording.marked(vec![mark]);
+    let recording = recording.with_marks(vec![mark]);
     let story = recording.story(None);
-    let place = story
+    let position = story
         .iter()
         .position(|told| told.line.who == "chance")
         .expect("the mark");
-    assert!(story[place - 1].line.at_ns <= 1_100_000_000);
-    assert!(story[place + 1].line.at_ns > 1_100_000_000);
+    assert!(story[position - 1].line.at_ns <= 1_100_000_000);
+    assert!(story[position + 1].line.at_ns > 1_100_000_000);
 }

@@ -1,4 +1,4 @@
-//! In which figures the flagged runs of a sweep clearly differ from the clean ones.
+//! The section of a sweep's page that lists the metrics in which flagged and clean runs differ.
 
 use rebound_batch::compare::{Metric, Unit};
 use rebound_sim::results::{FigureApart, SweepReport};
@@ -7,14 +7,15 @@ use crate::render::html::{Cell, Markup, Table, command, markup};
 use crate::render::report::replay;
 use crate::render::text::format::{grouped, short_span};
 
-/// By how many standard deviations chance alone would have to be off. With as many figures as there are,
-/// it is for one of them in less than one sweep of a hundred.
-const SURE: f64 = 3.5;
+/// The minimum z-score of a difference. Over all metrics, fewer than 1 in 100 sweeps reach it by
+/// chance.
+const MIN_Z_SCORE: f64 = 3.5;
 
-/// In how many pairs of a flagged and a clean run the same one has more, at least.
-const CLEAR: f64 = 0.75;
+/// The minimum effect size: the share of (flagged, clean) pairs that differ in the same direction.
+const MIN_EFFECT_SIZE: f64 = 0.75;
 
-/// The section; nothing if there are no runs of both kinds, or an earlier build wrote the report.
+/// Renders the section. It is empty unless the report has the data, which needs both flagged and
+/// clean runs.
 pub fn section(report: &SweepReport) -> Markup {
     let detail = report.detail.as_ref();
     let figures = detail.map_or(&[][..], |detail| &detail.apart[..]);
@@ -28,11 +29,11 @@ pub fn section(report: &SweepReport) -> Markup {
             let metric = Metric::ALL
                 .into_iter()
                 .find(|one| one.name() == figure.figure)?;
-            let share = clearly(figure, flagged, clean).filter(|_| !judged(metric))?;
+            let share = effect_size(figure, flagged, clean).filter(|_| !is_checked(metric))?;
             Some((metric, figure, share))
         })
         .collect();
-    // Stable: what is equally clear stays in the order of names.
+    // The sort is stable, so ties stay in name order.
     clear.sort_by(|(_, _, a), (_, _, b)| (b - 0.5).abs().total_cmp(&(a - 0.5).abs()));
     let (flagged, clean) = (grouped(flagged), grouped(clean));
     let mut html = markup!("<section>\n<h2>How flagged runs differ</h2>\n");
@@ -63,9 +64,11 @@ pub fn section(report: &SweepReport) -> Markup {
     html
 }
 
-/// What is compared, and what tries causes.
+/// Renders the list of compared metrics and the `rebound cause` command.
 fn note(report: &SweepReport) -> Markup {
-    let compared = Metric::ALL.into_iter().filter(|metric| !judged(*metric));
+    let compared = Metric::ALL
+        .into_iter()
+        .filter(|metric| !is_checked(*metric));
     let compared: Vec<&str> = compared.map(Metric::words).collect();
     let cause = report.flagged_seeds.first.first().map(|seed| {
         let scenario = (&*report.scenario_path, &*report.scenario);
@@ -83,19 +86,20 @@ fn note(report: &SweepReport) -> Markup {
     )
 }
 
-/// In which share of pairs the flagged run has more, if that is clear; equal ones count half.
-fn clearly(figure: &FigureApart, flagged: u64, clean: u64) -> Option<f64> {
+/// Returns the share of pairs in which the flagged run is higher, if the difference is significant
+/// and large. Ties count half.
+fn effect_size(figure: &FigureApart, flagged: u64, clean: u64) -> Option<f64> {
     let (flagged, clean) = (flagged as f64, clean as f64);
     let pairs = flagged * clean;
     let share = 0.5 + (figure.more as f64 - figure.less as f64) / pairs / 2.0;
-    // The deviation of Mann and Whitney's U, as a share of the pairs.
+    // The standard deviation of the Mann-Whitney U statistic, as a share of the pairs.
     let deviation = ((flagged + clean + 1.0) / (12.0 * pairs)).sqrt();
     let off = (share - 0.5).abs();
-    (off >= CLEAR - 0.5 && off >= SURE * deviation).then_some(share)
+    (off >= MIN_EFFECT_SIZE - 0.5 && off >= MIN_Z_SCORE * deviation).then_some(share)
 }
 
-/// Whether checks count it: it differs because runs are flagged for it.
-const fn judged(metric: Metric) -> bool {
+/// Returns `true` for metrics that checks flag runs for, which differ by definition.
+const fn is_checked(metric: Metric) -> bool {
     match metric {
         Metric::Flagged
         | Metric::FlaggedClients
@@ -132,7 +136,7 @@ fn median(metric: Metric, value: u64) -> Cell {
     Cell::number(&shown, value as f64)
 }
 
-/// What a share of pairs says.
+/// Describes an effect size.
 fn pairs(share: f64) -> String {
     let (share, which) = if share > 0.5 {
         (share, "more")
@@ -155,16 +159,16 @@ mod tests {
             more,
             less,
         };
-        clearly(&figure, flagged, clean)
+        effect_size(&figure, flagged, clean)
     }
 
     #[test]
     fn only_what_chance_does_not_give_is_clear() {
         assert_eq!(share(10_000, 0, 100, 100), Some(1.0));
         assert_eq!(share(0, 5_000, 100, 100), Some(0.25));
-        // One flagged run can lie above all clean ones by chance.
+        // One flagged run can exceed all clean ones by chance.
         assert_eq!(share(1_000, 0, 1, 1_000), None);
-        // Sure, and too little to tell anybody something.
+        // Significant, but too small an effect.
         assert_eq!(share(60_000_000, 40_000_000, 10_000, 10_000), None);
         assert_eq!(pairs(0.25), "less than a clean one in 75 % of pairs");
     }

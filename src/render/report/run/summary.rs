@@ -1,27 +1,27 @@
-//! What a reader wants to know first: what went wrong, in a sentence for each cause, and what that was
-//! like for the client that met the worst.
+//! The summary at the top of a run's page: one sentence per cause, and the sequence diagram of the
+//! worst-affected client.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rebound_sim::results::{Alike, Finding, RunReport, Verdict};
 
-use super::drawn::{Drawn, Story};
+use super::capture::{RunPageData, StoryDiagram};
 use super::link;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::format::{about_whom, count, instant};
 use crate::render::text::summary::Answer;
 
-/// Findings of one cause that are linked to.
-const LINKED: usize = 4;
+/// The maximum number of timeline links per cause.
+const MAX_LINKS: usize = 4;
 
-/// Says what happened to the application.
+/// Renders the run's impact on the application.
 pub fn answer(report: &RunReport) -> Markup {
     let answer = Answer::of_run(report);
     html::answer(&answer.caveats, &answer.impact)
 }
 
-/// Each cause, the most important first, beside the story of the client that met the worst.
-pub fn section(run: &Drawn) -> Markup {
+/// Renders the list of causes beside the sequence diagram.
+pub fn section(run: &RunPageData) -> Markup {
     let (title, more) = if run.report.findings.is_empty() {
         ("Result", "")
     } else {
@@ -30,24 +30,24 @@ pub fn section(run: &Drawn) -> Markup {
             "<p><a href=\"#findings\">All findings in detail</a></p>\n",
         )
     };
-    let story = run.shown.as_ref().map(|shown| story(&shown.story));
+    let story = run.details.as_ref().map(|details| story(&details.story));
     markup!(
         "<section id=\"lead\" aria-labelledby=\"lead-title\">\n<div>\n\
          <h2 id=\"lead-title\">{}</h2>\n{}{}</div>\n{}</section>\n",
         title,
-        told(run),
+        causes(run),
         Markup::fixed(more),
         story.unwrap_or_default()
     )
 }
 
-/// Each cause, the most important first.
-pub fn told(run: &Drawn) -> Markup {
+/// Renders the list of causes, most important first.
+pub fn causes(run: &RunPageData) -> Markup {
     let causes = run.report.by_cause();
-    let drawn = run.shown.is_ok();
+    let has_timeline = run.details.is_ok();
     match (causes.is_empty(), run.report.verdict) {
         (false, _) => {
-            let causes = causes.iter().map(|alike| cause(alike, drawn));
+            let causes = causes.iter().map(|alike| cause(alike, has_timeline));
             markup!(
                 "<ol class=\"causes\">\n{}</ol>\n",
                 causes.collect::<Markup>()
@@ -60,8 +60,8 @@ pub fn told(run: &Drawn) -> Markup {
     }
 }
 
-/// A cause by its worst finding, with the command that repeats it.
-fn cause(alike: &Alike<'_>, drawn: bool) -> Markup {
+/// Renders a cause by its worst finding, with the replay command.
+fn cause(alike: &Alike<'_>, has_timeline: bool) -> Markup {
     let findings = alike.worst_first();
     let worst = findings[0];
     let mut html = markup!(
@@ -77,15 +77,19 @@ fn cause(alike: &Alike<'_>, drawn: bool) -> Markup {
             clients => markup!("{} like this, {}. ", findings, count(clients, "client")),
         });
     }
-    if drawn {
-        let links: Vec<Markup> = findings.iter().take(LINKED).map(|one| place(one)).collect();
+    if has_timeline {
+        let links: Vec<Markup> = findings
+            .iter()
+            .take(MAX_LINKS)
+            .map(|one| finding_link(one))
+            .collect();
         html.push(markup!("In the diagram: {}.", Markup::joined(&links, ", ")));
     }
     html.push(markup!("</p>\n<p>{}</p>\n</li>\n", command(&worst.replay)));
     html
 }
 
-fn place(finding: &Finding) -> Markup {
+fn finding_link(finding: &Finding) -> Markup {
     let who = finding.client.as_deref().unwrap_or("all");
     markup!(
         "<a href=\"{}\">{} at {}</a>",
@@ -95,8 +99,8 @@ fn place(finding: &Finding) -> Markup {
     )
 }
 
-/// The picture is an image of its own, so that its styles and the page's leave each other alone.
-pub fn story(story: &Story) -> Markup {
+/// Renders the sequence diagram as an `<img>`, which isolates its styles from the page's.
+pub fn story(story: &StoryDiagram) -> Markup {
     let of = match &story.client {
         Some(client) => format!("What happened to {client}"),
         None => "What happened to the servers".to_owned(),

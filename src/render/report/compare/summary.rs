@@ -1,5 +1,5 @@
-//! What a comparison comes to, first: which check flags runs under which behaviour, what that means in a
-//! sentence or two, and the commands that show the worst.
+//! The summary of a comparison: flagged runs by check and behaviour, the conclusion, and the
+//! commands that replay the worst runs.
 
 use rebound_batch::compare::{CheckFound, CompareReport, ScenarioComparison};
 
@@ -8,7 +8,7 @@ use crate::render::report::replay;
 use crate::render::text::comparison::conclusion::{checks, conclusion, sentences};
 use crate::render::text::format::{grouped, share};
 
-/// All scenarios at a glance, if there are several: how many runs are flagged under each behaviour.
+/// Renders the share of flagged runs by scenario and behaviour. Empty for a single scenario.
 pub fn scenarios(report: &CompareReport) -> Markup {
     let [first, _, ..] = &report.scenarios[..] else {
         return Markup::default();
@@ -24,15 +24,14 @@ pub fn scenarios(report: &CompareReport) -> Markup {
         let link = markup!("<a href=\"#{}\">{}</a>", anchor(name), name);
         let flagged = scenario.behaviours.iter().map(|column| {
             let (flagged, runs) = (column.verdicts.flagged, column.verdicts.total());
-            Cell::html(runs_found(flagged, markup!("{}", share(flagged, runs))))
+            Cell::html(colour_by_runs(flagged, markup!("{}", share(flagged, runs))))
         });
         table.row([Cell::html(link)].into_iter().chain(flagged).collect());
     }
     table.render()
 }
 
-/// Each behaviour with the runs that each check flags under it, and what it comes to. `number` is the
-/// scenario's place on the page.
+/// Renders the summary of one scenario. `number` is its index, which keeps element IDs unique.
 pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
     let checks = checks(scenario);
     let name = &scenario.scenario;
@@ -50,20 +49,20 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
     .number("In all runs")
     .text("Its story");
     let mut shown = 0;
-    for (column, (behaviour, said)) in scenario.behaviours.iter().zip(sentences(scenario)) {
+    for (column, (behaviour, sentence)) in scenario.behaviours.iter().zip(sentences(scenario)) {
         let mut cells = vec![Cell::text(behaviour)];
         for check in &checks {
             let Some(found) = column.findings.get(*check) else {
-                cells.push(Cell::html(runs_found(0, markup!("0"))));
+                cells.push(Cell::html(colour_by_runs(0, markup!("0"))));
                 continue;
             };
             shown += 1;
             let id = format!("worst-{number}-{shown}");
             let link = markup!("<a href=\"#{}\">{}</a>", id, grouped(found.runs));
-            cells.push(Cell::html(runs_found(found.runs, link)));
+            cells.push(Cell::html(colour_by_runs(found.runs, link)));
             worst.row(worst_run(scenario, behaviour, check, found, &id));
         }
-        table.told(cells, markup!("{}", said));
+        table.row_with_note(cells, markup!("{}", sentence));
     }
     let worst = match shown {
         0 => Markup::default(),
@@ -96,8 +95,8 @@ fn worst_run(
     ]
 }
 
-/// A number of runs, in the colour of what it means.
-fn runs_found(runs: u64, shown: Markup) -> Markup {
+/// Colours `shown` by whether any runs were flagged.
+fn colour_by_runs(runs: u64, shown: Markup) -> Markup {
     let class = if runs == 0 { "none" } else { "some" };
     markup!("<span class=\"{}\">{}</span>", class, shown)
 }

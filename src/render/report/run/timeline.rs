@@ -1,4 +1,4 @@
-//! The diagram of a run in its page: the frame that the scripts fill, and the packed picture.
+//! The timeline section of a run's page: the markup that the scripts fill, and the packed data.
 
 use std::io::{BufWriter, IntoInnerError};
 
@@ -6,15 +6,15 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
-use rebound_view::Picture;
+use rebound_view::Timeline;
 
 use crate::render::html::{Markup, markup};
 use crate::render::text::format::{grouped, instant};
 
-/// Styles of the diagram.
+/// The timeline's style sheet.
 pub const STYLE: &str = include_str!("assets/run.css");
 
-/// The scripts of the diagram, in the order in which they build on each other.
+/// The timeline's scripts, in dependency order.
 pub const SCRIPTS: [&str; 11] = [
     include_str!("assets/time.js"),
     include_str!("assets/decode.js"),
@@ -29,17 +29,17 @@ pub const SCRIPTS: [&str; 11] = [
     include_str!("assets/main.js"),
 ];
 
-/// The frame; the static markup is the same for every run.
-pub fn section(picture: Result<&Picture, &String>) -> Markup {
-    match picture {
-        Ok(picture) => {
-            let left_out = match picture.left_out {
+/// Renders the section, or the reason that there is no timeline.
+pub fn section(timeline: Result<&Timeline, &String>) -> Markup {
+    match timeline {
+        Ok(timeline) => {
+            let left_out = match timeline.left_out {
                 0 => Markup::default(),
                 n => markup!(
                     "<p class=\"note\">The diagram has {} events from {} on. {} more happened: \
                      --from and --until choose another part.</p>\n",
-                    grouped(u64::from(picture.events.len())),
-                    instant(picture.window.from),
+                    grouped(u64::from(timeline.events.len())),
+                    instant(timeline.window.from),
                     grouped(n)
                 ),
             };
@@ -55,19 +55,19 @@ pub fn section(picture: Result<&Picture, &String>) -> Markup {
     }
 }
 
-/// The pictures as scripts read them, each with its behaviour.
-pub fn data<'a>(pictures: impl Iterator<Item = (&'a str, &'a Picture)>) -> String {
-    let pictures = pictures.map(|(name, picture)| [name.to_owned(), packed(picture)]);
-    serde_json::json!({ "pictures": pictures.collect::<Vec<_>>() }).to_string()
+/// Returns the JSON for the scripts: pairs of a behaviour's name and its packed timeline.
+pub fn data<'a>(timelines: impl Iterator<Item = (&'a str, &'a Timeline)>) -> String {
+    let timelines = timelines.map(|(name, timeline)| [name.to_owned(), pack(timeline)]);
+    serde_json::json!({ "pictures": timelines.collect::<Vec<_>>() }).to_string()
 }
 
-/// A picture as JSON, deflated, in base64.
-fn packed(picture: &Picture) -> String {
+/// Encodes a timeline as JSON, then zlib, then base64.
+fn pack(timeline: &Timeline) -> String {
     let encoder = ZlibEncoder::new(Vec::new(), Compression::default());
-    // The JSON of so many events would take hundreds of megabytes.
-    let mut packing = BufWriter::new(encoder);
-    serde_json::to_writer(&mut packing, picture).expect("columns of numbers and texts are JSON");
-    let encoder = packing.into_inner().map_err(IntoInnerError::into_error);
+    // Compress while serializing: the JSON alone can take hundreds of megabytes.
+    let mut writer = BufWriter::new(encoder);
+    serde_json::to_writer(&mut writer, timeline).expect("columns of numbers and texts are JSON");
+    let encoder = writer.into_inner().map_err(IntoInnerError::into_error);
     let deflated = encoder
         .and_then(ZlibEncoder::finish)
         .expect("memory can be written");

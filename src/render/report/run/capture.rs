@@ -1,0 +1,166 @@
+//! The data of a run's page, captured while the run is executed.
+
+use rebound_batch::CauseReport;
+use rebound_engine::Time;
+use rebound_net::HostId;
+use rebound_sim::client::ClientId;
+use rebound_sim::results::RunReport;
+use rebound_sim::scenario::Names;
+use rebound_sim::trace::{Record, Sending, Sink, Wants};
+use rebound_view::{TimeWindow, Timeline, TimelineBuilder};
+
+use super::logs::ServerLogs;
+use crate::exit::Failure;
+use crate::render::diagram::{self, AffectedClient};
+use crate::render::text::summary::warnings;
+use rebound_batch::verify::Case;
+
+/// Everything that a run's page shows.
+pub struct RunPageData {
+    /// The run's report.
+    pub report: RunReport,
+    /// The parts that need the scenario, or the reason that they are missing.
+    pub details: Result<RunDetails, String>,
+    /// The root cause analysis, if it was requested.
+    pub cause: Option<CauseReport>,
+}
+
+/// The parts of a run's page that come from executing its scenario.
+pub struct RunDetails {
+    /// The scenario's `description` field.
+    pub description: Option<String>,
+    /// The scenario's `source` field.
+    pub source: Option<String>,
+    /// Warnings about the scenario and its presets.
+    pub warnings: Vec<String>,
+    /// The sequence diagram of the worst-affected client.
+    pub story: StoryDiagram,
+    /// The timeline of the whole run.
+    pub timeline: Timeline,
+    /// The logs of real servers.
+    pub logs: ServerLogs,
+}
+
+/// The sequence diagram of one client's story.
+pub struct StoryDiagram {
+    /// The client's name, or `None` if no client was affected.
+    pub client: Option<String>,
+    /// The diagram, as `rebound replay --format svg` renders it.
+    pub svg: String,
+    /// `true` if it has too many columns to fit beside text.
+    pub wide: bool,
+}
+
+/// Executes `case` and captures the data of its page.
+///
+/// # Errors
+/// Fails if the model panics.
+pub fn capture(case: &Case, window: TimeWindow) -> Result<RunPageData, Failure> {
+    let mut sink = PageSink {
+        names: case.names(),
+        builder: TimelineBuilder::new(&case.plan, case.behaviour, window),
+        affected: AffectedClient::default(),
+        logs: ServerLogs::default(),
+    };
+    let report = case.run(&mut sink)?;
+    let worst = report.worst_first();
+    let worst = worst.iter().find_map(|finding| finding.client_id());
+    let client = worst.or_else(|| sink.affected.client(case));
+    let written = |field: &str| case.plan.written[field].as_str().map(str::to_owned);
+    let details = RunDetails {
+        description: written("description"),
+        source: written("source"),
+        warnings: warnings::of_run(case, None, &report),
+        story: story(case, client, &report)?,
+        timeline: with_main_finding(case, sink.builder.finish(&report), &report)?,
+        logs: sink.logs,
+    };
+    Ok(RunPageData {
+        report,
+        details: Ok(details),
+        cause: None,
+    })
+}
+
+/// Returns `timeline`, or a later part of the run if `timeline` fills up before the main finding.
+fn with_main_finding(
+    case: &Case,
+    timeline: Timeline,
+    report: &RunReport,
+) -> Result<Timeline, Failure> {
+    let TimeWindow { from, until } = timeline.window;
+    let main = report
+        .worst_first()
+        .first()
+        .map(|finding| finding.shows_at());
+    let last_event = |timeline: &Timeline| timeline.events.since_last.iter().sum::<u64>();
+    let last = last_event(&timeline);
+    let Some(main) = main else {
+        return Ok(timeline);
+    };
+    let is_whole_run = from == 0 && until.is_none();
+    if !is_whole_run || timeline.left_out == 0 || main <= last {
+        return Ok(timeline);
+    }
+    // The first timeline shows how much time fits. A third of that leads up to the finding. If the
+    // events are denser there, the timeline starts at the finding.
+    let mut timeline = timeline;
+    for lead in [last / 3, 0] {
+        let from = main - lead;
+        let mut builder =
+            TimelineBuilder::new(&case.plan, case.behaviour, TimeWindow { from, until });
+        let report = case.run(&mut builder)?;
+        timeline = builder.finish(&report);
+        if timeline.left_out == 0 || last_event(&timeline) >= main {
+            break;
+        }
+    }
+    Ok(timeline)
+}
+
+/// Executes `case` again to draw the story of `client`.
+///
+/// # Errors
+/// Fails if the model panics.
+pub fn story(
+    case: &Case,
+    client: Option<ClientId>,
+    report: &RunReport,
+) -> Result<StoryDiagram, Failure> {
+    let (svg, columns) = diagram::story_svg(case, client, report, STORY_ROWS)?;
+    Ok(StoryDiagram {
+        client: client.map(|client| case.names().client(client)),
+        svg,
+        wide: columns > 3,
+    })
+}
+
+/// The row limit of the sequence diagram. The timeline shows the rest.
+const STORY_ROWS: usize = 60;
+
+/// A sink that feeds the timeline, the choice of client and the server logs.
+struct PageSink<'a> {
+    names: Names<'a>,
+    builder: TimelineBuilder,
+    affected: AffectedClient,
+    logs: ServerLogs,
+}
+
+impl Sink for PageSink<'_> {
+    fn wants(&self) -> Wants {
+        self.builder.wants()
+    }
+
+    fn record(&mut self, record: &Record) {
+        self.builder.record(record);
+        self.affected.record(record);
+    }
+
+    fn sent(&mut self, sending: &Sending) {
+        self.builder.sent(sending);
+    }
+
+    fn log(&mut self, at: Time, host: HostId, line: &str) {
+        self.logs.push(self.names, at, host, line);
+    }
+}

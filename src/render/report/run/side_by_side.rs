@@ -1,0 +1,192 @@
+//! The side-by-side page: one scenario and seed under several behaviours, with their findings, the
+//! point of divergence, and timelines on a shared axis.
+
+use rebound_batch::verify::Case;
+use rebound_sim::results::Verdict;
+use rebound_view::{Divergence, EventSummary, TimeWindow, Timeline};
+
+use super::capture::{RunPageData, capture, story};
+use super::{about, facts, summary, timeline, timeline_fragment};
+use crate::exit::Failure;
+use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
+use crate::render::report::look;
+use crate::render::text::format::instant;
+
+/// Runs of one scenario and seed, in the order of their behaviours.
+pub struct SideBySide {
+    /// The data of each run.
+    pub runs: Vec<RunPageData>,
+    /// The `rebound replay` command for each run.
+    replays: Vec<String>,
+}
+
+impl SideBySide {
+    /// Executes each case. All sequence diagrams follow the same client.
+    ///
+    /// # Errors
+    /// Fails if the model panics or a flagged run does not reproduce.
+    pub fn new(cases: &[Case], window: TimeWindow) -> Result<SideBySide, Failure> {
+        let mut runs = Vec::new();
+        for case in cases {
+            let data = capture(case, window)?;
+            if data.report.verdict == Verdict::Flagged {
+                case.reproduce(&data.report)?;
+            }
+            runs.push(data);
+        }
+        let details = |run: &RunPageData| run.details.as_ref().ok()?.story.client.clone();
+        let flagged = runs.iter().find(|run| !run.report.findings.is_empty());
+        let client = flagged.or(runs.first()).and_then(details);
+        for (case, run) in cases.iter().zip(&mut runs) {
+            let Some(name) = client
+                .as_ref()
+                .filter(|name| details(run).as_ref() != Some(name))
+            else {
+                continue;
+            };
+            if let (Ok(details), Ok(client)) = (&mut run.details, case.names().client_named(name)) {
+                details.story = story(case, Some(client), &run.report)?;
+            }
+        }
+        let replays = cases.iter().map(Case::replay).collect();
+        Ok(SideBySide { runs, replays })
+    }
+}
+
+/// Renders the page.
+pub fn page(side_by_side: &SideBySide) -> String {
+    let runs = &side_by_side.runs;
+    let names: Vec<&str> = runs
+        .iter()
+        .map(|run| run.report.behaviour.as_str())
+        .collect();
+    let of = &runs[0].report;
+    let title = format!(
+        "{}, seed {}, under {}",
+        of.scenario,
+        of.seed,
+        names.join(" and ")
+    );
+    let details = || runs.iter().filter_map(|run| run.details.as_ref().ok());
+    let timelines = names
+        .iter()
+        .copied()
+        .zip(details().map(|details| &details.timeline));
+    let sections = runs.iter().map(behaviour_section).collect::<Markup>();
+    let body = [
+        Markup::fixed("<a class=\"skip\" href=\"#diagram\">To the diagrams</a>\n"),
+        html::heading(
+            &title,
+            &markup!("The same scenario and seed under each behaviour."),
+        ),
+        details().next().map(about).unwrap_or_default(),
+        markup!("<div class=\"runs\">\n{}</div>\n", sections),
+        divergences(runs),
+        timeline::section(runs[0].details.as_ref().map(|details| &details.timeline)),
+        metrics_section(side_by_side),
+    ];
+    Page {
+        title: &title,
+        body: body.into_iter().collect(),
+        data: Some(timeline::data(timelines)),
+        styles: &[look::STYLES, &[timeline::STYLE]].concat(),
+        scripts: &[look::SCRIPTS, &timeline::SCRIPTS].concat(),
+    }
+    .render()
+}
+
+/// Renders the findings and the sequence diagram of one behaviour.
+fn behaviour_section(run: &RunPageData) -> Markup {
+    let report = &run.report;
+    let story = run
+        .details
+        .as_ref()
+        .map(|details| summary::story(&details.story));
+    markup!(
+        "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}{4}</section>\n",
+        report.behaviour,
+        report.verdict.name(),
+        summary::answer(report),
+        summary::causes(run),
+        story.unwrap_or_default()
+    )
+}
+
+/// Renders the point at which each run diverges from the first.
+fn divergences(runs: &[RunPageData]) -> Markup {
+    let (first, others) = runs.split_first().expect("there are several");
+    let diverged = others.iter().map(|other| {
+        let divergence = Divergence::find(timeline_of(first)?, timeline_of(other)?);
+        Some(match divergence {
+            None => markup!(
+                "<p>Under {} everything happens as under {}.</p>\n",
+                other.report.behaviour,
+                first.report.behaviour
+            ),
+            Some(divergence) => {
+                let item = |run: &RunPageData, event| {
+                    let next = describe_next(event, divergence.at);
+                    markup!("<li>under {}, {}</li>\n", run.report.behaviour, next)
+                };
+                markup!(
+                    "<p>Until <a href=\"{}\">{}</a> the runs are identical under {} and {}. \
+                     Then:</p>\n\
+                     <ul>\n{}{}</ul>\n",
+                    timeline_fragment(divergence.at, None),
+                    instant(divergence.at),
+                    first.report.behaviour,
+                    other.report.behaviour,
+                    item(first, divergence.one.as_ref()),
+                    item(other, divergence.other.as_ref())
+                )
+            }
+        })
+    });
+    markup!(
+        "<section>\n<h2 id=\"parting\">Where the runs diverge</h2>\n{}</section>\n",
+        diverged.flatten().collect::<Markup>()
+    )
+}
+
+fn timeline_of(run: &RunPageData) -> Option<&Timeline> {
+    run.details.as_ref().ok().map(|details| &details.timeline)
+}
+
+/// Describes a run's first event after it diverges at `at`.
+fn describe_next(event: Option<&EventSummary>, at: u64) -> Markup {
+    match event {
+        None => markup!("nothing more happens."),
+        Some(event) if event.at == at => markup!("<strong>{}</strong> {}.", event.who, event.what),
+        Some(EventSummary { at, who, what }) => {
+            markup!("<strong>{}</strong> {}, at {}.", who, what, instant(*at))
+        }
+    }
+}
+
+/// Renders the metrics of all runs in columns, and their replay commands.
+fn metrics_section(SideBySide { runs, replays }: &SideBySide) -> Markup {
+    let mut table = Table::new("Figures").text("Figure");
+    for run in runs {
+        table = table.text(&run.report.behaviour);
+    }
+    let mut columns: Vec<_> = runs
+        .iter()
+        .map(|run| facts(&run.report).into_iter())
+        .collect();
+    while let Some(cells) = columns
+        .iter_mut()
+        .map(Iterator::next)
+        .collect::<Option<Vec<_>>>()
+    {
+        let mut row = vec![Cell::text(cells[0].0)];
+        row.extend(cells.into_iter().map(|(_, value)| Cell::html(value)));
+        table.row(row);
+    }
+    let replays = replays.iter();
+    let replays = replays.map(|replay| markup!("<p>{}</p>\n", command(replay)));
+    markup!(
+        "<section>\n<h2 id=\"figures\">Figures</h2>\n{}{}</section>\n",
+        table.render(),
+        replays.collect::<Markup>()
+    )
+}

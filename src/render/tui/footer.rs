@@ -1,0 +1,102 @@
+//! The footer: the prompt or message, and the status line.
+
+use ratatui::text::Line;
+use textwrap::core::display_width;
+
+use super::app::App;
+use super::breakpoints::FORMS;
+use super::panes::MAX_LINES;
+use super::prompt::PromptKind;
+use super::text::{Palette, StyledText, Tone};
+use crate::render::text::format::{count, grouped};
+
+/// Renders the footer.
+pub fn lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {
+    let mut lines = message_lines(app, width, palette);
+    lines.extend(status(app, width).wrap(width, 1, palette));
+    lines
+}
+
+fn message_lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'static>> {
+    let mut lines = Vec::new();
+    let notice = app.notice().map(|notice| {
+        let tone = if notice.bad { Tone::Bad } else { Tone::Plain };
+        StyledText::default().with(tone, notice.words.clone())
+    });
+    if let Some(prompt) = app.prompt() {
+        let below = notice.unwrap_or_else(|| hint(app, prompt.question()));
+        lines.extend(below.wrap(width, 2, palette).into_iter().take(MAX_LINES));
+        // Scroll a long input so that its end stays visible.
+        let words = prompt.question().words();
+        let room = width.saturating_sub(display_width(words) + 1);
+        let hidden = prompt.answer().chars().count().saturating_sub(room);
+        let answer: String = prompt.answer().chars().skip(hidden).collect();
+        let text = StyledText::default()
+            .with(Tone::Strong, words)
+            .with(Tone::Plain, answer)
+            .with(Tone::Selected, " ");
+        lines.push(text.truncate(width, palette));
+        return lines;
+    }
+    if let Some(notice) = notice {
+        lines.extend(notice.wrap(width, 2, palette).into_iter().take(MAX_LINES));
+    } else if app.breakpoints().is_empty() {
+        let keys = "← → step  n finding  b bounce  s story  ? help  q quit";
+        lines.push(
+            StyledText::default()
+                .with(Tone::Faint, keys)
+                .truncate(width, palette),
+        );
+    } else {
+        lines.push(breakpoints(app).truncate(width, palette));
+    }
+    lines
+}
+
+fn hint(app: &App<'_>, question: PromptKind) -> StyledText {
+    let words = match question {
+        PromptKind::Breakpoint => FORMS.to_owned(),
+        PromptKind::Delete => return breakpoints(app).with(Tone::Faint, "; its number, or all"),
+        PromptKind::Time => "such as 1.2s; Esc cancels".to_owned(),
+        PromptKind::Client => "as GROUP/NUMBER, or a number through all groups".to_owned(),
+        PromptKind::Search => "text in a record; just Enter: the last search".to_owned(),
+    };
+    StyledText::default().with(Tone::Faint, words)
+}
+
+fn breakpoints(app: &App<'_>) -> StyledText {
+    let names = app.recording().names();
+    let each = app.breakpoints().iter().enumerate();
+    let each: Vec<_> = each
+        .map(|(n, point)| format!("{} {}", n + 1, point.words(names)))
+        .collect();
+    StyledText::default().with(Tone::Plain, format!("breakpoints: {}", each.join(", ")))
+}
+
+/// Returns the status line: time, record, seed and verdict, plus as many details as fit.
+fn status(app: &App<'_>, width: usize) -> StyledText {
+    let recording = app.recording();
+    let report = recording.report();
+    let at = app.now();
+    let number = recording.before() + app.position().0 as u64;
+    let last = recording.before() + recording.records().len() as u64;
+    let mut words = format!(
+        "{at} {}/{} seed {} {}",
+        grouped(number),
+        grouped(last),
+        report.seed,
+        report.verdict.name()
+    );
+    let findings = report.findings_total.values().sum();
+    for more in [
+        format!(", {}", count(findings, "finding")),
+        format!("; {}", report.scenario),
+        format!(" under {}", report.behaviour),
+    ] {
+        if display_width(&words) + display_width(&more) > width {
+            break;
+        }
+        words.push_str(&more);
+    }
+    StyledText::default().with(Tone::Selected, words)
+}
