@@ -93,7 +93,7 @@ pub fn findings_of(document: &Document, path: &Path) -> Result<Sightings, Failur
     match document {
         Document::Run(run) => Ok((&run.report).into()),
         Document::Sweep(report) => Ok((&**report).into()),
-        Document::Beside(_) | Document::Compare(_) | Document::Check(_) => {
+        Document::SideBySide(_) | Document::Compare(_) | Document::Check(_) => {
             Err(Failure::usage(format!(
                 "{} is a report of `rebound {}`: only runs and sweeps have findings to compare",
                 path.display(),

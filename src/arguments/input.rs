@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::arguments::session;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
-use crate::render::report::run::Drawn;
+use crate::render::report::run::RunPageData;
 use crate::render::report::{Document, Kind};
 
 /// Rebound's other JSON formats, each with a description for error messages.
@@ -203,9 +203,9 @@ fn parse_by_schema(bytes: &[u8], schema: &str) -> Result<ReportInput, String> {
 
 fn parse(bytes: &[u8], kind: Kind) -> Result<Document, String> {
     Ok(match kind {
-        Kind::Run => Document::Run(Box::new(Drawn {
+        Kind::Run => Document::Run(Box::new(RunPageData {
             report: deserialize(bytes, kind)?,
-            shown: Err("only the run's report is known.".to_owned()),
+            details: Err("only the run's report is known.".to_owned()),
             cause: None,
         })),
         Kind::Sweep => Document::Sweep(Box::new(match strip_timing(bytes) {

@@ -19,7 +19,7 @@ use crate::arguments::{SeededRunArguments, WindowArguments};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure};
 use crate::output::{Format, Output};
-use crate::render::diagram::{self, Drawing, FirstTroubled};
+use crate::render::diagram::{self, AffectedClient, DiagramOptions};
 use crate::render::text::format::{count, wrap};
 
 /// Arguments of `rebound replay`.
@@ -125,7 +125,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let compare = case.reproduce_ahead();
         return tell(arguments, &case, &filter, out, |told| Ok(compare(told)?));
     }
-    let mut troubled = FirstTroubled::default();
+    let mut troubled = AffectedClient::default();
     let report = out.with_spinner(&case.title(), || case.run(&mut troubled))?;
     if arguments.state {
         if drawn {
@@ -144,12 +144,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         filter.clients = Some(chosen.into_iter().collect());
     }
     if drawn {
-        let drawing = Drawing {
+        let drawing = DiagramOptions {
             width: arguments.width,
             ascii: arguments.ascii,
             limit: arguments.limit,
         };
-        diagram::draw(&case, filter, &report, drawing, out)?;
+        diagram::print(&case, filter, &report, drawing, out)?;
         return Ok(report.verdict.into());
     }
     tell(arguments, &case, &filter, out, |told| {

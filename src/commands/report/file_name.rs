@@ -13,7 +13,7 @@ pub fn default_stem(document: &Document) -> String {
             let run = &run.report;
             format!("{}-{}-seed-{}", run.scenario, run.behaviour, run.seed)
         }
-        Document::Beside(beside) => {
+        Document::SideBySide(beside) => {
             let runs = beside.runs.iter().map(|run| run.report.behaviour.as_str());
             let runs: Vec<&str> = runs.collect();
             let of = &beside.runs[0].report;

@@ -263,16 +263,17 @@ fn add_diagram(
                 out.with_spinner(&title, || redraw::redraw(run.report, path, named, window))?;
             Ok(Document::Run(Box::new(drawn)))
         }
-        Document::Beside(_) | Document::Sweep(_) | Document::Compare(_) | Document::Check(_) => {
-            match arguments.diagram_option() {
-                Some(option) => Err(Failure::usage(format!(
-                    "{option} applies to the diagram of a run, but {} is a report of `rebound {}`",
-                    path.display(),
-                    kind.name()
-                ))),
-                None => Ok(document),
-            }
-        }
+        Document::SideBySide(_)
+        | Document::Sweep(_)
+        | Document::Compare(_)
+        | Document::Check(_) => match arguments.diagram_option() {
+            Some(option) => Err(Failure::usage(format!(
+                "{option} applies to the diagram of a run, but {} is a report of `rebound {}`",
+                path.display(),
+                kind.name()
+            ))),
+            None => Ok(document),
+        },
     }
 }
 

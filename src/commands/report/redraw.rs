@@ -10,7 +10,7 @@ use rebound_view::Window;
 use crate::arguments::{behaviour_named, load};
 use crate::exit::Failure;
 use crate::library::BuiltIn;
-use crate::render::report::run::{Drawn, draw};
+use crate::render::report::run::{RunPageData, capture};
 
 /// Repeats the run of `report` to draw it. Unless a scenario is `named`, one with the same name and
 /// hash is looked for next to `source`, in `scenarios/` and in the built-in library.
@@ -22,7 +22,7 @@ pub fn redraw(
     source: &Path,
     named: Option<&Path>,
     window: Window,
-) -> Result<Drawn, Failure> {
+) -> Result<RunPageData, Failure> {
     let built_in = BuiltIn::find(&report.scenario).and_then(|scenario| scenario.load().ok());
     let plan = match named {
         Some(path) => {
@@ -50,9 +50,9 @@ pub fn redraw(
              scenarios/: name it with --scenario FILE to draw the run.",
             report.scenario, report.scenario_hash
         );
-        return Ok(Drawn {
+        return Ok(RunPageData {
             report,
-            shown: Err(why),
+            details: Err(why),
             cause: None,
         });
     };
@@ -64,9 +64,9 @@ pub fn redraw(
             "This Rebound has no behaviour {} or cannot read seed {}.",
             report.behaviour, report.seed
         );
-        return Ok(Drawn {
+        return Ok(RunPageData {
             report,
-            shown: Err(why),
+            details: Err(why),
             cause: None,
         });
     };
@@ -76,7 +76,7 @@ pub fn redraw(
         seed,
         schedule: None,
     };
-    let drawn = draw(&case, window)?;
+    let drawn = capture(&case, window)?;
     if drawn.report.trace_hash != report.trace_hash {
         let why = format!(
             "Under this build, seed {} gives a different run (trace {} instead of {}), or the run \
@@ -84,15 +84,15 @@ pub fn redraw(
              schedule: it is not drawn.",
             report.seed, drawn.report.trace_hash, report.trace_hash
         );
-        return Ok(Drawn {
+        return Ok(RunPageData {
             report,
-            shown: Err(why),
+            details: Err(why),
             cause: None,
         });
     }
-    Ok(Drawn {
+    Ok(RunPageData {
         report,
-        shown: drawn.shown,
+        details: drawn.details,
         cause: None,
     })
 }

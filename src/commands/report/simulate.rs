@@ -14,7 +14,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::render::report::Document;
-use crate::render::report::run::{Beside, Drawn, draw};
+use crate::render::report::run::{RunPageData, SideBySide, capture};
 
 /// Executes a run, a sweep or a comparison of `scenarios`, depending on the options.
 pub fn run(
@@ -170,7 +170,9 @@ fn side_by_side_document(
     });
     let cases: Vec<Case> = cases.collect();
     out.with_spinner(&cases[0].title(), || {
-        Ok(Document::Beside(Box::new(Beside::new(&cases, window)?)))
+        Ok(Document::SideBySide(Box::new(SideBySide::new(
+            &cases, window,
+        )?)))
     })
 }
 
@@ -194,9 +196,9 @@ fn run_document(
         None
     };
     out.with_spinner(&case.title(), || {
-        let drawn = Drawn {
+        let drawn = RunPageData {
             cause,
-            ..draw(&case, window)?
+            ..capture(&case, window)?
         };
         if drawn.report.verdict == Verdict::Flagged {
             case.reproduce(&drawn.report)?;

@@ -3,7 +3,7 @@
 use rebound_sim::results::{CheckItem, CheckKind, CheckOutcome, CheckReport, Verdict};
 
 use super::look;
-use crate::render::html::chart::{Part, share_bar};
+use crate::render::html::chart::{BarSegment, share_bar};
 use crate::render::html::{self, Cell, Markup, Page, Table, command, markup};
 use crate::render::text::format::{count, grouped};
 
@@ -17,7 +17,7 @@ pub fn page(report: &CheckReport) -> String {
         word,
         report.model
     );
-    let part = |name, class, count| Part { name, class, count };
+    let part = |name, class, count| BarSegment { name, class, count };
     let shares = share_bar(
         "Items by outcome",
         &[

@@ -3,13 +3,13 @@
 use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{CheckReport, MODEL, RunReport, SweepReport};
 
-use super::run::{Beside, Drawn};
+use super::run::{RunPageData, SideBySide};
 
 /// A result that can be rendered as a page.
 pub enum Document {
-    Run(Box<Drawn>),
+    Run(Box<RunPageData>),
     /// Runs of one scenario and seed under several behaviours.
-    Beside(Box<Beside>),
+    SideBySide(Box<SideBySide>),
     Sweep(Box<SweepReport>),
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
@@ -19,8 +19,8 @@ impl Document {
     /// Returns the reason why a run has no diagram, if it has none.
     pub fn no_diagram_reason(&self) -> Option<&str> {
         match self {
-            Document::Run(run) => run.shown.as_ref().err().map(String::as_str),
-            Document::Beside(_)
+            Document::Run(run) => run.details.as_ref().err().map(String::as_str),
+            Document::SideBySide(_)
             | Document::Sweep(_)
             | Document::Compare(_)
             | Document::Check(_) => None,
@@ -31,7 +31,7 @@ impl Document {
     pub fn model(&self) -> &str {
         match self {
             Document::Run(run) => &run.report.model,
-            Document::Beside(_) => MODEL,
+            Document::SideBySide(_) => MODEL,
             Document::Sweep(report) => &report.model,
             Document::Compare(report) => &report.model,
             Document::Check(report) => &report.model,
@@ -40,7 +40,7 @@ impl Document {
 
     pub fn kind(&self) -> Kind {
         match self {
-            Document::Run(_) | Document::Beside(_) => Kind::Run,
+            Document::Run(_) | Document::SideBySide(_) => Kind::Run,
             Document::Sweep(_) => Kind::Sweep,
             Document::Compare(_) => Kind::Compare,
             Document::Check(_) => Kind::Check,

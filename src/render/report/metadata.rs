@@ -43,7 +43,7 @@ impl PageMetadata {
                     behaviours: vec![report.behaviour.clone()],
                 }
             }
-            Document::Beside(beside) => {
+            Document::SideBySide(beside) => {
                 let reports = || beside.runs.iter().map(|run| &run.report);
                 let verdicts =
                     reports().map(|run| format!("{} {}", run.behaviour, run.verdict.name()));

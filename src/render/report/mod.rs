@@ -30,7 +30,7 @@ pub fn of_run(case: &Case) -> Result<Document, Failure> {
         from: 0,
         until: None,
     };
-    Ok(Document::Run(Box::new(run::draw(case, whole)?)))
+    Ok(Document::Run(Box::new(run::capture(case, whole)?)))
 }
 
 /// Renders `document` as HTML. `followed` has the status of its findings relative to earlier
@@ -38,7 +38,7 @@ pub fn of_run(case: &Case) -> Result<Document, Failure> {
 pub fn page(document: &Document, followed: &[Followed]) -> String {
     let page = match document {
         Document::Run(report) => run::page(report, followed),
-        Document::Beside(runs) => run::pages_beside(runs),
+        Document::SideBySide(runs) => run::side_by_side_page(runs),
         Document::Sweep(report) => sweep::page(report, followed),
         Document::Compare(report) => compare::page(report),
         Document::Check(report) => check::page(report),
