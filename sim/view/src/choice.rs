@@ -76,7 +76,7 @@ mod tests {
     use rebound_engine::Duration;
 
     #[test]
-    fn choices_are_told_by_what_they_decide() {
+    fn choices_are_described_by_their_effect() {
         let told = |name: &str, answer| describe_choice(&name.parse().expect("a name"), answer);
         assert_eq!(
             told(

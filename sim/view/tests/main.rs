@@ -1,4 +1,4 @@
 //! Integration tests of stories.
 
-mod lent;
+mod allocations;
 mod sentences;

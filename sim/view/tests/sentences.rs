@@ -1,10 +1,8 @@
-//! Whatever is printed about a run reads as sentences: every line of the story, what nodes and
-//! clients are and do, the texts of a diagram, and what findings say, of every scenario under some of
-//! the behaviours that it expects something of: each has its turn in a quarter of the scenarios.
+//! Checks that every text about a run is a well-formed sentence: story lines, host states, diagram
+//! labels and findings. Each scenario runs under a rotating quarter of its expected behaviours.
 //!
-//! Most of these sentences are met by no other test. What goes wrong in them is of a few kinds (a
-//! line that was broken without a backslash, a part left out within brackets, a placeholder in a
-//! string that is not formatted), and a machine can see those.
+//! No other test sees most of these sentences. Their typical flaws are mechanical: a string
+//! continued without a backslash, empty brackets, or an unformatted placeholder.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -26,8 +24,7 @@ use serde_json::Value;
 
 const SEED: u64 = 1;
 
-/// Tried with every scenario besides those that it expects something of: under it clients ignore
-/// redirects, which no other behaviour lets them do.
+/// An extra behaviour for every scenario. It is the only one under which clients ignore redirects.
 const EPOCHS: &str = "8.0.1+epoch-redirect";
 
 /// Each scenario is run under one in this many of its behaviours.
@@ -36,7 +33,7 @@ const TURNS: usize = 4;
 /// The mark at the end of a label that was cut to fit.
 const CUT: char = '…';
 
-/// What is wrong with a sentence, if anything.
+/// Returns the flaw of a sentence, if it has one.
 fn flaw(sentence: &str) -> Option<&'static str> {
     if sentence.contains("  ") {
         return Some("two spaces in a row");
@@ -73,23 +70,23 @@ fn flaw(sentence: &str) -> Option<&'static str> {
     (!open.is_empty()).then_some("a bracket that does not close")
 }
 
-/// All that is said of a run while it goes on.
+/// A sink that collects every text about a run.
 struct SentenceCollector {
     recorder: DiagramBuilder,
     run: RunState,
     condensed: Story,
     filter: StoryFilter,
     records: u64,
-    /// How many records of each kind there were.
+    /// The number of records of each kind so far.
     met: Vec<(Discriminant<Event>, u64)>,
     sentences: BTreeSet<String>,
 }
 
 impl SentenceCollector {
-    /// Of each kind of record, this many are told one by one.
+    /// The first this many records of each kind are rendered.
     const TOLD: u64 = 200;
 
-    /// Of all further ones, one in this many. It is prime, so as not to keep step with clients.
+    /// After that, one in this many. A prime avoids sampling in step with the clients.
     const OF_THE_REST: u64 = 31;
 
     fn new(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> SentenceCollector {
@@ -105,8 +102,8 @@ impl SentenceCollector {
         }
     }
 
-    /// Whether this record is told by itself. Those of most kinds are told all; sends and answers
-    /// come in hundreds of thousands that differ in a number.
+    /// Returns `true` if this record is rendered on its own. Sends and replies are sampled, since
+    /// hundreds of thousands differ only in a number.
     fn is_sampled(&mut self, event: &Event) -> bool {
         self.records += 1;
         let kind = discriminant(event);
@@ -123,7 +120,7 @@ impl SentenceCollector {
         self.sentences.insert(sentence);
     }
 
-    /// What the nodes and clients that the latest record is about are and do.
+    /// Adds the states of the hosts that the latest record changed.
     fn add_states(&mut self) {
         for changed in self.run.changed().to_vec() {
             self.add(match changed {
@@ -203,7 +200,7 @@ fn diagram(diagram: Diagram, into: &mut BTreeSet<String>) {
     }
 }
 
-/// The flaws in what is said of one run, a line each.
+/// Returns one line for each flawed sentence of a run.
 fn flaws(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> Vec<String> {
     let mut said = SentenceCollector::new(plan, behaviour);
     let report = Runner::new(plan.clone(), behaviour).run(SEED, &mut said);
@@ -278,7 +275,7 @@ fn assert_sentences_are_whole(step: usize) {
     assert!(found.is_empty(), "{} flaws: {shown:#?}", found.len());
 }
 
-/// The detector itself: it sees each kind of flaw, and leaves whole sentences alone.
+/// The detector finds each kind of flaw and accepts well-formed sentences.
 #[test]
 fn a_flaw_is_seen() {
     for (sentence, expected) in [

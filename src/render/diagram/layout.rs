@@ -37,7 +37,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_centred_stays_within() {
+    fn centred_text_is_clamped() {
         assert_eq!(centre(10, 4, 0, 20), 8);
         assert_eq!(centre(1, 6, 0, 20), 0);
         assert_eq!(centre(19, 6, 0, 20), 14);

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_mermaid_would_read_is_escaped() {
+    fn mermaid_syntax_is_escaped() {
         assert_eq!(escape("GET #3; a\nb"), "GET #35;3#59; a b");
         assert_eq!(escape("<b>"), "#lt;b#gt;");
     }

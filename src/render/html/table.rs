@@ -195,7 +195,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_small_still_has_a_bar_and_what_is_nought_has_none() {
+    fn only_a_zero_share_has_no_bar() {
         let bar = |share| {
             Cell::number("1", 1.0)
                 .bar(share)

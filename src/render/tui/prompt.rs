@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_has_an_end() {
+    fn the_input_length_is_limited() {
         let mut prompt = Prompt::new(PromptKind::Search);
         for _ in 0..10_000 {
             prompt.edit(PromptEdit::Type('x'));

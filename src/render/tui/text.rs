@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_says_so() {
+    fn truncated_text_ends_in_an_ellipsis() {
         let text = StyledText::default()
             .with(Tone::Plain, "ab")
             .with(Tone::Bad, "cdef");

@@ -1,4 +1,4 @@
-//! Diagrams of small runs made by hand.
+//! Diagram tests on small synthetic traces.
 
 use super::*;
 use crate::StoryFilter;
@@ -60,13 +60,13 @@ fn report() -> RunReport {
     }
 }
 
-/// Hands a recorder what happens, a millisecond apart.
-struct Bench {
+/// Feeds events to a builder, one millisecond apart.
+struct Fixture {
     builder: DiagramBuilder,
     at: Time,
 }
 
-impl Bench {
+impl Fixture {
     fn step(&mut self) -> Time {
         self.at = Time(self.at.nanos() + 1_000_000);
         self.at
@@ -178,8 +178,8 @@ fn set(command: u32) -> Message {
     })
 }
 
-/// The rows of a diagram of what `play` does, in words.
-fn drawn(play: impl Fn(&mut Bench)) -> Vec<String> {
+/// Returns the diagram rows of the events that `play` feeds, as text.
+fn drawn(play: impl Fn(&mut Fixture)) -> Vec<String> {
     let text = r#"{
         "name": "drawn",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
@@ -188,12 +188,12 @@ fn drawn(play: impl Fn(&mut Bench)) -> Vec<String> {
     let plan = rebound_sim::scenario::parse(text, "drawn.json").expect("a scenario");
     let plan = std::sync::Arc::new(plan);
     let behaviour = Behaviour::named("8.0.1").expect("a behaviour");
-    let mut bench = Bench {
+    let mut fixture = Fixture {
         builder: DiagramBuilder::new(&plan, behaviour, StoryFilter::story(vec![CLIENT])),
         at: Time::ZERO,
     };
-    play(&mut bench);
-    let diagram = bench.builder.finish(&report(), None);
+    play(&mut fixture);
+    let diagram = fixture.builder.finish(&report(), None);
     let name = |column: usize| diagram.columns[column].name.clone();
     let arrow = |part: &str, place: usize| {
         let arrow = &diagram.arrows[place];
@@ -220,11 +220,11 @@ fn drawn(play: impl Fn(&mut Bench)) -> Vec<String> {
 
 #[test]
 fn commands_that_are_served_at_once_are_folded() {
-    let rows = drawn(|bench| {
+    let rows = drawn(|fixture| {
         for command in 0..3 {
-            bench.issue(command);
-            bench.ask(OLD, command);
-            bench.served(OLD, command, 0);
+            fixture.issue(command);
+            fixture.ask(OLD, command);
+            fixture.served(OLD, command, 0);
         }
     });
     assert_eq!(rows, ["… 3 commands served at once"]);
@@ -232,16 +232,16 @@ fn commands_that_are_served_at_once_are_folded() {
 
 #[test]
 fn the_middle_of_a_long_chain_is_folded() {
-    let rows = drawn(|bench| {
-        bench.issue(0);
+    let rows = drawn(|fixture| {
+        fixture.issue(0);
         let (mut here, mut there) = (OLD, NEW);
         for hops in 1..=20 {
-            bench.ask(here, 0);
-            bench.redirected(0, hops, here, there);
+            fixture.ask(here, 0);
+            fixture.redirected(0, hops, here, there);
             std::mem::swap(&mut here, &mut there);
         }
-        bench.ask(here, 0);
-        bench.served(here, 0, 20);
+        fixture.ask(here, 0);
+        fixture.served(here, 0, 20);
     });
     assert_eq!(
         rows,
@@ -265,18 +265,18 @@ fn the_middle_of_a_long_chain_is_folded() {
 }
 
 #[test]
-fn what_never_arrives_is_shown_as_lost() {
-    let rows = drawn(|bench| {
-        bench.issue(0);
-        bench.send(conn(0), (APP, OLD), set(0));
-        bench.record(Event::Net(NetNote::Closed {
+fn undelivered_messages_are_shown_as_lost() {
+    let rows = drawn(|fixture| {
+        fixture.issue(0);
+        fixture.send(conn(0), (APP, OLD), set(0));
+        fixture.record(Event::Net(NetNote::Closed {
             conn: conn(0),
             from: APP,
             to: OLD,
             how: rebound_net::Closing::Reset,
         }));
-        bench.ask(NEW, 0);
-        bench.served(NEW, 0, 0);
+        fixture.ask(NEW, 0);
+        fixture.served(NEW, 0, 0);
     });
     assert_eq!(
         rows,
@@ -290,13 +290,13 @@ fn what_never_arrives_is_shown_as_lost() {
 }
 
 #[test]
-fn what_takes_long_begins_and_ends_in_rows_of_its_own() {
-    let rows = drawn(|bench| {
-        bench.issue(0);
-        let sent_at = bench.send(conn(0), (APP, OLD), set(0));
-        bench.record(Event::Node(NodeId(1), NodeNote::Released { commands: 2 }));
-        bench.at = Time(400_000_000);
-        bench.record(Event::Net(NetNote::Delivered {
+fn a_slow_message_has_a_departure_and_an_arrival_row() {
+    let rows = drawn(|fixture| {
+        fixture.issue(0);
+        let sent_at = fixture.send(conn(0), (APP, OLD), set(0));
+        fixture.record(Event::Node(NodeId(1), NodeNote::Released { commands: 2 }));
+        fixture.at = Time(400_000_000);
+        fixture.record(Event::Net(NetNote::Delivered {
             conn: conn(0),
             from: APP,
             to: OLD,
@@ -324,18 +324,18 @@ fn labels_are_short() {
 
 #[test]
 fn a_host_that_is_cut_off_has_one_row() {
-    let rows = drawn(|bench| {
-        let at = bench.at;
+    let rows = drawn(|fixture| {
+        let at = fixture.at;
         for to in [NEW, APP] {
-            bench.at = at;
-            bench.record(Event::Fault {
+            fixture.at = at;
+            fixture.record(Event::Fault {
                 kind: FaultKind::Cut,
                 of: FaultKind::Cut,
                 from: OLD,
                 to,
             });
         }
-        bench.record(Event::Fault {
+        fixture.record(Event::Fault {
             kind: FaultKind::Healed,
             of: FaultKind::Cut,
             from: OLD,

@@ -1,4 +1,4 @@
-//! What a run is at instants that are known from its story.
+//! Tests of the reconstructed state at known instants of a run.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ fn trace(plan: &Arc<Plan>, behaviour: &'static Behaviour, seed: u64) -> Vec<Reco
     records
 }
 
-/// The run right after the first record that `wanted` admits.
+/// Returns the state just after the first record that `wanted` matches.
 fn after(plan: &Arc<Plan>, records: &[Record], wanted: impl Fn(&Event) -> bool) -> RunState {
     let mut run = RunState::new(plan, plan.behaviour);
     for record in records {
@@ -146,7 +146,7 @@ fn a_fault_ends_when_that_fault_ends() {
     assert_eq!(began, None);
 }
 
-/// Two nodes and a client, before anything has happened.
+/// Returns the initial state of two nodes and a client.
 fn small() -> RunState {
     let text = r#"{
         "name": "small",
@@ -167,7 +167,7 @@ const CONN: ConnId = ConnId {
     generation: 0,
 };
 
-/// Hands a run what happens, a millisecond apart.
+/// Feeds events to a run, one millisecond apart.
 fn play(run: &mut RunState, events: &[Event]) {
     for event in events {
         let at = Time(run.at().0 + 1_000_000);
@@ -226,7 +226,7 @@ fn arrives(message: Message) -> Event {
     })
 }
 
-fn on_hop(command: u32) -> Event {
+fn hop(command: u32) -> Event {
     Event::Client(
         ClientId(0),
         ClientNote::Hop {
@@ -247,7 +247,7 @@ fn redirected() -> GateVerdict {
 }
 
 #[test]
-fn of_a_pipeline_each_command_has_its_own_decision_and_redirect() {
+fn each_pipelined_command_has_its_own_decision_and_redirect() {
     let mut run = small();
     // Records 1 to 4.
     play(
@@ -263,14 +263,14 @@ fn of_a_pipeline_each_command_has_its_own_decision_and_redirect() {
     assert_eq!(run.decided_by(), Some(3));
     play(&mut run, &[arrives(redirect(8))]);
     assert_eq!(run.decided_by(), Some(4));
-    play(&mut run, &[on_hop(7)]);
+    play(&mut run, &[hop(7)]);
     assert_eq!(run.redirect().map(|arrival| arrival.record), Some(5));
-    play(&mut run, &[on_hop(8)]);
+    play(&mut run, &[hop(8)]);
     assert_eq!(run.redirect().map(|arrival| arrival.record), Some(6));
 }
 
 #[test]
-fn what_a_server_decided_is_not_heard_once_its_connection_is_over() {
+fn closing_a_connection_discards_pending_decisions() {
     let mut run = small();
     play(&mut run, &[issued(7), gate(0, 7, GateVerdict::Passed)]);
     let closed = NetNote::Closed {
@@ -285,13 +285,13 @@ fn what_a_server_decided_is_not_heard_once_its_connection_is_over() {
 }
 
 #[test]
-fn only_who_has_postponed_a_command_resumes_it() {
+fn only_the_node_that_postponed_a_command_resumes_it() {
     let mut run = small();
     let held = GateVerdict::Postponed(Gate::ClientPause);
     let ask = |run: &RunState| run.attempt().map(|attempt| attempt.ask);
     play(&mut run, &[issued(7), gate(0, 7, held)]);
     assert_eq!(ask(&run), Some(AttemptKind::First));
-    // The client has not waited, and asks the other.
+    // The client gives up waiting and asks the other node.
     play(&mut run, &[gate(1, 7, held)]);
     assert_eq!(ask(&run), Some(AttemptKind::Again));
     play(&mut run, &[gate(1, 7, GateVerdict::Passed)]);
@@ -299,7 +299,7 @@ fn only_who_has_postponed_a_command_resumes_it() {
 }
 
 #[test]
-fn what_is_sent_to_who_is_gone_is_lost() {
+fn messages_to_a_dead_process_are_lost() {
     let sending = |message| Sending {
         at: Time::ZERO,
         conn: CONN,
@@ -381,7 +381,7 @@ fn slots_that_are_moved_are_counted_at_both_ends() {
 }
 
 #[test]
-fn who_is_gone_doubts_nobody() {
+fn a_dead_node_holds_no_failure_flags() {
     let plan = plan("cluster-partition.json");
     let records = trace(&plan, plan.behaviour, 1);
     let (a, b) = (NodeId(0), NodeId(1));

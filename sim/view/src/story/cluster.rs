@@ -165,7 +165,7 @@ mod tests {
     use rebound_sim::scenario::parse;
 
     #[test]
-    fn a_node_is_told_apart_from_another() {
+    fn own_and_foreign_events_read_differently() {
         let nodes = r#"{"name": "old"}, {"name": "new", "replica_of": "old"}"#;
         let text =
             format!(r#"{{"name": "test", "nodes": [{nodes}], "clients": [{{"name": "app"}}]}}"#);

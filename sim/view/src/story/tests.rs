@@ -1,4 +1,4 @@
-//! Stories of small records made by hand.
+//! Story tests on small synthetic traces.
 
 use std::sync::Arc;
 
@@ -34,16 +34,16 @@ fn plan() -> rebound_sim::scenario::Plan {
     rebound_sim::scenario::parse(text, "told.json").expect("a scenario")
 }
 
-/// The lines of a story of events that are a millisecond apart, as `who words`.
-fn told_by(behaviour: &str, filter: &StoryFilter, events: &[Event]) -> Vec<String> {
+/// Returns the story of events that are a millisecond apart, as `who words`.
+fn story_with(behaviour: &str, filter: &StoryFilter, events: &[Event]) -> Vec<String> {
     let records = events.iter().zip(1_u64..).map(|(event, ms)| Record {
         at: Time(ms * 1_000_000),
         event: *event,
     });
-    told_records(behaviour, filter, &records.collect::<Vec<_>>())
+    story_of_records(behaviour, filter, &records.collect::<Vec<_>>())
 }
 
-fn told_records(behaviour: &str, filter: &StoryFilter, records: &[Record]) -> Vec<String> {
+fn story_of_records(behaviour: &str, filter: &StoryFilter, records: &[Record]) -> Vec<String> {
     let behaviour = Behaviour::named(behaviour).expect("a behaviour");
     let mut run = RunState::new(&Arc::new(plan()), behaviour);
     let mut story = Story::default();
@@ -58,8 +58,8 @@ fn told_records(behaviour: &str, filter: &StoryFilter, records: &[Record]) -> Ve
     lines.into_iter().map(text).collect()
 }
 
-fn told(events: &[Event]) -> Vec<String> {
-    told_by("8.0.0-rc1", &StoryFilter::story(vec![APP]), events)
+fn story_of(events: &[Event]) -> Vec<String> {
+    story_with("8.0.0-rc1", &StoryFilter::story(vec![APP]), events)
 }
 
 fn belief(role: Role, failover: FailoverState, link: LinkState) -> Belief {
@@ -70,7 +70,7 @@ fn belief(role: Role, failover: FailoverState, link: LinkState) -> Belief {
     }
 }
 
-/// What `old` believes in the middle of handing over.
+/// The state of `old` in the middle of its hand-over.
 fn handing_over() -> Belief {
     belief(Role::Replica, FailoverState::InProgress, LinkState::Down)
 }
@@ -197,7 +197,7 @@ fn a_failover_says_what_each_node_is() {
         failover(FailoverState::NoFailover, FailoverEnd::Success),
     ]);
     assert_eq!(
-        told(&events),
+        story_of(&events),
         [
             "old starts as a primary (replid-0, offset 1000)",
             "new starts as a replica of old, link up (replid-0, offset 1000)",
@@ -228,7 +228,7 @@ fn a_redirect_names_its_gate_and_why() {
     ]);
     let why = "gate StandaloneRedirect redirects it to new:6379, because old is a replica of new, \
                failover-in-progress, link down and the client sent CLIENT CAPA redirect";
-    let lines = told(&events);
+    let lines = story_of(&events);
     assert_eq!(
         lines[3..],
         [
@@ -241,8 +241,8 @@ fn a_redirect_names_its_gate_and_why() {
             ),
         ]
     );
-    // Where the pause has been looked at before, nothing is said of it.
-    let lines = told_by("pause-first", &StoryFilter::story(vec![APP]), &events);
+    // If the pause gate comes first, the line does not mention it.
+    let lines = story_with("pause-first", &StoryFilter::story(vec![APP]), &events);
     assert!(lines[4].ends_with("CLIENT CAPA redirect"), "{}", lines[4]);
 }
 
@@ -260,7 +260,7 @@ fn long_runs_of_redirects_become_a_line() {
         }));
     }
     events.push(ended(0, CommandKind::Set, 1_500, CommandOutcome::Served));
-    let lines = told(&events);
+    let lines = story_of(&events);
     let redirects = |line: &&String| line.contains("follows redirect");
     assert_eq!(lines.iter().filter(redirects).count(), 4);
     assert_eq!(
@@ -275,13 +275,13 @@ fn long_runs_of_redirects_become_a_line() {
     assert!(lines.iter().any(|line| line
         == "app/0 follows redirect 2 of SET #0 from new back to old: BOUNCE (old had already \
             redirected it)"));
-    // A node's doings come in between, in order.
+    // A node's events are interleaved in time order.
     events.insert(3_000, role(NEW, Role::Primary, None, LinkState::None));
-    let lines = told(&events);
+    let lines = story_of(&events);
     assert_eq!(lines.iter().filter(|line| line.contains('…')).count(), 2);
-    // Everything is everything.
+    // An unfiltered story folds nothing.
     assert_eq!(
-        told_by("8.0.1", &StoryFilter::all(), &events).len(),
+        story_with("8.0.1", &StoryFilter::all(), &events).len(),
         events.len()
     );
 }
@@ -303,13 +303,13 @@ fn commands_that_are_served_at_once_are_counted() {
         ]);
     }
     assert_eq!(
-        told(&events),
+        story_of(&events),
         ["app/0 … 5 commands served at once until 0.015000s"]
     );
-    // One that is under way when something happens is told.
+    // A command that is open when another line is shown is not folded.
     events.insert(4, role(OLD, Role::Primary, None, LinkState::None));
     assert_eq!(
-        told(&events),
+        story_of(&events),
         [
             "app/0 … 1 command served at once until 0.003000s",
             "app/0 issues GET #1",
@@ -323,7 +323,7 @@ fn commands_that_are_served_at_once_are_counted() {
 
 /// Thirty seconds on a silent connection are not "at once".
 #[test]
-fn who_waited_long_is_told() {
+fn a_slow_command_is_not_folded() {
     let mut events = vec![issued(9, CommandKind::Get)];
     for number in 0..3 {
         events.push(issued(number, CommandKind::Get));
@@ -332,7 +332,7 @@ fn who_waited_long_is_told() {
     let mut end = ended(9, CommandKind::Get, 0, CommandOutcome::Served);
     events.push(end);
     assert_eq!(
-        told(&events),
+        story_of(&events),
         ["app/0 … 4 commands served within 7ms until 0.008000s"]
     );
     let Event::Client(_, ClientNote::Ended { took, .. }) = &mut end else {
@@ -341,7 +341,7 @@ fn who_waited_long_is_told() {
     *took = Duration::secs(30);
     events.pop();
     events.push(end);
-    let lines = told(&events);
+    let lines = story_of(&events);
     assert_eq!(
         lines.last().map(String::as_str),
         Some("app/0 GET #9 is served, 30s after it was issued")
@@ -400,7 +400,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
         delivered(OLD_HOST, NEW_HOST, reply(Reply::Error(ErrorKind::Loading))),
     ];
     assert_eq!(
-        told(&events),
+        story_of(&events),
         [
             "old receives PING from new",
             "new receives PSYNC replid-0 7 FAILOVER (\"take over\") from old",
@@ -411,14 +411,14 @@ fn acknowledgements_and_repetitions_are_left_out() {
         ]
     );
     assert_eq!(
-        told_by("8.0.1", &StoryFilter::all(), &events).len(),
+        story_with("8.0.1", &StoryFilter::all(), &events).len(),
         events.len()
     );
 }
 
-/// An operator's command is told once, with its reply, unless something comes between.
+/// An operator's command is shown once, with its reply, unless another event intervenes.
 #[test]
-fn the_operator_is_told_of() {
+fn operator_commands_are_shown_with_their_replies() {
     let looked_at = |command, verdict| {
         Event::Node(
             OLD,
@@ -444,14 +444,14 @@ fn the_operator_is_told_of() {
         looked_at(CommandKind::Set, GateVerdict::Postponed(Gate::ClientPause)),
     ];
     assert_eq!(
-        told(&events),
+        story_of(&events),
         [
             "old answers the operator's REPLICAOF: +OK",
             "old handles SET from the operator: gate ClientPause postpones it, because of CLIENT \
              PAUSE (old is a primary)",
         ]
     );
-    let all = told_by("8.0.1", &StoryFilter::all(), &events);
+    let all = story_with("8.0.1", &StoryFilter::all(), &events);
     assert_eq!(
         all[0],
         "old handles REPLICAOF from the operator: it passes all gates (old is a primary)"
@@ -459,7 +459,7 @@ fn the_operator_is_told_of() {
 }
 
 #[test]
-fn what_a_client_does_about_silence_is_told() {
+fn a_reconnect_names_the_stalled_command() {
     let primary = belief(Role::Primary, FailoverState::NoFailover, LinkState::None);
     let at = |ms: u64, event| Record {
         at: Time(ms * 1_000_000),
@@ -490,7 +490,7 @@ fn what_a_client_does_about_silence_is_told() {
         at(5_005, closed),
     ];
     assert_eq!(
-        told_records("8.0.1", &StoryFilter::story(vec![APP]), &records),
+        story_of_records("8.0.1", &StoryFilter::story(vec![APP]), &records),
         [
             "app/0 issues GET #0",
             "old handles GET #0 from app/0: it passes all gates (old is a primary)",
@@ -503,7 +503,7 @@ fn what_a_client_does_about_silence_is_told() {
     );
 }
 
-/// Of a pipeline each command is known, and so is the transaction of a part.
+/// Gate decisions name the right command of a pipeline, and the transaction of a queued command.
 #[test]
 fn a_gate_knows_which_command_it_looks_at() {
     let waiting = belief(Role::Primary, FailoverState::WaitForSync, LinkState::None);
@@ -516,7 +516,7 @@ fn a_gate_knows_which_command_it_looks_at() {
         gate(OLD, (2, CommandKind::Multi), GateVerdict::Passed, waiting),
         gate(OLD, (2, CommandKind::Exec), postponed, waiting),
     ];
-    let lines = told_by("8.0.1", &StoryFilter::all(), &events);
+    let lines = story_with("8.0.1", &StoryFilter::all(), &events);
     let attempt: Vec<_> = lines
         .iter()
         .filter_map(|line| line.strip_prefix("old handles "))
@@ -547,7 +547,7 @@ fn postponed_commands_are_followed() {
         ),
     ];
     assert_eq!(
-        told(&events)[1..],
+        story_of(&events)[1..],
         [
             "old handles SET #0 from app/0: gate ClientPause postpones it, because writes are \
              paused for the failover (old is a primary, waiting-for-sync)",
@@ -560,7 +560,7 @@ fn postponed_commands_are_followed() {
 }
 
 #[test]
-fn filters_choose() {
+fn filters_select_lines() {
     let mut events = roles_at_start().to_vec();
     events.extend([
         issued(0, CommandKind::Set),
@@ -570,7 +570,7 @@ fn filters_choose() {
     let with = |change: &dyn Fn(&mut StoryFilter)| {
         let mut filter = StoryFilter::story(vec![APP]);
         change(&mut filter);
-        told_by("8.0.1", &filter, &events).len()
+        story_with("8.0.1", &filter, &events).len()
     };
     assert_eq!(with(&|_| {}), 5);
     assert_eq!(with(&|filter| filter.clients = Some(vec![ClientId(1)])), 2);

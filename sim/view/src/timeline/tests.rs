@@ -1,4 +1,4 @@
-//! Pictures of shipped scenarios, held against their traces.
+//! Timelines of the shipped scenarios, compared with their traces.
 
 use std::sync::Arc;
 
@@ -100,7 +100,7 @@ fn bands_show_the_failover_and_its_fault() {
         .map(|record| record.at.nanos())
         .collect::<Vec<_>>();
     assert_eq!([clog.from, clog.until], faults[..]);
-    // Each node is something at every instant, and one thing at a time.
+    // Each node has exactly one role band at every instant.
     for node in 0..2 {
         let mut at = 0;
         for band in &timeline.bands {
@@ -115,7 +115,7 @@ fn bands_show_the_failover_and_its_fault() {
 }
 
 #[test]
-fn what_is_lost_is_shown_and_what_arrives_is_not() {
+fn only_undelivered_messages_are_listed_as_such() {
     let (timeline, ..) = timeline("psync-reply-lost.json", 1, WHOLE);
     let [lost] = &timeline.undelivered[..] else {
         panic!("one message is lost");
@@ -128,7 +128,7 @@ fn what_is_lost_is_shown_and_what_arrives_is_not() {
 }
 
 #[test]
-fn a_window_keeps_the_states_of_what_is_before_it() {
+fn a_window_starts_with_the_preceding_states() {
     let window = TimeWindow {
         from: 2_000_000_000,
         until: Some(2_100_000_000),
@@ -165,7 +165,7 @@ fn commands_are_followed_to_their_ends() {
     assert!(took.clone().count() > 0 && took.clone().all(|(_, took)| *took > 0));
 }
 
-/// The bands of a kind, each with its node and what it says.
+/// Returns the node and label of each band of a kind.
 fn bands(timeline: &Timeline, kind: BandKind) -> Vec<(&str, &str, [u64; 2])> {
     let bands = timeline.bands.iter().filter(|band| band.kind == kind);
     let told = bands.map(|band| {
@@ -179,7 +179,7 @@ fn bands(timeline: &Timeline, kind: BandKind) -> Vec<(&str, &str, [u64; 2])> {
 }
 
 #[test]
-fn two_that_accept_writes_are_marked_for_as_long_as_they_do() {
+fn two_writable_primaries_are_marked_while_they_overlap() {
     let (timeline, _, report) = timeline("two-primaries-amplified.json", 1, WHOLE);
     let [(old, new_too, one), (new, old_too, other)] = bands(&timeline, BandKind::TwoPrimaries)[..]
     else {
@@ -196,7 +196,7 @@ fn two_that_accept_writes_are_marked_for_as_long_as_they_do() {
 }
 
 #[test]
-fn a_cluster_that_is_cut_shows_who_holds_whom_for_failed() {
+fn a_partitioned_cluster_shows_its_failure_flags() {
     let (timeline, ..) = timeline("cluster-partition.json", 1, WHOLE);
     let of_a = |kind| {
         let bands = bands(&timeline, kind).into_iter();
@@ -223,7 +223,7 @@ fn a_cluster_that_is_cut_shows_who_holds_whom_for_failed() {
 }
 
 #[test]
-fn runs_part_where_their_rules_differ() {
+fn runs_diverge_where_their_rules_differ() {
     let plan = plan("handover-slow.json");
     let under = |name: &str| {
         let behaviour = Behaviour::named(name).expect("a behaviour");
@@ -250,7 +250,7 @@ fn runs_part_where_their_rules_differ() {
 }
 
 #[test]
-fn a_sentinel_shows_whom_it_takes_for_down_and_what_it_does_about_it() {
+fn a_sentinel_lane_shows_down_hosts_and_its_failover() {
     let (timeline, ..) = timeline("sentinel-classic-crash.json", 1, WHOLE);
     let of = |node: &str, kind| -> Vec<String> {
         let bands = bands(&timeline, kind).into_iter();

@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn anything_has_a_shade_and_the_most_the_darkest() {
+    fn every_positive_value_has_a_shade() {
         assert_eq!(shade(0.0, 10.0), None);
         assert_eq!(shade(0.001, 1e9), Some(0));
         assert_eq!(shade(1e9, 1e9), Some(SHADES - 1));

@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_chance_does_not_give_is_clear() {
+    fn only_significant_large_differences_are_listed() {
         assert_eq!(share(10_000, 0, 100, 100), Some(1.0));
         assert_eq!(share(0, 5_000, 100, 100), Some(0.25));
         // One flagged run can exceed all clean ones by chance.

@@ -1,4 +1,4 @@
-//! What is looked at and what is drawn, without a terminal.
+//! Tests of the TUI's state and rendering, without a terminal.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ fn trace(case: &Case) -> Vec<Record> {
     records
 }
 
-/// Presses keys one after the other; those in angle brackets have names.
+/// Presses keys in order. Named keys stand in angle brackets.
 fn keys(app: &mut App<'_>, keys: &str) -> LoopControl {
     let mut next = LoopControl::Continue;
     let mut rest = keys;
@@ -95,7 +95,7 @@ fn assert_shows(text: &str, parts: &[&str]) {
 }
 
 #[test]
-fn every_place_is_what_the_run_was_there() {
+fn every_position_has_the_state_of_the_run() {
     let case = case("handover-slow.json");
     let records = trace(&case);
     let window = until(1_330);
@@ -145,7 +145,7 @@ fn every_place_is_what_the_run_was_there() {
 }
 
 #[test]
-fn a_stretch_begins_with_what_was_before() {
+fn a_window_starts_with_the_preceding_state() {
     let case = case("handover-slow.json");
     let whole = Recording::new(&case, until(1_320)).expect("no panic");
     let window = RecordingWindow {
@@ -191,7 +191,7 @@ fn a_run_that_is_too_long_is_cut_and_says_so() {
 }
 
 #[test]
-fn breakpoints_are_read_and_told_alike() {
+fn breakpoints_round_trip_through_text() {
     let case = case("handover-slow.json");
     let names = case.names();
     for text in [
@@ -244,7 +244,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
             .copied()
             .expect(breakpoint)
     };
-    // The first turn is old's demotion, in the middle of its failover.
+    // The first role change is old's demotion, in the middle of its failover.
     let turn = hits("role");
     assert!(
         matches!(turn.event, Event::Node(_, NodeNote::Role { .. })),
@@ -297,7 +297,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
     assert_eq!(app.position(), second);
     keys(&mut app, "d1<Enter>");
     assert_eq!(app.breakpoints().len(), 1);
-    // Nothing further: one stays where one is.
+    // Without a further hit the cursor stays.
     keys(&mut app, "dall<Enter>arole new<Enter>c");
     assert_eq!(app.position(), second);
     assert_shows(
@@ -349,7 +349,7 @@ fn times_words_and_the_story_are_found_both_ways() {
 }
 
 #[test]
-fn told_records_stand_where_they_happened() {
+fn story_lines_are_placed_at_their_records() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_700)).expect("no panic");
     let client = case.names().client_named("arrivals/1").expect("a client");
@@ -445,7 +445,7 @@ fn the_middle_of_the_failover_is_seen_on_every_terminal() {
 }
 
 #[test]
-fn no_size_and_no_place_is_too_much() {
+fn every_size_and_position_can_be_drawn() {
     for scenario in [
         "handover-slow.json",
         "cluster-failover.json",

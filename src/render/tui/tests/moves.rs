@@ -1,17 +1,17 @@
-//! Where a run opens, how one gets about in it, and the line that shows where one is.
+//! Tests of the opening position, navigation and the overview.
 
 use rebound_sim::results::CheckId;
 
 use super::*;
 use crate::render::tui::app::Overlay;
 
-/// The record that has happened last.
+/// Returns the record just before the cursor.
 fn record(app: &App<'_>) -> Record {
     let record = app.recording().record_at(app.position());
     *record.expect("a record")
 }
 
-/// The finding that shows here: its check, its client, and when it shows.
+/// Returns the check, client and time of the finding at the cursor.
 fn found(app: &App<'_>) -> (CheckId, String, String) {
     let found = app.recording().findings()[app.found().expect("a finding")];
     let finding = app.recording().finding(&found);
@@ -44,14 +44,14 @@ fn a_run_opens_at_its_worst_finding() {
         record(&app).event,
         Event::Client(whose, ClientNote::Hop { bounce: true, .. }) if whose == client
     ));
-    // What went wrong is told at once.
+    // The finding is explained on the first screen.
     for (width, height) in [(80, 24), (120, 40), (200, 50)] {
         let text = screen(&app, width, height);
         let words: Vec<&str> = text.split_whitespace().collect();
         assert_shows(&words.join(" "), &["redirects in a row"]);
         assert_shows(&text, &["▶ 1.320206s bounce readers/2 GET #136: "]);
     }
-    // Who asks for a client sees what it met.
+    // With `--client`, the TUI opens at that client's finding.
     let client = case.names().client_named("arrivals/8").expect("a client");
     let app = App::open_at_finding(&recording, Some(client));
     assert_eq!(app.followed(), Some(client));
@@ -69,7 +69,7 @@ fn a_run_without_findings_opens_where_the_operator_acts() {
     ));
     assert_eq!(record(&app).at.to_string(), "1.000000s");
     assert_shows(&screen(&app, 80, 24), &["the operator's FAILOVER TO new"]);
-    // Before that there is nothing but its beginning.
+    // Only the start-up precedes it.
     let recording = Recording::new(&clean, until(900)).expect("no panic");
     assert_eq!(
         App::open_at_finding(&recording, None).position(),
@@ -78,7 +78,7 @@ fn a_run_without_findings_opens_where_the_operator_acts() {
 }
 
 #[test]
-fn findings_are_met_one_after_the_other() {
+fn findings_are_visited_in_order() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
     let total: u64 = recording.report().findings_total.values().sum();
@@ -127,7 +127,7 @@ fn a_finding_is_chosen_from_the_list() {
             "▶ 1.607076s connection-storm arrivals/1: ",
         ],
     );
-    // Its sentence is there to its end, on every terminal.
+    // The whole explanation is visible at every terminal size.
     let why = &recording.finding(&recording.findings()[6]).why;
     let end = why.split(' ').next_back().expect("a word");
     assert_shows(&text, &[end]);
@@ -174,7 +174,7 @@ fn a_finding_between_two_records_has_a_place() {
 }
 
 #[test]
-fn bounces_are_met_one_after_the_other() {
+fn bounces_are_visited_in_order() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_400)).expect("no panic");
     let mut app = App::new(&recording, None);
@@ -198,7 +198,7 @@ fn bounces_are_met_one_after_the_other() {
 }
 
 #[test]
-fn steps_go_along_what_is_listed() {
+fn steps_follow_the_list_mode() {
     let case = case("handover-slow.json");
     let recording = Recording::new(&case, until(1_400)).expect("no panic");
     let mut app = App::new(&recording, Some(ClientId(0)));
@@ -218,7 +218,7 @@ fn steps_go_along_what_is_listed() {
     assert_shows(&screen(&app, 80, 24), &["the story has nothing from here"]);
 }
 
-/// The top line without its bounds.
+/// Returns the overview without its time labels.
 fn overview(app: &App<'_>, width: u16) -> String {
     let text = screen(app, width, 24);
     let line = text.lines().next().expect("a line");
@@ -269,7 +269,7 @@ fn many_findings_hide_no_failover() {
 }
 
 #[test]
-fn what_is_found_at_the_end_is_marked_there() {
+fn a_finding_at_the_end_is_marked_there() {
     let case = case("sentinel-classic-crash.json");
     let recording = Recording::new(&case, whole()).expect("no panic");
     let app = App::new(&recording, None);
@@ -295,7 +295,7 @@ fn the_top_line_can_show_a_part() {
             .next()
             .is_some_and(|line| line.ends_with(" 2s"))
     );
-    // It stands still while the cursor moves in its middle, and follows it further.
+    // The overview stays still while the cursor is in its middle, and scrolls beyond that.
     keys(&mut app, "t1.4s<Enter>");
     assert!(screen(&app, 80, 24).starts_with("0s "));
     keys(&mut app, "t5s<Enter>");

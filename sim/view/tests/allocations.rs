@@ -1,4 +1,4 @@
-//! Lines that are lent say the same as those that are given, and hardly any takes memory.
+//! `Story::render_each` yields the same lines as `Story::render`, with almost no allocations.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use rebound_sim::{Runner, scenario};
 use rebound_view::{RunState, Story, StoryFilter, StoryLine};
 
 #[test]
-fn a_line_is_written_over_the_one_before() {
+fn render_each_reuses_its_buffer() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/clean-failover.json");
     let plan = Arc::new(scenario::load(&file).unwrap());
     let mut records = Vec::new();
