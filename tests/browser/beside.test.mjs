@@ -48,7 +48,7 @@ test("a cluster says who is failing for whom", async () => {
   const { page, close } = await open(browser, cluster, { hash: "#t=5s&span=12s" });
   await page.waitForSelector("html[data-drawn]");
   const key = await page.locator("[data-bands]:visible").allTextContents();
-  assert.ok(key.includes("failing for others") && !key.includes("two accept writes"), key.join());
+  assert.ok(key.includes("marked PFAIL or FAIL") && !key.includes("two writable primaries"), key.join());
   const a = page.locator("#states tr").first();
   assert.match(await a.textContent(), /5,461 slots, epoch 1, considers the cluster down, .*mark it as failed \(FAIL\)/);
   await page.locator("#canvas").hover({ position: { x: 620, y: 57 } });

@@ -107,7 +107,7 @@ test("a link leads to an instant and a client, and the address follows", async (
   await finding.click();
   await page.waitForFunction(() => document.getElementById("place").textContent.startsWith("1.36295"));
   await page.evaluate(() => { location.hash = "#t=2s&client=nobody/7"; });
-  await page.waitForFunction(() => document.getElementById("said").textContent.includes("nobody/7, and there is none"));
+  await page.waitForFunction(() => document.getElementById("said").textContent.includes("nobody/7, which does not exist"));
   await page.evaluate(() => { location.hash = "#t=%E0%A4%A&client"; });
   await frame(page);
   assert.deepEqual(complaints, []);
@@ -147,7 +147,7 @@ test("events are chosen by kind, client and time", async () => {
   for (const text of await rows(page)) assert.match(text, /^1\.2[0-5]/);
   await page.locator("#until").fill("soon");
   await page.getByRole("button", { name: "Apply" }).click();
-  assert.match(await page.locator("#said").textContent(), /soon is not a time: expected one such as 1\.2s/);
+  assert.match(await page.locator("#said").textContent(), /soon is not a time: expected a value such as 1\.2s/);
   await page.locator("#until").fill("1s");
   await page.getByRole("button", { name: "Apply" }).click();
   assert.match(await page.locator("#said").textContent(), /the second must be later/);
@@ -162,7 +162,7 @@ test("words are found, forward and back, and bring their client", async () => {
     await page.getByRole("button", { name: button }).click();
   };
   await find("-REDIRECT app/7", "Previous");
-  assert.match(await page.locator("#said").textContent(), /There is none before this/);
+  assert.match(await page.locator("#said").textContent(), /No match before this/);
   assert.match(await page.locator("#chosen").textContent(), /app\/7/);
   await find("demotes itself", "Previous");
   assert.match(await event(page), /^old demotes itself/);
@@ -204,7 +204,7 @@ test("it zooms and moves, and counts what is too much to draw", async () => {
   };
   await page.locator("#whole").click();
   const whole = await span();
-  assert.match(await page.locator("#shown").textContent(), /messages in 8s: counted by columns/);
+  assert.match(await page.locator("#shown").textContent(), /messages in 8s: aggregated/);
   await page.locator("#closer").click();
   assert.ok(Math.abs(await span() - whole / 2) < 2);
   for (let i = 0; i < 9; i += 1) await page.locator("#closer").click();
@@ -382,6 +382,6 @@ test("findings are visited in order of time", async () => {
   assert.equal(parseFloat(await place(page)), seen[2]);
   await page.keyboard.press("End");
   await page.keyboard.press("n");
-  assert.equal(await page.locator("#said").textContent(), "Nothing is found after this.");
+  assert.equal(await page.locator("#said").textContent(), "No finding after this point.");
   await close();
 });

@@ -257,7 +257,7 @@ fn a_run_is_stepped_and_stopped_and_left() {
     );
     session.press(
         "\x7f\x7fect\r",
-        "breakpoint gate StandaloneRedirect: c goes there",
+        "breakpoint gate StandaloneRedirect: c finds the next hit",
     );
     session.press("fnobody/1\r", "no client \"nobody/1\"");
     session.press(

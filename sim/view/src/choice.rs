@@ -27,7 +27,7 @@ pub fn describe_choice(name: &ChoiceName, answer: Answer) -> String {
             )
         }
         "think" => format!("{subject} pauses {answer} after its {nth} command"),
-        "gap" => format!("{subject} wants its {nth} command {answer} after the one before"),
+        "gap" => format!("{subject} schedules its {nth} command {answer} after the previous one"),
         "kind" => format!("the {nth} command of {subject} is entry {answer} of its mix"),
         "key" => format!("the {nth} command of {subject} uses key {answer}"),
         "arrival" => format!("{subject} starts at {answer}"),

@@ -87,7 +87,7 @@ impl<'a> App<'a> {
         };
         if recording.dropped() > 0 {
             app.show_error(format!(
-                "only the first {} are kept, the next {} are not: --from and --until choose others",
+                "only the first {} are kept and {} are dropped: select another part with --from and --until",
                 count(recording.records().len() as u64, "record"),
                 grouped(recording.dropped())
             ));
@@ -193,7 +193,7 @@ impl<'a> App<'a> {
             },
             KeyAction::Edge(direction) => self.cursor.step(direction, usize::MAX),
             KeyAction::Finding(_) | KeyAction::Choose if self.recording.findings().is_empty() => {
-                self.show_error("nothing was found");
+                self.show_error("this run has no findings");
             }
             KeyAction::Finding(direction) => self.step_finding(direction),
             KeyAction::Choose => self.overlay = Some(Overlay::Findings(self.near_finding())),
@@ -307,7 +307,7 @@ impl<'a> App<'a> {
     fn ask(&mut self, question: PromptKind) {
         match question {
             PromptKind::Delete if self.breakpoints().is_empty() => {
-                self.show_error("no breakpoint is set: a adds one");
+                self.show_error("no breakpoint is set: press a to add one");
             }
             PromptKind::Delete
             | PromptKind::Breakpoint
@@ -324,9 +324,11 @@ impl<'a> App<'a> {
                 let breakpoint = Breakpoint::parse(answer, names)?;
                 let words = breakpoint.words(names);
                 if self.breakpoints.add(breakpoint) {
-                    self.show_info(format!("breakpoint {words}: c goes there, C goes back"));
+                    self.show_info(format!(
+                        "breakpoint {words}: c finds the next hit, C the previous"
+                    ));
                 } else {
-                    self.show_info(format!("there is a breakpoint {words} already"));
+                    self.show_info(format!("breakpoint {words} is already set"));
                 }
             }
             PromptKind::Delete => {
@@ -371,7 +373,7 @@ impl<'a> App<'a> {
             }
         }
         if self.position() == start {
-            self.show_error(format!("the story has nothing {}", beyond(direction)));
+            self.show_error(format!("no story line {}", beyond(direction)));
         }
     }
 
@@ -444,7 +446,7 @@ impl<'a> App<'a> {
 
     fn continue_to_breakpoint(&mut self, direction: SeekDirection) {
         if self.breakpoints().is_empty() {
-            self.show_error("no breakpoint is set: a adds one");
+            self.show_error("no breakpoint is set: press a to add one");
             return;
         }
         match self
@@ -498,7 +500,7 @@ impl<'a> App<'a> {
 
 fn beyond(direction: SeekDirection) -> &'static str {
     match direction {
-        SeekDirection::Forward => "from here to the end",
-        SeekDirection::Back => "between the beginning and here",
+        SeekDirection::Forward => "after this point",
+        SeekDirection::Back => "before this point",
     }
 }

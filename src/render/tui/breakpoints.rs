@@ -53,17 +53,15 @@ impl Breakpoint {
             return Err(format!("expected {FORMS}"));
         }
         if let Some(more) = words.next() {
-            return Err(format!("\"{more}\" is one word too many: expected {FORMS}"));
+            return Err(format!("unexpected \"{more}\": expected {FORMS}"));
         }
         let needed = |example: &str| {
-            of.ok_or_else(|| {
-                format!("break on which {kind}? Expected such as \"{kind} {example}\"")
-            })
+            of.ok_or_else(|| format!("break on which {kind}? For example: \"{kind} {example}\""))
         };
         let node = || of.map(|name| node_named(name, names)).transpose();
         let alone = |breakpoint| match of {
             None => Ok(breakpoint),
-            Some(more) => Err(format!("\"{more}\" is one word too many after \"{kind}\"")),
+            Some(more) => Err(format!("unexpected \"{more}\" after \"{kind}\"")),
         };
         match kind {
             "client" => {

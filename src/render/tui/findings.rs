@@ -61,7 +61,7 @@ pub fn rows(
     let listed = rows.len() as u64;
     if all > listed {
         let words = format!(
-            "  and {} that are only counted",
+            "  and {} (counted, not kept)",
             count(all - listed, "more finding")
         );
         let text = StyledText::default().with(Tone::Faint, words);

@@ -56,10 +56,10 @@ fn message_lines(app: &App<'_>, width: usize, palette: Palette) -> Vec<Line<'sta
 fn hint(app: &App<'_>, question: PromptKind) -> StyledText {
     let words = match question {
         PromptKind::Breakpoint => FORMS.to_owned(),
-        PromptKind::Delete => return breakpoints(app).with(Tone::Faint, "; its number, or all"),
+        PromptKind::Delete => return breakpoints(app).with(Tone::Faint, "; type a number, or all"),
         PromptKind::Time => "such as 1.2s; Esc cancels".to_owned(),
-        PromptKind::Client => "as GROUP/NUMBER, or a number through all groups".to_owned(),
-        PromptKind::Search => "text in a record; just Enter: the last search".to_owned(),
+        PromptKind::Client => "GROUP/NUMBER, or a number counted across all groups".to_owned(),
+        PromptKind::Search => "text in a record; Enter alone repeats the last search".to_owned(),
     };
     StyledText::default().with(Tone::Faint, words)
 }

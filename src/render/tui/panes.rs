@@ -62,7 +62,7 @@ pub fn nodes(
 
 fn brief_line(mut text: StyledText, state: &NodeState) -> StyledText {
     let (role, tone) = match (state.up, &state.replica_of) {
-        (false, _) => ("not there", Tone::Bad),
+        (false, _) => ("down", Tone::Bad),
         (true, Some(_)) => ("replica", Tone::Plain),
         (true, None) => ("primary", Tone::Good),
     };
@@ -199,7 +199,7 @@ fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> Styled
         open += state.open.len() as u64;
         bounced += u64::from(state.open.iter().any(|open| open.bounces > 0));
         let position = match state.connected_to.as_slice() {
-            [] => "nowhere".to_owned(),
+            [] => "unconnected".to_owned(),
             nodes => format!("at {}", nodes.join("+")),
         };
         *places.entry(position).or_default() += 1;

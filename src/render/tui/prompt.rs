@@ -25,7 +25,7 @@ impl PromptKind {
             PromptKind::Delete => "delete breakpoint: ",
             PromptKind::Time => "go to time: ",
             PromptKind::Client => "follow client: ",
-            PromptKind::Search => "look for: ",
+            PromptKind::Search => "search: ",
         }
     }
 }

@@ -31,7 +31,7 @@ pub fn draw(app: &App<'_>, palette: Palette, frame: &mut Frame<'_>) {
     let area = frame.area();
     if area.width < MIN_SIZE.0 || area.height < MIN_SIZE.1 {
         let words = format!(
-            "This terminal has {} by {}; rebound tui needs {} by {}. q quits.",
+            "This terminal is {} by {}; rebound tui needs {} by {}. q quits.",
             area.width, area.height, MIN_SIZE.0, MIN_SIZE.1
         );
         let text = StyledText::default().with(Tone::Plain, words);

@@ -587,8 +587,8 @@ impl DiagramBuilder {
             NodeNote::Released { commands: 0 } => {}
             NodeNote::Released { commands } => {
                 let label = format!(
-                    "runs {} held",
-                    format::count(u64::from(commands), "command")
+                    "runs {}",
+                    format::count(u64::from(commands), "held command")
                 );
                 let who = (who, NoteStyle::Held);
                 self.push_note(StoryKind::Node, None, who, (label, line.words));

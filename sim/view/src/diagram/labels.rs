@@ -124,7 +124,7 @@ fn reply(names: Names<'_>, reply: Reply) -> (String, ArrowStyle) {
         Reply::Sentinel(_) => "SENTINEL".to_owned(),
         Reply::Continue { .. } => "+CONTINUE".to_owned(),
         Reply::FullResync { .. } => "+FULLRESYNC".to_owned(),
-        Reply::NewLine => "still here".to_owned(),
+        Reply::NewLine => "keepalive".to_owned(),
         Reply::Topology(_) => "slots".to_owned(),
         Reply::Ok
         | Reply::Pong
@@ -257,7 +257,7 @@ pub(super) fn process(what: ProcessEvent) -> String {
         ProcessEvent::Loads { takes, .. } => format!("loads for {takes}"),
         ProcessEvent::WaitsToShutDown { .. } => "waits to shut down".to_owned(),
         ProcessEvent::ShutsDown { .. } => "shuts down".to_owned(),
-        ProcessEvent::ReachedBy { .. } => "a name leads here".to_owned(),
+        ProcessEvent::ReachedBy { .. } => "address now points here".to_owned(),
     }
 }
 

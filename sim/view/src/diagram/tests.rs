@@ -308,7 +308,7 @@ fn a_slow_message_has_a_departure_and_an_arrival_row() {
         rows,
         [
             "departs app/0 -> old: SET #0",
-            "new: runs 2 commands held",
+            "new: runs 2 held commands",
             "arrives app/0 -> old: SET #0",
             "app/0: SET #0: unfinished",
         ]

@@ -119,7 +119,7 @@ impl Describe for Reply {
                 offset,
                 epoch: said,
             } => append!(text, "+FULLRESYNC ", replid(id), " ", offset, epoch(said)),
-            Reply::NewLine => append!(text, "an empty line (still alive)"),
+            Reply::NewLine => append!(text, "a keepalive newline"),
             Reply::Topology(_) => append!(text, "the slot map"),
             Reply::Reset => append!(text, "+RESET"),
             Reply::ConfigEpoch { bumped, epoch } => {
@@ -305,7 +305,7 @@ pub(super) fn closing(how: Closing) -> &'static str {
     match how {
         Closing::Fin => "closed",
         Closing::Reset => "reset",
-        Closing::TimedOut => "given up: retransmissions ran out",
+        Closing::TimedOut => "dead: its retransmissions timed out",
     }
 }
 

@@ -13,7 +13,7 @@ impl Describe for ClientNote {
                 let then = match again {
                     true => "its library subscribes again",
                     false if names.visit().is_some() => "it does not resubscribe",
-                    false => "the application is told",
+                    false => "the application is notified",
                 };
                 append!(text, "has lost its subscription to channel ");
                 append!(text, names.channel(channel), "; ", then);
@@ -28,7 +28,7 @@ impl Describe for ClientNote {
                 value,
                 ..
             } => {
-                append!(text, "is told by ", names.listener(from), ", for MGET #");
+                append!(text, "receives from ", names.listener(from), ", for MGET #");
                 append!(text, command, ": key ", key, " has ", format::value(value));
             }
             ClientNote::Hop {

@@ -74,7 +74,7 @@ impl SentenceWriter<'_> {
                 append!(text, "receives ", message, " from ", host(from));
                 let lag = at.since(sent_at);
                 if !self.condensed || lag >= SLOW {
-                    append!(text, ", sent ", lag, " before");
+                    append!(text, ", sent ", lag, " earlier");
                 }
             }
         }
@@ -94,8 +94,8 @@ impl SentenceWriter<'_> {
                 self.gate(node, command, verdict, belief, text);
             }
             NodeNote::Released { commands, .. } => {
-                let commands = format::count(u64::from(commands), "command");
-                append!(text, "runs ", commands, " again that it had postponed");
+                let commands = format::count(u64::from(commands), "postponed command");
+                append!(text, "retries ", commands);
             }
             NodeNote::Role { replid, offset, .. } => {
                 append!(text, self.role(node), " (", format::replid(replid));

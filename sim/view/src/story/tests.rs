@@ -405,7 +405,7 @@ fn acknowledgements_and_repetitions_are_left_out() {
             "old receives PING from new",
             "new receives PSYNC replid-0 7 FAILOVER (\"take over\") from old",
             &format!(
-                "new receives {} from old, sent 6.5ms before",
+                "new receives {} from old, sent 6.5ms earlier",
                 ErrorKind::Loading.text()
             ),
         ]
@@ -551,7 +551,7 @@ fn postponed_commands_are_followed() {
         [
             "old handles SET #0 from app/0: gate ClientPause postpones it, because writes are \
              paused for the failover (old is a primary, waiting-for-sync)",
-            "old runs 1 command again that it had postponed",
+            "old retries 1 postponed command",
             "old retries SET #0 of app/0: gate StandaloneRedirect postpones it, because \
              its failover is in progress (old is a replica, \
              failover-in-progress, link down)",

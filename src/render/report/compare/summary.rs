@@ -47,7 +47,7 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
     .number("Seed")
     .number("Findings in that seed")
     .number("In all runs")
-    .text("Its story");
+    .text("Replay");
     let mut shown = 0;
     for (column, (behaviour, sentence)) in scenario.behaviours.iter().zip(sentences(scenario)) {
         let mut cells = vec![Cell::text(behaviour)];

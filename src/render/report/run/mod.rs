@@ -212,7 +212,7 @@ fn chain(hops: &[ChainHop]) -> Markup {
         .number("At")
         .text("From")
         .text("To")
-        .text("Back?")
+        .text("Bounce")
         .text("The node's own state");
     for (finding_link, hop) in hops.iter().enumerate() {
         if hops.len() > 2 * HOPS_SHOWN && finding_link == HOPS_SHOWN {

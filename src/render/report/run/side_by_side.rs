@@ -119,7 +119,7 @@ fn divergences(runs: &[RunPageData]) -> Markup {
         let divergence = Divergence::find(timeline_of(first)?, timeline_of(other)?);
         Some(match divergence {
             None => markup!(
-                "<p>Under {} everything happens as under {}.</p>\n",
+                "<p>The runs under {} and {} are identical.</p>\n",
                 other.report.behaviour,
                 first.report.behaviour
             ),

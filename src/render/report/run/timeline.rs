@@ -36,8 +36,8 @@ pub fn section(timeline: Result<&Timeline, &String>) -> Markup {
             let left_out = match timeline.left_out {
                 0 => Markup::default(),
                 n => markup!(
-                    "<p class=\"note\">The diagram has {} events from {} on. {} more happened: \
-                     --from and --until choose another part.</p>\n",
+                    "<p class=\"note\">The diagram has {} events from {} on. {} more did not fit: \
+                     select another part with --from and --until.</p>\n",
                     grouped(u64::from(timeline.events.len())),
                     instant(timeline.window.from),
                     grouped(n)

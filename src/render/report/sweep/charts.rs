@@ -60,7 +60,7 @@ pub fn chains(report: &SweepReport) -> Markup {
         }
         None => {
             "Commands by number of redirects; both scales are logarithmic, and the last column \
-             has the rest."
+             includes all higher counts."
         }
     };
     let html = histogram_figure(name, caption, axes, &kinds);
@@ -191,8 +191,8 @@ pub fn without_detail(report: &SweepReport) -> Markup {
     };
     markup!(
         "<section>\n<h2>Unavailability, and redirects over time</h2>\n<p class=\"note\">This \
-         report has neither the distribution of outages nor the times of redirects. {} and a sweep with \
-         <code>--detail</code> do.</p>\n</section>\n",
+         report has neither the distribution of outages nor the times of redirects. To get them, run {} or sweep with \
+         <code>--detail</code>.</p>\n</section>\n",
         command(&format!(
             "rebound report {} --seeds {} {}",
             shell_path(&path),
@@ -233,7 +233,7 @@ fn worst_seed(row: &HeatRow) -> &str {
 pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
     let section = |body: Markup| {
         markup!(
-            "<section>\n<h2>When redirects were</h2>\n{}</section>\n",
+            "<section>\n<h2>Redirects over time</h2>\n{}</section>\n",
             body
         )
     };
@@ -272,7 +272,7 @@ pub fn redirects(report: &SweepReport, map: &HeatMap) -> Markup {
     };
     let caption = markup!(
         "Redirects in each {} of virtual time, per run; {}. Point at the map, or move through \
-         it with the arrow keys; a click or Enter shows the command that tells the story from \
+         it with the arrow keys; a click or Enter shows the command that replays the run from \
          there{}. <output class=\"readout\"></output>",
         short_span(map.column_ns),
         each,
@@ -315,9 +315,9 @@ fn rows_as_table(report: &SweepReport, map: &HeatMap) -> Table {
         .number("From seed")
         .number("Runs")
         .number("Redirects")
-        .text("Most in")
-        .number("There")
-        .text("Story of the worst")
+        .text("Peak interval")
+        .number("In that interval")
+        .text("Replay of the worst seed")
         .sortable();
     for row in &map.rows {
         let sum = row

@@ -113,12 +113,12 @@ pub fn findings(report: &SweepReport) -> Markup {
     }
     let mut table = Table::new("Findings of each check in all runs")
         .text("Check")
-        .number("Runs with one")
+        .number("Runs affected")
         .number("Share")
         .number("Findings")
         .text("Causes")
         .number("First seed")
-        .text("Its story")
+        .text("Replay")
         .sortable();
     let runs = report.verdicts.total();
     for (check, seeds) in checks {
@@ -158,7 +158,7 @@ pub fn worst(report: &SweepReport) -> Markup {
         let mut table = Table::new("The seeds with the longest chains of redirects")
             .number("Seed")
             .number("Longest chain")
-            .text("Its story")
+            .text("Replay")
             .sortable();
         let most = report.worst_seeds.iter().map(|seed| seed.max_chain).max();
         for seed in &report.worst_seeds {

@@ -223,8 +223,8 @@ fn breakpoints_round_trip_through_text() {
         ),
         ("client", "break on which client?"),
         ("time 5", "no unit"),
-        ("bounce old", "one word too many"),
-        ("role old new", "one word too many"),
+        ("bounce old", "unexpected"),
+        ("role old new", "unexpected"),
     ] {
         let error = Breakpoint::parse(text, names).expect_err(text);
         assert!(error.contains(part), "{text}: {error}");
@@ -302,7 +302,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
     assert_eq!(app.position(), second);
     assert_shows(
         &screen(&app, 80, 24),
-        &["no breakpoint is hit from here to the end"],
+        &["no breakpoint is hit after this point"],
     );
 }
 

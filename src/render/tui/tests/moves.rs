@@ -102,7 +102,7 @@ fn findings_are_visited_in_order() {
     }
     assert_eq!(met.len() as u64, total);
     assert!(met.is_sorted_by_key(|(.., at)| at.clone()));
-    assert_shows(&screen(&app, 80, 24), &["no finding from here to the end"]);
+    assert_shows(&screen(&app, 80, 24), &["no finding after this point"]);
     keys(&mut app, "N");
     assert_eq!(found(&app), met[met.len() - 2]);
     // From between two of them.
@@ -150,10 +150,10 @@ fn without_findings_there_is_none_to_go_to() {
     let recording = Recording::new(&case, until(1_500)).expect("no panic");
     let mut app = App::new(&recording, None);
     for (key, words) in [
-        ("n", "nothing was found"),
-        ("N", "nothing was found"),
-        ("<Enter>", "nothing was found"),
-        ("b", "no bounce from here to the end"),
+        ("n", "this run has no findings"),
+        ("N", "this run has no findings"),
+        ("<Enter>", "this run has no findings"),
+        ("b", "no bounce after this point"),
     ] {
         keys(&mut app, key);
         assert_eq!(app.position(), CursorPosition(0));
@@ -215,7 +215,7 @@ fn steps_follow_the_list_mode() {
     keys(&mut app, "<Left>");
     assert_eq!(app.position(), told[9]);
     keys(&mut app, "<End><Right>");
-    assert_shows(&screen(&app, 80, 24), &["the story has nothing from here"]);
+    assert_shows(&screen(&app, 80, 24), &["no story line after"]);
 }
 
 /// Returns the overview without its time labels.

@@ -15,7 +15,7 @@ class Load {
   /** `name` is the run's behaviour, where there are several. */
   constructor(box, name, run, nodes, view, goTo) {
     Object.assign(this, { box, run, nodes, view, goTo });
-    this.heading = `Commands, by how long they took${name ? ` under ${name}` : ""}`;
+    this.heading = `Command latency${name ? ` under ${name}` : ""}`;
     this.canvas = box.querySelector("canvas");
     this.context = this.canvas.getContext("2d");
     this.tip = box.querySelector(".tip");
@@ -100,7 +100,7 @@ class Load {
     const at = (percent) => lasting(took[Math.min(Math.floor((took.length * percent) / 100), took.length - 1)]);
     const failed = shown.reduce((count, i) => count + (this.run.progress[i] === FAILED), 0);
     const commands = shown.length === 1 ? "1 command ends" : `${shown.length.toLocaleString("en")} commands end`;
-    return `${commands} in view: half within ${at(50)}, 99 of 100 within ${at(99)}, the longest after ${at(100)}; ${failed ? failed.toLocaleString("en") : "none"} failed.`;
+    return `${commands} in view: half within ${at(50)}, 99% within ${at(99)}, the longest after ${at(100)}; ${failed ? failed.toLocaleString("en") : "none"} failed.`;
   }
 
   /** What clients were answered by each node, in columns. */

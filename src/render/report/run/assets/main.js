@@ -115,7 +115,7 @@ class Diagram {
     for (const other of this.others) other.draw(at);
     const { view, drawing } = this;
     document.getElementById("shown").textContent = drawing.counted
-      ? `${drawing.arrows.toLocaleString("en")} messages in ${lasting(view.span)}: counted by columns; zoom in to see each`
+      ? `${drawing.arrows.toLocaleString("en")} messages in ${lasting(view.span)}: aggregated; zoom in to see each`
       : `${seconds(view.from, view.span / 100)} to ${seconds(view.until, view.span / 100)}, ${lasting(view.span)}`;
     this.canvas.dataset.took = (performance.now() - begun).toFixed(2);
     this.canvas.dataset.arrows = drawing.arrows;
@@ -166,7 +166,7 @@ class Diagram {
     for (; place >= 0 && place < steps.length; place += direction) {
       if (wanted(steps[place])) return this.goTo(steps[place]);
     }
-    this.say(direction > 0 ? "There is none after this." : "There is none before this.");
+    this.say(direction > 0 ? "No match after this point." : "No match before this point.");
   }
 
   seekBounce(direction) {
@@ -179,7 +179,7 @@ class Diagram {
     const place = (found) => this.run.at[this.lastUntil(found.at)];
     const at = this.run.at[this.cursor];
     const ahead = (this.flagged()?.run.findings ?? []).filter((found) => (place(found) - at) * direction > 0);
-    if (!ahead.length) return this.say(direction > 0 ? "Nothing is found after this." : "Nothing is found before this.");
+    if (!ahead.length) return this.say(direction > 0 ? "No finding after this point." : "No finding before this point.");
     const next = ahead.reduce((next, found) => ((found.at - next.at) * direction < 0 ? found : next));
     if (next.lane !== null && !this.lanes.own(next.lane)) {
       this.lanes.show(next.lane);
@@ -200,7 +200,7 @@ class Diagram {
     this.mark();
     for (const name of [...link.clients].reverse()) {
       const lane = this.run.client(name);
-      if (lane === undefined) this.say(`The link names client ${name}, and there is none.`);
+      if (lane === undefined) this.say(`The link names client ${name}, which does not exist.`);
       else this.lanes.show(lane);
     }
     this.changed();
@@ -262,7 +262,7 @@ class Diagram {
       chips.push(chip(`from ${from} until ${until}`, "Show all times", () => this.anyTime()));
     }
     if (filter.bouncesOnly) {
-      chips.push(chip("nothing but bounces", "Show more than bounces", () => (filter.bouncesOnly = false)));
+      chips.push(chip("bounces only", "Show all events", () => (filter.bouncesOnly = false)));
     }
     document.getElementById("chosen").replaceChildren(...chips);
   }
@@ -363,7 +363,7 @@ class Diagram {
       event.preventDefault();
       const lane = this.run.client(client.value.trim());
       if (lane === undefined) {
-        this.say(`There is no client ${client.value}: names are such as ${this.run.lanes[this.run.clients[0]]?.name}.`);
+        this.say(`There is no client ${client.value}. Names look like ${this.run.lanes[this.run.clients[0]]?.name}.`);
         return;
       }
       this.say("");
@@ -378,12 +378,12 @@ class Diagram {
       const bounds = [from, until].map((field) => (field.value.trim() ? parsedTime(field.value) : null));
       const wrong = bounds.findIndex((bound) => bound === undefined);
       if (wrong >= 0) {
-        this.say(`${[from, until][wrong].value} is not a time: expected one such as 1.2s or 350ms.`);
+        this.say(`${[from, until][wrong].value} is not a time: expected a value such as 1.2s or 350ms.`);
         return;
       }
       const [least, most] = [bounds[0] ?? -Infinity, bounds[1] ?? Infinity];
       if (least >= most) {
-        this.say("Nothing lies between these times: the second must be later.");
+        this.say("The end time must be later than the start time.");
         return;
       }
       this.say("");
@@ -522,7 +522,7 @@ class Diagram {
 /** Says what belongs to which run, where there are several. */
 function nameRuns(names) {
   document.getElementById("diagram").before(element("h3", "", `Under ${names[0]}`));
-  document.getElementById("events-title").textContent = `Events around it under ${names[0]}`;
+  document.getElementById("events-title").textContent = `Nearby events under ${names[0]}`;
   const row = document.createElement("tr");
   row.append(...["Who", ...names].map((name) => element("th", "", name)));
   document.querySelector("#states thead").append(row);

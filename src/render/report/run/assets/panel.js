@@ -16,7 +16,7 @@ class Panel {
   show(i) {
     const { run } = this;
     if (i < 0) {
-      this.event.textContent = "Nothing passes the filter.";
+      this.event.textContent = "No event matches the filter.";
       this.list.replaceChildren();
       return;
     }
