@@ -1,8 +1,7 @@
 //! The story of a run as lines that are kept.
 
 use rebound_sim::results::Finding;
-use rebound_sim::trace::{Record, Sink};
-use rebound_view::{Filter, Run, Story, StoryKind, StoryLine};
+use rebound_view::{StoryFilter, StoryKind, StoryLine, StorySink};
 
 use crate::error::Error;
 use crate::verify::Case;
@@ -12,30 +11,11 @@ use crate::verify::Case;
 /// # Errors
 /// If the model panics.
 pub(crate) fn story(case: &Case, finding: &Finding) -> Result<Vec<StoryLine>, Error> {
-    struct Telling<'t> {
-        run: Run,
-        story: Story,
-        filter: &'t Filter,
-        lines: Vec<StoryLine>,
-    }
-    impl Sink for Telling<'_> {
-        fn record(&mut self, record: &Record) {
-            self.run.observe(record);
-            let lines = self.story.tell(&self.run, record, self.filter);
-            self.lines.extend(lines);
-        }
-    }
-    let client = finding.client_id();
-    let mut telling = Telling {
-        run: Run::new(&case.plan, case.behaviour),
-        story: Story::default(),
-        filter: &Filter::story(client.into_iter().collect()),
-        lines: Vec::new(),
-    };
-    case.run(&mut telling)?;
-    let rest = telling.story.finish(&telling.run);
-    telling.lines.extend(rest);
-    Ok(telling.lines)
+    let mut filter = StoryFilter::story(finding.client_id().into_iter().collect());
+    filter.kinds.retain(|kind| *kind != StoryKind::Log);
+    let mut sink = StorySink::new(&case.plan, case.behaviour, filter, Vec::new());
+    case.run(&mut sink)?;
+    Ok(sink.finish())
 }
 
 /// A story in at most ten lines: what nodes, operators and faults do and what becomes of commands.

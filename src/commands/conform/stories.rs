@@ -6,10 +6,10 @@ use rebound_conform::at_peace;
 use rebound_conform::live::LiveRun;
 use rebound_sim::client::ClientId;
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Record, Sink};
+use rebound_sim::trace::Sink;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
-use rebound_view::{Filter, Run, Story, StoryLine};
+use rebound_view::{StoryFilter, StoryLine, StorySink};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -27,63 +27,31 @@ pub struct Stories {
 /// The number of clients whose commands are included.
 const CLIENTS: u32 = 3;
 
-/// Tells a run while it is read.
-struct Telling {
-    run: Run,
-    story: Story,
-    filter: Filter,
-    told: Vec<StoryLine>,
-}
-
-impl Sink for Telling {
-    fn record(&mut self, record: &Record) {
-        self.run.observe(record);
-        self.told
-            .extend(self.story.tell(&self.run, record, &self.filter));
-    }
-}
-
-impl Telling {
-    fn of(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> Telling {
-        let clients = (0..plan.clients().min(CLIENTS)).map(ClientId);
-        Telling {
-            run: Run::new(plan, behaviour),
-            story: Story::default(),
-            filter: Filter::story(clients.collect()),
-            told: Vec::new(),
-        }
-    }
-
-    fn end(mut self) -> Vec<StoryLine> {
-        let rest = self.story.finish(&self.run);
-        self.told.extend(rest);
-        self.told
-    }
-}
-
 impl Stories {
-    /// Those of a run of real servers, as far as there is one, and of the model under this behaviour.
+    /// Collects the events of `live`, if there is a live run, and of the model under `behaviour`.
     pub fn tell(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
         live: Option<&LiveRun>,
     ) -> Stories {
-        let mut real = Telling::of(plan, behaviour);
+        let clients = (0..plan.clients().min(CLIENTS)).map(ClientId);
+        let mut filter = StoryFilter::story(clients.collect());
+        let mut real = StorySink::new(plan, behaviour, filter.clone(), Vec::new());
         for record in live.iter().flat_map(|live| &live.records) {
             real.record(record);
         }
-        // As it is compared: it begins when all are connected.
+        // A live run starts once the replicas have connected, so skip the model's warm-up.
         let (later, begins) = at_peace(plan);
         let later = Arc::new(later);
-        let mut model = Telling::of(&later, behaviour);
-        model.filter.from = begins;
+        filter.from = begins;
+        let mut model = StorySink::new(&later, behaviour, filter, Vec::new());
         Runner::new(later, behaviour).run(0, &mut model);
-        let mut model = model.end();
+        let mut model = model.finish();
         for line in &mut model {
             line.at_ns -= begins.0;
         }
         Stories {
-            real: real.end(),
+            real: real.finish(),
             model,
         }
     }

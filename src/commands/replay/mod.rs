@@ -9,11 +9,10 @@ use std::iter::Peekable;
 
 use clap::{ArgGroup, Args, ValueEnum};
 use rebound_batch::verify::{Case, mismatch};
-use rebound_engine::Time;
-use rebound_net::HostId;
+
 use rebound_sim::results::RunReport;
-use rebound_sim::trace::{Record, Sink};
-use rebound_view::{Filter, Run, Story, StoryKind, StoryLine};
+use rebound_sim::trace::Record;
+use rebound_view::{Filter, LineSink, StoryKind, StoryLine, StorySink};
 
 use crate::arguments::{SeededRunArguments, WindowArguments};
 use crate::commands::cause;
@@ -174,29 +173,25 @@ fn tell(
     } else {
         Vec::new()
     };
-    let mut telling = Telling {
-        run: Run::new(&case.plan, case.behaviour),
-        story: Story::default(),
-        filter,
-        printer: Printer {
-            marks: marks.into_iter().peekable(),
-            width: case.names().width(),
-            left: arguments.limit.unwrap_or(u64::MAX),
-            cut: 0,
-            told: 0,
-            gathered: String::new(),
-            failure: None,
-            out,
-        },
+    let printer = Printer {
+        marks: marks.into_iter().peekable(),
+        width: case.names().width(),
+        left: arguments.limit.unwrap_or(u64::MAX),
+        cut: 0,
+        told: 0,
+        gathered: String::new(),
+        failure: None,
+        out,
     };
-    let report = case.run(&mut telling);
-    let mut printer = telling.printer;
-    if report.is_ok() {
-        for line in telling.story.finish(&telling.run) {
-            printer.print(&line);
-        }
+    let mut sink = StorySink::new(&case.plan, case.behaviour, filter.clone(), printer);
+    let report = case.run(&mut sink);
+    let mut printer = if report.is_ok() {
+        let mut printer = sink.finish();
         printer.print_marks(u64::MAX);
-    }
+        printer
+    } else {
+        sink.output
+    };
     printer.hand_over();
     let (report, told, cut) = (report?, printer.told, printer.cut);
     if let Some(failure) = printer.failure {
@@ -258,55 +253,34 @@ type Marks = std::vec::IntoIter<StoryLine>;
 /// The size in bytes at which buffered lines are sanitised and written.
 const GATHERED: usize = 1 << 15;
 
-/// Prints a run's story while the run goes on.
-struct Telling<'a> {
-    run: Run,
-    story: Story,
-    filter: &'a Filter,
-    printer: Printer<'a>,
-}
-
-impl Sink for Telling<'_> {
-    fn record(&mut self, record: &Record) {
-        if !self.printer.out.closed() {
-            self.run.observe(record);
-            let print = |line: &StoryLine| self.printer.print(line);
-            self.story.tell_each(&self.run, record, self.filter, print);
-        }
-    }
-
-    fn log(&mut self, at: Time, host: HostId, text: &str) {
-        for line in self
-            .story
-            .tell_log(&self.run, (at, host), text, self.filter)
-        {
-            self.printer.print(&line);
-        }
-    }
-}
-
 /// Prints lines up to a limit, with the marks between them.
 struct Printer<'a> {
-    /// What is still to be told of the run's cause.
+    /// The turning points that are not printed yet.
     marks: Peekable<Marks>,
     width: usize,
     left: u64,
     cut: u64,
     told: u64,
-    /// Lines that the output does not have yet.
+    /// Lines that are not written yet.
     gathered: String,
     failure: Option<Failure>,
     out: &'a mut Output,
 }
 
-impl Printer<'_> {
-    fn print(&mut self, line: &StoryLine) {
+impl LineSink for Printer<'_> {
+    fn line(&mut self, line: &StoryLine, _: Option<&Record>) {
         if self.marks.peek().is_some() {
             self.print_marks(line.at_ns);
         }
         self.print_one(line);
     }
 
+    fn is_closed(&self) -> bool {
+        self.out.closed()
+    }
+}
+
+impl Printer<'_> {
     /// Prints what belongs before something at `until`.
     fn print_marks(&mut self, until: u64) {
         while let Some(mark) = self.marks.next_if(|mark| mark.at_ns <= until) {

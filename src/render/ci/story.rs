@@ -9,9 +9,9 @@ use rebound_batch::verify::Case;
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::scenario::{Plan, plain, replay_command};
 use rebound_sim::sentinel::Note as SentinelNote;
-use rebound_sim::trace::{Event, FaultKind, NoTrace, Record, Sink};
+use rebound_sim::trace::{Event, FaultKind, NoTrace, Record};
 use rebound_sim::valkey::{Behaviour, ClusterEvent, Note as NodeNote};
-use rebound_view::{Filter, Run, Story as Condensed, StoryKind, StoryLine};
+use rebound_view::{LineSink, StoryFilter, StoryKind, StoryLine, StorySink};
 
 use super::place::Place;
 use super::written;
@@ -87,114 +87,69 @@ impl Shown {
         let Some(finding) = findings.min_by_key(|finding| rank(finding)) else {
             return Ok(None);
         };
-        let mut telling = Telling::new(&case, finding);
-        case.run(&mut telling)?;
-        Ok(Some(telling.story()))
+        let filter = StoryFilter {
+            kinds: vec![
+                StoryKind::Node,
+                StoryKind::Operator,
+                StoryKind::Fault,
+                StoryKind::Command,
+                StoryKind::Gate,
+            ],
+            ..StoryFilter::story(finding.client_id().into_iter().collect())
+        };
+        let picker = StepPicker {
+            finding,
+            plan: &self.plan,
+            steps: Vec::new(),
+        };
+        let mut sink = StorySink::new(&self.plan, self.behaviour, filter, picker);
+        case.run(&mut sink)?;
+        Ok(Some(sink.finish().into_story()))
     }
 }
 
-/// Picks the steps while the run goes on.
-struct Telling<'a> {
+/// Selects the story lines that explain a finding.
+struct StepPicker<'a> {
     finding: &'a Finding,
     plan: &'a Plan,
-    run: Run,
-    condensed: Condensed,
-    filter: Filter,
-    steps: Vec<Picked>,
+    steps: Vec<PickedStep>,
 }
 
-/// A step that may be told.
-struct Picked {
+/// A selected line, before the story is shortened.
+struct PickedStep {
     line: StoryLine,
-    /// What happened to the path between two hosts, if it is that.
+    /// The kind of fault, if the line is about a fault on a network path.
     path: Option<FaultKind>,
-    /// To how many other paths the same happened at the same instant.
+    /// The number of other paths with the same fault at the same instant.
     alike: u64,
-    /// Its fault or operator's step, such as `timeline[1]`.
+    /// The JSON path of the scenario step that caused it, such as `timeline[1]`.
     origin: Option<String>,
 }
 
-impl<'a> Telling<'a> {
-    fn new(case: &'a Case, finding: &'a Finding) -> Telling<'a> {
-        let client = finding.client_id();
-        Telling {
-            finding,
-            plan: &case.plan,
-            run: Run::new(&case.plan, case.behaviour),
-            condensed: Condensed::default(),
-            filter: Filter {
-                kinds: vec![
-                    StoryKind::Node,
-                    StoryKind::Operator,
-                    StoryKind::Fault,
-                    StoryKind::Command,
-                    StoryKind::Gate,
-                ],
-                ..Filter::story(client.into_iter().collect())
-            },
-            steps: Vec::new(),
-        }
-    }
-
-    /// Whether a line is of the finding's command.
+impl StepPicker<'_> {
+    /// Returns `true` if a line is about the finding's command.
     fn is_of_command(&self, line: &StoryLine) -> bool {
         let number = line.command.map(|number| format!(" #{number}"));
         let command = self.finding.command.as_deref();
         matches!((command, number), (Some(command), Some(number)) if command.ends_with(&number))
     }
 
-    fn pick(&mut self, line: StoryLine, event: &Event, origin: Option<String>) {
-        let picked = match line.kind {
-            StoryKind::Command | StoryKind::Gate => self.is_of_command(&line),
-            StoryKind::Node | StoryKind::Operator | StoryKind::Fault => is_a_turn(event),
-            StoryKind::Handshake
-            | StoryKind::Connection
-            | StoryKind::Message
-            | StoryKind::Log
-            | StoryKind::Cause => false,
-        };
-        // How nodes start says nothing.
-        let begins = line.kind != StoryKind::Node || !self.steps.is_empty();
-        if !picked || !begins {
-            return;
-        }
-        let path = match *event {
-            Event::Fault { kind, from, to, .. } if from != to => Some(kind),
-            Event::Fault { .. }
-            | Event::Net(_)
-            | Event::Node(..)
-            | Event::Client(..)
-            | Event::Sentinel { .. } => None,
-        };
-        let is_same = |last: &&mut Picked| {
-            path.is_some() && (last.path, last.line.at_ns) == (path, line.at_ns)
-        };
-        match self.steps.last_mut().filter(is_same) {
-            Some(last) => last.alike += 1,
-            None => self.steps.push(Picked {
-                path,
-                origin,
-                ..Picked::from(line)
-            }),
-        }
-    }
-
-    /// Where the scenario has what the finding came of, as far as that is known.
+    /// Returns the last scenario step before the finding, or else the first one.
     fn origin(&self) -> Option<&str> {
         let shows_at = self.finding.shows_at();
-        let known = |step: &'_ &Picked| step.origin.is_some();
+        let known = |step: &'_ &PickedStep| step.origin.is_some();
         let mut known = self.steps.iter().filter(known).peekable();
         let first = known.peek().copied();
         let before = known.take_while(|step| step.line.at_ns <= shows_at);
         before.last().or(first)?.origin.as_deref()
     }
 
-    /// The finding as a step of its own: a command that is served at once has no other.
-    fn found(&self) -> Picked {
+    /// Returns the finding as a step, since a command that is served at once has no other line.
+    fn found(&self) -> PickedStep {
         let client = self.finding.client.as_deref();
-        Picked {
+        PickedStep {
             origin: Some(client.map_or("checks".to_owned(), |name| written::host(self.plan, name))),
-            ..Picked::from(StoryLine {
+            ..PickedStep::from(StoryLine {
                 at_ns: self.finding.at_ns,
                 kind: StoryKind::Command,
                 who: "checks".to_owned(),
@@ -206,11 +161,7 @@ impl<'a> Telling<'a> {
         }
     }
 
-    fn story(mut self) -> Story {
-        let rest = self.condensed.finish(&self.run);
-        let rest = rest.into_iter().filter(|line| self.is_of_command(line));
-        let rest: Vec<Picked> = rest.map(Picked::from).collect();
-        self.steps.extend(rest);
+    fn into_story(mut self) -> Story {
         let json = std::fs::read_to_string(&self.plan.path).ok();
         let place = |path: &str| {
             let location = Location::inside(Path::new(&self.plan.path), json.as_deref(), path);
@@ -227,7 +178,7 @@ impl<'a> Telling<'a> {
             steps: self
                 .steps
                 .iter()
-                .map(|step| step.told(self.plan, place))
+                .map(|step| step.to_step(self.plan, place))
                 .collect(),
             left_out: left_out as u64,
             origin,
@@ -235,9 +186,9 @@ impl<'a> Telling<'a> {
     }
 }
 
-impl From<StoryLine> for Picked {
-    fn from(line: StoryLine) -> Picked {
-        Picked {
+impl From<StoryLine> for PickedStep {
+    fn from(line: StoryLine) -> PickedStep {
+        PickedStep {
             line,
             path: None,
             alike: 0,
@@ -246,8 +197,8 @@ impl From<StoryLine> for Picked {
     }
 }
 
-impl Picked {
-    fn told(&self, plan: &Plan, place: impl Fn(&str) -> Place) -> Step {
+impl PickedStep {
+    fn to_step(&self, plan: &Plan, place: impl Fn(&str) -> Place) -> Step {
         let line = &self.line;
         Step {
             at_ns: line.at_ns,
@@ -266,7 +217,7 @@ impl Picked {
 
 /// Keeps the first and last of the `before` steps up to the finding, and the first few after it.
 /// Returns the number removed from the middle.
-fn cut(steps: &mut Vec<Picked>, before: usize) -> usize {
+fn cut(steps: &mut Vec<PickedStep>, before: usize) -> usize {
     steps.truncate(before + AFTER);
     let left_out = before.saturating_sub(FIRST + LAST);
     if left_out > 0 {
@@ -275,24 +226,45 @@ fn cut(steps: &mut Vec<Picked>, before: usize) -> usize {
     left_out
 }
 
-impl Sink for Telling<'_> {
-    fn record(&mut self, record: &Record) {
-        self.run.observe(record);
-        let lines = self.condensed.tell(&self.run, record, &self.filter);
-        if lines.is_empty() {
+impl LineSink for StepPicker<'_> {
+    fn line(&mut self, line: &StoryLine, trigger: Option<&Record>) {
+        let event = trigger.map(|record| &record.event);
+        // Only these kinds can be deferred, so for all others `trigger` is the line's own record.
+        let is_command = matches!(line.kind, StoryKind::Command | StoryKind::Gate);
+        let relevant = if is_command {
+            self.is_of_command(line)
+        } else {
+            event.is_some_and(is_state_change)
+        };
+        let is_start_up = line.kind == StoryKind::Node && self.steps.is_empty();
+        if !relevant || is_start_up {
             return;
         }
-        let origin = written::origin(self.plan, record);
-        for line in lines {
-            // Lines that were held back until now are of commands.
-            let own = !matches!(line.kind, StoryKind::Command | StoryKind::Gate);
-            self.pick(line, &record.event, origin.clone().filter(|_| own));
+        let path = if let Some(&Event::Fault { kind, from, to, .. }) = event {
+            (from != to).then_some(kind)
+        } else {
+            None
+        };
+        let is_same = |last: &&mut PickedStep| {
+            path.is_some() && (last.path, last.line.at_ns) == (path, line.at_ns)
+        };
+        if let Some(last) = self.steps.last_mut().filter(is_same) {
+            last.alike += 1;
+            return;
         }
+        let origin = trigger
+            .filter(|_| !is_command)
+            .and_then(|record| written::origin(self.plan, record));
+        self.steps.push(PickedStep {
+            path,
+            origin,
+            ..PickedStep::from(line.clone())
+        });
     }
 }
 
 /// Returns whether an event changes the system's state, as opposed to spreading news of it.
-fn is_a_turn(event: &Event) -> bool {
+fn is_state_change(event: &Event) -> bool {
     matches!(
         event,
         Event::Fault { .. }
@@ -352,7 +324,7 @@ mod tests {
     #[test]
     fn long_stories_are_cut_in_the_middle() {
         let step = |at_ns| {
-            Picked::from(StoryLine {
+            PickedStep::from(StoryLine {
                 at_ns,
                 kind: StoryKind::Node,
                 who: "a".to_owned(),
@@ -362,13 +334,14 @@ mod tests {
                 words: String::new(),
             })
         };
-        let times =
-            |steps: &[Picked]| -> Vec<u64> { steps.iter().map(|step| step.line.at_ns).collect() };
-        let mut steps: Vec<Picked> = (0..100).map(step).collect();
+        let times = |steps: &[PickedStep]| -> Vec<u64> {
+            steps.iter().map(|step| step.line.at_ns).collect()
+        };
+        let mut steps: Vec<PickedStep> = (0..100).map(step).collect();
         assert_eq!(cut(&mut steps, 50), 20);
         let kept: Vec<u64> = (0..10).chain(30..60).collect();
         assert_eq!(times(&steps), kept);
-        let mut steps: Vec<Picked> = (0..4).map(step).collect();
+        let mut steps: Vec<PickedStep> = (0..4).map(step).collect();
         assert_eq!(cut(&mut steps, 3), 0);
         assert_eq!(times(&steps), [0, 1, 2, 3]);
     }
