@@ -77,18 +77,21 @@ mod tests {
 
     #[test]
     fn choices_are_described_by_their_effect() {
-        let told = |name: &str, answer| describe_choice(&name.parse().expect("a name"), answer);
+        let describe = |name: &str, answer| describe_choice(&name.parse().expect("a name"), answer);
         assert_eq!(
-            told(
+            describe(
                 "app/0>old forward-delay 1.3",
                 Answer::Time(Duration::millis(40))
             ),
             "the 3rd segment from app/0 to old on their 1st connection takes 40ms"
         );
         assert_eq!(
-            told("new>old backward-losses 2.11", Answer::Number(1)),
+            describe("new>old backward-losses 2.11", Answer::Number(1)),
             "the 11th segment from old to new on their 2nd connection is lost once"
         );
-        assert_eq!(told("a hz 22", Answer::Number(3)), "a has 3 as its 22nd hz");
+        assert_eq!(
+            describe("a hz 22", Answer::Number(3)),
+            "a has 3 as its 22nd hz"
+        );
     }
 }

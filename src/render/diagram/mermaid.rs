@@ -33,9 +33,9 @@ pub fn render(diagram: &Diagram) -> String {
     }
     if left_out > 0 {
         let rows = count(left_out, "more row");
-        let all_participants = all_participants(diagram);
+        let all = all_participants(diagram);
         text.push_str(&format!(
-            "    Note over {all_participants}: … {rows} left out: select with --from, --until, --limit\n"
+            "    Note over {all}: … {rows} left out: select with --from, --until, --limit\n"
         ));
     }
     if diagram.columns.is_empty() {

@@ -87,7 +87,8 @@ impl<'a> App<'a> {
         };
         if recording.dropped() > 0 {
             app.show_error(format!(
-                "only the first {} are kept and {} are dropped: select another part with --from and --until",
+                "only the first {} are kept and {} are dropped: select another part with \
+                 --from and --until",
                 count(recording.records().len() as u64, "record"),
                 grouped(recording.dropped())
             ));

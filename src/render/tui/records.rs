@@ -25,7 +25,7 @@ pub fn title(app: &App<'_>) -> String {
 struct RecordRow {
     line: StoryLine,
     /// `true` if the condensed story includes it.
-    told: bool,
+    in_story: bool,
     /// The marker in the left margin.
     mark: &'static str,
     here: bool,
@@ -66,24 +66,24 @@ fn records_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
     let from = now.saturating_sub(height + 1);
     let to = (now + height).min(recording.records().len());
     let lines = recording.lines(CursorPosition(from), CursorPosition(to));
-    let told = app.story();
+    let story = app.story();
     let rows = lines.into_iter().enumerate().map(|(number, line)| {
         let position = CursorPosition(from + number + 1);
         let here = position == app.position();
-        let first = told.partition_point(|told| told.position < position);
-        let told = told
+        let first = story.partition_point(|line| line.position < position);
+        let in_story = story
             .get(first)
-            .is_some_and(|told| told.position == position);
+            .is_some_and(|line| line.position == position);
         let mark = if here {
             "▶"
-        } else if told {
+        } else if in_story {
             "•"
         } else {
             " "
         };
         RecordRow {
             line,
-            told,
+            in_story,
             mark,
             here,
         }
@@ -92,20 +92,20 @@ fn records_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
 }
 
 fn story_around(app: &App<'_>, height: usize) -> (Vec<RecordRow>, usize) {
-    let told = app.story();
-    let passed = told.partition_point(|told| told.position <= app.position());
+    let story = app.story();
+    let passed = story.partition_point(|line| line.position <= app.position());
     let from = passed.saturating_sub(height + 1);
-    let to = (passed + height).min(told.len());
-    let rows = told[from..to].iter().enumerate().map(|(number, told)| {
+    let to = (passed + height).min(story.len());
+    let rows = story[from..to].iter().enumerate().map(|(number, placed)| {
         let here = from + number + 1 == passed;
-        let mark = match (here, told.position == app.position()) {
+        let mark = match (here, placed.position == app.position()) {
             (true, true) => "▶",
             (true, false) => "▷",
             (false, _) => " ",
         };
         RecordRow {
-            line: told.line.clone(),
-            told: true,
+            line: placed.line.clone(),
+            in_story: true,
             mark,
             here,
         }
@@ -120,7 +120,7 @@ fn row_lines(app: &App<'_>, row: &RecordRow, width: usize, palette: Palette) -> 
         let widest = app.recording().names().width();
         Align::Left.pad(&row.line.who, widest) + "  "
     };
-    let words = match (row.here, row.line.bounce, row.told) {
+    let words = match (row.here, row.line.bounce, row.in_story) {
         (true, ..) => Tone::Selected,
         (false, true, _) => Tone::Bad,
         (false, false, true) => Tone::Plain,

@@ -21,8 +21,8 @@ use rebound_sim::valkey::{
 pub(super) struct Entry {
     /// The tie-breaker among entries of one instant. An arrow gets a new one when it arrives.
     pub order: u64,
-    /// The client that the entry belongs to, and the command number if it is known.
-    pub of: Option<(ClientId, Option<u32>)>,
+    /// `None` for entries that involve no client.
+    pub of: Option<Owner>,
     /// The number of redirects of the command before this entry, or `u32::MAX` if there is none.
     pub hops_before: u32,
     /// Routine entries are dropped from a condensed diagram unless they are slow or lost.
@@ -30,11 +30,30 @@ pub(super) struct Entry {
     pub what: EntryContent,
 }
 
+/// The client that an entry belongs to, and the number of its command if that is known.
+#[derive(Copy, Clone)]
+pub(super) struct Owner {
+    pub client: ClientId,
+    number: Option<u32>,
+}
+
+impl Owner {
+    fn client(client: ClientId) -> Owner {
+        let number = None;
+        Owner { client, number }
+    }
+
+    fn command(client: ClientId, number: u32) -> Owner {
+        let number = Some(number);
+        Owner { client, number }
+    }
+}
+
 impl Entry {
     /// Returns the client and number of the command that the entry belongs to.
     pub(super) fn command(&self) -> Option<(ClientId, u32)> {
-        let (client, number) = self.of?;
-        Some((client, number?))
+        self.of
+            .and_then(|owner| Some((owner.client, owner.number?)))
     }
 }
 
@@ -100,12 +119,12 @@ impl DiagramBuilder {
         filter: StoryFilter,
     ) -> DiagramBuilder {
         let run = RunState::new(plan, behaviour);
-        let told = |kind: &StoryKind| *kind != StoryKind::Message;
+        let is_detail = |kind: &StoryKind| *kind != StoryKind::Message;
         DiagramBuilder {
             detail_filter: StoryFilter {
                 from: Time::ZERO,
                 until: Time::NEVER,
-                kinds: StoryKind::ALL.into_iter().filter(told).collect(),
+                kinds: StoryKind::ALL.into_iter().filter(is_detail).collect(),
                 condensed: false,
                 ..filter.clone()
             },
@@ -136,19 +155,19 @@ impl DiagramBuilder {
         let clients = self.run.clients();
         let followed = clients.filter(|(client, _)| self.follows(*client));
         let open = followed.flat_map(|(client, state)| {
-            let told = |command: &CommandView| CommandSummary {
+            let summarize = |command: &CommandView| CommandSummary {
                 hops: command.hops,
                 held: command.postponed,
                 outcome: None,
             };
             let open = state.open();
-            open.map(move |command| ((client, command.number), command.kind, told(command)))
+            open.map(move |command| ((client, command.number), command.kind, summarize(command)))
         });
-        for ((client, number), kind, told) in open.collect::<Vec<_>>() {
-            self.commands.insert((client, number), told);
+        for ((client, number), kind, summary) in open.collect::<Vec<_>>() {
+            self.commands.insert((client, number), summary);
             let label = format!("{}: unfinished", labels::command(kind, Some(number)));
             let detail = format!("{label} by the end of the run");
-            let of = Some((client, Some(number)));
+            let of = Some(Owner::command(client, number));
             let look = NoteStyle::Bad;
             self.order += 1;
             self.push_note(
@@ -168,7 +187,7 @@ impl DiagramBuilder {
                 continue;
             }
             let at = Time(finding.at_ns);
-            let of = client.map(|client| (client, None));
+            let of = client.map(Owner::client);
             // The operator has no column, so the note spans the diagram.
             let who = client.map_or(HostRole::Operator, HostRole::Client);
             let mut label = format!("FINDING: {}", finding.check.name());
@@ -195,7 +214,7 @@ impl DiagramBuilder {
     fn push_note(
         &mut self,
         kind: StoryKind,
-        of: Option<(ClientId, Option<u32>)>,
+        of: Option<Owner>,
         (who, look): (HostRole, NoteStyle),
         (label, detail): (String, String),
     ) -> Option<usize> {
@@ -250,7 +269,7 @@ impl DiagramBuilder {
         &mut self,
         (from, to): (HostId, HostId),
         sent: Time,
-        of: Option<(ClientId, Option<u32>)>,
+        of: Option<Owner>,
         hops_before: u32,
         (label, detail, look): (String, String, ArrowStyle),
     ) -> usize {
@@ -313,8 +332,8 @@ impl DiagramBuilder {
         if let Some(command) = self.run.client(client).command(number) {
             return self.follows(client).then_some((number, command.hops));
         }
-        let told = self.commands.get(&(client, number))?;
-        Some((number, told.hops))
+        let summary = self.commands.get(&(client, number))?;
+        Some((number, summary.hops))
     }
 
     /// Records status changes of the nodes that the latest record affects.
@@ -367,7 +386,7 @@ impl Sink for DiagramBuilder {
         let (label, look) =
             labels::message(self.run.names(), sending.message, number, between_nodes);
         let detail = labels::detail(self.run.names(), sending.message);
-        let of = client.map(|client| (client, number));
+        let of = client.map(|client| Owner { client, number });
         let hops_before = attempt.map_or(u32::MAX, |(_, hops_before)| hops_before);
         let index = self.push_arrow(
             (from, to),
@@ -394,18 +413,18 @@ impl Sink for DiagramBuilder {
             .story
             .render(&self.run, record, &self.detail_filter)
             .pop();
-        let told = line.map(|line| StoryText {
+        let text = line.map(|line| StoryText {
             number: line.command,
             words: format!("{} {}", line.who, line.words),
         });
         match record.event {
-            Event::Net(ref note) => self.net(note, told),
-            Event::Node(node, note) => self.on_node(node, note, linked, told),
-            Event::Client(client, note) => self.on_client(client, note, told),
+            Event::Net(ref note) => self.net(note, text),
+            Event::Node(node, note) => self.on_node(node, note, linked, text),
+            Event::Client(client, note) => self.on_client(client, note, text),
             Event::Sentinel {
                 by, what, about, ..
             } => {
-                if let Some(line) = told {
+                if let Some(line) = text {
                     let label = format!("{} {}", what.name(), self.run.names().party(about));
                     let (kind, label, look) = if what.is_of_process() {
                         (StoryKind::Fault, what.name().to_owned(), NoteStyle::Fault)
@@ -417,13 +436,13 @@ impl Sink for DiagramBuilder {
                 }
             }
             Event::Fault { kind, of, from, to } => {
-                if let Some(line) = told
+                if let Some(line) = text
                     && !self.merge_path_fault((kind, of), (from, to))
                 {
                     let names = self.run.names();
                     let other = (from != to).then(|| names.host(to));
                     let (label, look) = labels::fault(kind, of, other.as_deref());
-                    let owner = self.run.client_at(from).map(|client| (client, None));
+                    let owner = self.run.client_at(from).map(Owner::client);
                     let who = (names.role(from), look);
                     let entry = self.push_note(StoryKind::Fault, owner, who, (label, line.words));
                     self.path_faults.extend(entry.map(|entry| PathFaultNote {
@@ -475,19 +494,17 @@ impl DiagramBuilder {
             // The path from a node to its own cluster bus endpoint.
             return true;
         }
-        self.path_faults.retain(|path_faults| path_faults.at == now);
-        let same =
-            |path_faults: &&mut PathFaultNote| (path_faults.what, path_faults.host) == (what, host);
-        let Some(path_faults) = self.path_faults.iter_mut().find(same) else {
+        self.path_faults.retain(|note| note.at == now);
+        let same = |note: &&mut PathFaultNote| (note.what, note.host) == (what, host);
+        let Some(note) = self.path_faults.iter_mut().find(same) else {
             return false;
         };
-        let EntryContent::Note { label, detail, .. } = &mut self.entries[path_faults.entry].what
-        else {
+        let EntryContent::Note { label, detail, .. } = &mut self.entries[note.entry].what else {
             return false;
         };
-        path_faults.to.push(to);
+        note.to.push(to);
         let mut ends: Vec<String> = Vec::new();
-        for end in &path_faults.to {
+        for end in &note.to {
             let name = names.host(*end);
             if !ends.contains(&name) {
                 ends.push(name);
@@ -497,19 +514,19 @@ impl DiagramBuilder {
         *detail = format!(
             "{} FAULT: {}",
             names.host(from),
-            format::fault(what.0, Some(&format::ends(names, &path_faults.to)))
+            format::fault(what.0, Some(&format::ends(names, &note.to)))
         );
         true
     }
 
-    fn net(&mut self, note: &NetNote<Message>, told: Option<StoryText>) {
+    fn net(&mut self, note: &NetNote<Message>, text: Option<StoryText>) {
         match *note {
             NetNote::Dialled { from, to, .. } => {
                 let shown = self.filter.kinds.contains(&StoryKind::Connection);
-                if let Some(line) = told.filter(|_| shown)
+                if let Some(line) = text.filter(|_| shown)
                     && let Some(dial) = self.run.dial()
                 {
-                    let of = self.run.client_at(from).map(|client| (client, None));
+                    let of = self.run.client_at(from).map(Owner::client);
                     let words = ("connect".to_owned(), line.words, ArrowStyle::Connect);
                     let index = self.push_arrow((from, to), self.run.at(), of, u32::MAX, words);
                     self.entries[index].routine = true;
@@ -523,7 +540,7 @@ impl DiagramBuilder {
             }
             NetNote::ConnectFailed { why, .. } => {
                 if let Some(index) = self.dialled() {
-                    self.cannot_connect(index, why, told);
+                    self.cannot_connect(index, why, text);
                 }
             }
             NetNote::Delivered { .. } => {
@@ -534,9 +551,9 @@ impl DiagramBuilder {
             }
             NetNote::Closed { from, to, how, .. } => {
                 let shown = how != Closing::Fin || !self.filter.condensed;
-                if let Some(line) = told.filter(|_| shown) {
+                if let Some(line) = text.filter(|_| shown) {
                     let names = self.run.names();
-                    let of = self.run.client_at(to).map(|client| (client, None));
+                    let of = self.run.client_at(to).map(Owner::client);
                     let label = labels::closed(&names.host(from), how);
                     let who = (names.role(to), NoteStyle::Bad);
                     self.push_note(StoryKind::Connection, of, who, (label, line.words));
@@ -545,7 +562,7 @@ impl DiagramBuilder {
         }
     }
 
-    fn cannot_connect(&mut self, index: usize, why: ConnectFailure, told: Option<StoryText>) {
+    fn cannot_connect(&mut self, index: usize, why: ConnectFailure, text: Option<StoryText>) {
         let refused = why == ConnectFailure::Refused;
         if refused {
             self.mark_arrived(index);
@@ -553,7 +570,7 @@ impl DiagramBuilder {
         self.entries[index].routine = false;
         if let Some(arrow) = self.arrow(index) {
             labels::cannot_connect(why).clone_into(&mut arrow.label);
-            arrow.detail = told.map(|line| line.words).unwrap_or_default();
+            arrow.detail = text.map(|line| line.words).unwrap_or_default();
             arrow.look = ArrowStyle::Error;
             if !refused {
                 arrow.fate = ArrowOutcome::Lost;
@@ -562,8 +579,8 @@ impl DiagramBuilder {
     }
 
     /// `linked` is the node's [`linked`](crate::run::NodeView::linked) flag before this record.
-    fn on_node(&mut self, node: NodeId, note: NodeNote, linked: bool, told: Option<StoryText>) {
-        let Some(line) = told else {
+    fn on_node(&mut self, node: NodeId, note: NodeNote, linked: bool, text: Option<StoryText>) {
+        let Some(line) = text else {
             return;
         };
         let names = self.run.names();
@@ -576,9 +593,10 @@ impl DiagramBuilder {
                 ..
             } => match verdict {
                 GateVerdict::Postponed(_) => {
-                    let label = format!("holds {}", labels::command(command, line.number));
+                    let number = line.number;
+                    let label = format!("holds {}", labels::command(command, number));
                     let client = self.run.client_at(peer);
-                    let of = client.map(|client| (client, line.number));
+                    let of = client.map(|client| Owner { client, number });
                     let who = (who, NoteStyle::Held);
                     self.push_note(StoryKind::Gate, of, who, (label, line.words));
                 }
@@ -622,7 +640,7 @@ impl DiagramBuilder {
                 }
             }
             NodeNote::Repeated { peer, .. } => {
-                let of = self.run.client_at(peer).map(|client| (client, None));
+                let of = self.run.client_at(peer).map(Owner::client);
                 let label = "executes a write again".to_owned();
                 let who = (who, NoteStyle::State);
                 self.push_note(StoryKind::Gate, of, who, (label, line.words));
@@ -646,7 +664,7 @@ impl DiagramBuilder {
         }
     }
 
-    fn on_client(&mut self, client: ClientId, note: ClientNote, told: Option<StoryText>) {
+    fn on_client(&mut self, client: ClientId, note: ClientNote, text: Option<StoryText>) {
         match note {
             ClientNote::Hop {
                 command,
@@ -659,7 +677,7 @@ impl DiagramBuilder {
                 if let Some(index) = flight.and_then(|flight| self.sent.remove(&flight)) {
                     let label = labels::hop(self.run.names(), hops, to, bounce);
                     let entry = &mut self.entries[index];
-                    entry.of = Some((client, Some(command)));
+                    entry.of = Some(Owner::command(client, command));
                     entry.hops_before = hops - 1;
                     entry.routine = false;
                     if let EntryContent::Arrow(arrow) = &mut entry.what {
@@ -671,10 +689,10 @@ impl DiagramBuilder {
                 }
             }
             ClientNote::Ignored { command, to, .. } => {
-                if let Some(line) = told {
+                if let Some(line) = text {
                     let label = format!("ignores redirect to {}", self.run.names().listener(to));
                     let who = (HostRole::Client(client), NoteStyle::State);
-                    let of = Some((client, Some(command)));
+                    let of = Some(Owner::command(client, command));
                     self.push_note(StoryKind::Command, of, who, (label, line.words));
                 }
             }
@@ -686,15 +704,15 @@ impl DiagramBuilder {
                 ..
             } => {
                 if self.follows(client) {
-                    let words = told.map(|line| line.words).unwrap_or_default();
+                    let words = text.map(|line| line.words).unwrap_or_default();
                     self.add_command_end((client, command), outcome, (hops, took), words);
                 }
             }
             ClientNote::SubscriptionLost { .. } => {
-                if let Some(line) = told {
+                if let Some(line) = text {
                     let who = (HostRole::Client(client), NoteStyle::State);
                     let label = "loses its subscription".to_owned();
-                    let of = Some((client, None));
+                    let of = Some(Owner::client(client));
                     self.push_note(StoryKind::Command, of, who, (label, line.words));
                 }
             }
@@ -722,14 +740,14 @@ impl DiagramBuilder {
         let Some(command) = self.run.client(of.0).command(of.1) else {
             return;
         };
-        let told = CommandSummary {
+        let summary = CommandSummary {
             hops,
             held: command.postponed,
             outcome: Some(outcome),
         };
         let name = labels::command(command.kind, Some(of.1));
-        self.commands.insert(of, told);
-        if outcome == CommandOutcome::Served && hops == 0 && !told.held {
+        self.commands.insert(of, summary);
+        if outcome == CommandOutcome::Served && hops == 0 && !summary.held {
             return;
         }
         let (end, look) = labels::ended(outcome, took);
@@ -737,7 +755,7 @@ impl DiagramBuilder {
         let who = (HostRole::Client(of.0), look);
         self.push_note(
             StoryKind::Command,
-            Some((of.0, Some(of.1))),
+            Some(Owner::command(of.0, of.1)),
             who,
             (label, detail),
         );

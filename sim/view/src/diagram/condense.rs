@@ -177,14 +177,14 @@ impl EntryFolder<'_> {
                 EntryAction::Show
             };
         };
-        if let Some(((client, number), told)) = entry.command().and_then(summary) {
-            let served = told.outcome == Some(CommandOutcome::Served);
+        if let Some(((client, number), command)) = entry.command().and_then(summary) {
+            let served = command.outcome == Some(CommandOutcome::Served);
             let slow = self.slow.contains(&(client, number));
-            if served && told.hops == 0 && !told.held && !slow {
+            if served && command.hops == 0 && !command.held && !slow {
                 return EntryAction::Fold(FoldKind::Served(client), number);
             }
             let middle = entry.hops_before >= REDIRECTS_SHOWN
-                && entry.hops_before.saturating_add(2) <= told.hops;
+                && entry.hops_before.saturating_add(2) <= command.hops;
             if middle && !is_slow(arrow) {
                 return EntryAction::Fold(FoldKind::Chain(client, number), number);
             }
@@ -198,7 +198,7 @@ impl EntryFolder<'_> {
     /// Closes the folds that must not extend past `entry`. A client's run of served commands is
     /// broken only by that client's own entries.
     fn close_for(&mut self, entry: &Entry) {
-        let owner = entry.of.map(|(client, _)| client);
+        let owner = entry.of.map(|owner| owner.client);
         self.open.retain(|kind, _| match kind {
             FoldKind::Chain(client, _) => owner.is_some_and(|owner| owner != *client),
             FoldKind::Served(client) => owner != Some(*client),

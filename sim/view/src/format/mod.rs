@@ -93,9 +93,9 @@ impl Describe for Reply {
             Reply::Redirect(Redirect {
                 kind,
                 to,
-                epoch: said,
+                epoch: sent,
                 ..
-            }) => append!(text, "-", kind, " ", to, epoch(said)),
+            }) => append!(text, "-", kind, " ", to, epoch(sent)),
             Reply::Info {
                 belief,
                 primary,
@@ -112,13 +112,13 @@ impl Describe for Reply {
             ),
             Reply::Continue {
                 replid: id,
-                epoch: said,
-            } => append!(text, "+CONTINUE ", replid(id), epoch(said)),
+                epoch: sent,
+            } => append!(text, "+CONTINUE ", replid(id), epoch(sent)),
             Reply::FullResync {
                 replid: id,
                 offset,
-                epoch: said,
-            } => append!(text, "+FULLRESYNC ", replid(id), " ", offset, epoch(said)),
+                epoch: sent,
+            } => append!(text, "+FULLRESYNC ", replid(id), " ", offset, epoch(sent)),
             Reply::NewLine => append!(text, "a keepalive newline"),
             Reply::Topology(_) => append!(text, "the slot map"),
             Reply::Reset => append!(text, "+RESET"),
@@ -128,8 +128,8 @@ impl Describe for Reply {
             Reply::DualChannelSync => append!(text, "+DUALCHANNELSYNC"),
             Reply::Encoding(encoding) => append!(text, encoding.name()),
             Reply::Module(call) => {
-                let said = names.visit().and_then(|visit| visit.reply(call));
-                append!(text, said.unwrap_or("a reply"));
+                let reply = names.visit().and_then(|visit| visit.reply(call));
+                append!(text, reply.unwrap_or("a reply"));
             }
             Reply::Sentinel(answer) => append!(text, sentinel_reply(names, answer)),
         }

@@ -385,8 +385,8 @@ fn a_dead_node_holds_no_failure_flags() {
     let plan = plan("cluster-partition.json");
     let records = trace(&plan, plan.behaviour, 1);
     let (a, b) = (NodeId(0), NodeId(1));
-    let describe_flags = |event: &Event| matches!(event, Event::Node(node, NodeNote::Cluster(ClusterEvent::PossiblyFailing { peer })) if (*node, *peer) == (a, b));
-    let mut run = after(&plan, &records, describe_flags);
+    let flags_peer = |event: &Event| matches!(event, Event::Node(node, NodeNote::Cluster(ClusterEvent::PossiblyFailing { peer })) if (*node, *peer) == (a, b));
+    let mut run = after(&plan, &records, flags_peer);
     let failing_for = |run: &RunState| {
         let cluster = run.node_state(b).cluster.expect("it is in a cluster");
         cluster.possibly_failing_for

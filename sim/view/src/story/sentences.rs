@@ -170,7 +170,7 @@ impl SentenceWriter<'_> {
     /// Returns a remark if a role change leaves no primary, or more than one.
     fn primaries(&self, changed: NodeId) -> String {
         let node = self.run.node(changed);
-        let role = |said: RoleStatus| said.role;
+        let role = |status: RoleStatus| status.role;
         let before = node.previously_reported().map(role);
         if before.is_none() || before == node.reported().map(role) {
             return String::new();

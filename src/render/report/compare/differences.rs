@@ -91,8 +91,8 @@ fn panel<'a>(
             tooltip: format!("{}: {}", name(*index), difference(metric, *d)),
         })
         .collect();
-    let spoken: Vec<&str> = rows.iter().map(|row| row.tooltip.as_str()).collect();
-    let label = format!("{}: {}", metric.words(), spoken.join("; "));
+    let labels: Vec<&str> = rows.iter().map(|row| row.tooltip.as_str()).collect();
+    let label = format!("{}: {}", metric.words(), labels.join("; "));
     let tick = |value: f64| {
         if value == 0.0 {
             "0".to_owned()

@@ -63,8 +63,8 @@ pub fn panels(scenario: &ScenarioComparison) -> Markup {
         .collect();
     let Some((_, first)) = courses.first() else {
         return markup!(
-            "<h3>Over time</h3>\n<p class=\"note\">This report has no event times, because an earlier \
-             release wrote it. Run the comparison again.</p>\n"
+            "<h3>Over time</h3>\n<p class=\"note\">This report has no event times, because an \
+             earlier release wrote it. Run the comparison again.</p>\n"
         );
     };
     let mut html = markup!(

@@ -108,7 +108,7 @@ pub fn story(story: &StoryDiagram) -> Markup {
     markup!(
         "<figure class=\"story{2}\">\n<figcaption>{0}</figcaption>\n\
          <div class=\"scroll\" tabindex=\"0\" role=\"group\" aria-label=\"{0}\">\
-         <img alt=\"{0}, as a sequence diagram. The event list below has the same content as text.\" \
+         <img alt=\"{0}, as a sequence diagram. The event list below has it as text.\" \
          src=\"data:image/svg+xml;base64,{1}\"></div>\n</figure>\n",
         of,
         STANDARD.encode(&story.svg),

@@ -191,7 +191,8 @@ pub fn without_detail(report: &SweepReport) -> Markup {
     };
     markup!(
         "<section>\n<h2>Unavailability, and redirects over time</h2>\n<p class=\"note\">This \
-         report has neither the distribution of outages nor the times of redirects. To get them, run {} or sweep with \
+         report has neither the distribution of outages nor the times of redirects. To get \
+         them, run {} or sweep with \
          <code>--detail</code>.</p>\n</section>\n",
         command(&format!(
             "rebound report {} --seeds {} {}",
