@@ -320,8 +320,8 @@ pub(super) fn connect_failure(why: ConnectFailure) -> &'static str {
 pub(super) fn value(value: Value) -> String {
     match value {
         Value::Absent => "no value".to_owned(),
-        Value::TextWriter(WriteId::NONE) => "the operator's value".to_owned(),
-        Value::TextWriter(write) => format!("the value of write {}", write.0),
+        Value::Text(WriteId::NONE) => "the operator's value".to_owned(),
+        Value::Text(write) => format!("the value of write {}", write.0),
         Value::Number(number) => format!("the number {number}"),
         Value::List(_) => "a list".to_owned(),
         Value::Stream(entries) => format!("a stream of {entries}"),

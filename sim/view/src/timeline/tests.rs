@@ -42,7 +42,7 @@ fn every_record_is_an_event_in_its_own_words() {
         at += events.since_last[index];
         assert_eq!(at, record.at.nanos());
         run.observe(record);
-        let line = story::line(&run, record);
+        let line = story::render_line(&run, record);
         let text = fill_template(
             &timeline.texts.sentences[events.sentence[index] as usize],
             &mut numbers,
