@@ -1,4 +1,4 @@
-//! What a recording and the model agree on, and where they differ.
+//! The result of comparing real servers with the model, and its text table.
 
 use std::fmt::Write;
 
@@ -11,87 +11,87 @@ use super::{cluster, compare, sentinels};
 use rebound_sim::scenario::{cut, plain};
 use rebound_sim::valkey::Behaviour;
 
-/// A recording, compared with the model.
+/// The result of comparing one recording with the model.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Agreement {
-    /// What the recorded version is called.
+    /// Short name of the recorded version, such as `8.1.8`.
     pub label: String,
-    /// What the recorded server's binary says of itself.
+    /// The version line that the recorded server printed.
     pub version: String,
-    /// The model's behaviour that it was compared with.
+    /// The behaviour of the model that the recording was compared with.
     pub behaviour: &'static str,
-    /// The script's family.
+    /// The family of the recorded script.
     pub scenario: String,
-    /// The script's name in it.
+    /// The name of the script within its family.
     pub variant: String,
-    /// Which run of it.
+    /// The number of this run of the script.
     pub n: u32,
-    /// What was compared, or could not be.
+    /// One entry for each aspect that was compared or skipped.
     pub observations: Vec<Observation>,
 }
 
-/// One thing that was compared.
+/// One compared aspect of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Observation {
-    /// What, such as `c3: redirects and replies of its commands`.
+    /// The aspect, such as `c3: redirects and replies of its commands`.
     pub what: String,
-    /// How many single facts were compared.
+    /// The number of individual facts that were compared.
     pub compared: u32,
-    /// What came of it.
+    /// The result of the comparison.
     pub outcome: Outcome,
 }
 
-/// What came of a comparison.
+/// The result of comparing one aspect.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// The model did what was recorded.
+    /// The model matches the recording.
     Agrees,
-    /// It did something else.
+    /// The model differs from the recording.
     Differs(Vec<Difference>),
-    /// They could not be compared.
+    /// The aspect could not be compared.
     NotCompared {
-        /// Why.
+        /// The reason.
         why: String,
     },
 }
 
-/// One thing that the model did otherwise.
+/// One difference between a recording and the model.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct Difference {
-    /// When in the recording, in milliseconds since its start.
+    /// Milliseconds since the start of the recording.
     pub at_ms: f64,
-    /// What was recorded.
+    /// The behaviour of the real servers.
     pub recorded: String,
-    /// What the model did.
+    /// The behaviour of the model.
     pub model: String,
 }
 
 impl Observation {
-    /// Whether the model did something else.
+    /// Returns whether the model differs from the recording.
     pub fn differs(&self) -> bool {
         matches!(self.outcome, Outcome::Differs(_))
     }
 }
 
 impl Agreement {
-    /// Whether something was compared and nothing differs.
+    /// Returns whether at least one fact was compared and none differs.
     pub fn agrees(&self) -> bool {
         self.compared() > 0 && !self.observations.iter().any(Observation::differs)
     }
 
-    /// How many single facts were compared.
+    /// Returns the number of individual facts that were compared.
     pub fn compared(&self) -> u32 {
         self.observations.iter().map(|o| o.compared).sum()
     }
 
-    /// Version, script and run, on one line.
+    /// Returns the version, script and run number on one line.
     pub fn title(&self) -> String {
         let (label, scenario) = (shown(&self.label), shown(&self.scenario));
         format!("{label} {scenario}-{} run {}", shown(&self.variant), self.n)
     }
 
-    /// The observations as an aligned table, differences side by side below theirs.
+    /// Returns the title and the table of observations.
     pub fn table(&self) -> String {
         let (title, version) = (self.title(), shown(&self.version));
         let rows = rows(&self.observations);
@@ -99,7 +99,7 @@ impl Agreement {
     }
 }
 
-/// Observations as the rows of an aligned table, differences side by side below theirs.
+/// Formats observations as an aligned table, with each one's differences below its row.
 pub fn rows(observations: &[Observation]) -> String {
     let mut told = String::new();
     let whats: Vec<String> = observations.iter().map(|o| shown(&o.what)).collect();
@@ -120,7 +120,7 @@ pub fn rows(observations: &[Observation]) -> String {
     told
 }
 
-/// Differences in columns: when, what was recorded, what the model did.
+/// Appends differences in three columns: time, recording, model.
 fn side_by_side(differences: &[Difference], told: &mut String) {
     let recorded: Vec<String> = differences.iter().map(|d| shown(&d.recorded)).collect();
     let width = recorded.iter().map(|recorded| recorded.chars().count());
@@ -132,24 +132,24 @@ fn side_by_side(differences: &[Difference], told: &mut String) {
     }
 }
 
-/// The most characters of a scenario's name in a message.
+/// Limit on a scenario name in an error message, in characters.
 const LONGEST_NAME: usize = 80;
 
-/// The most characters of a recording's text that a table shows.
+/// Limit on a text from a recording in the table, in characters.
 const LONGEST: usize = 1_000;
 
-/// A text that a recording may have brought in, on one line.
+/// Escapes and truncates text that may come from an untrusted recording.
 fn shown(text: &str) -> String {
     cut(&plain(text), LONGEST)
 }
 
-/// Compares a recording with the model: carries its script out on the model's servers, issues
-/// what its clients issued, and compares.
+/// Compares a recording with the model by running its script and its clients' commands on the
+/// model's servers.
 ///
 /// # Errors
-/// If the recording has no beginning, or its script cannot be replayed. That of a
-/// driven scenario is none: who is a replica is said by the servers' files, and what the timeline
-/// waited for by the scenario, neither of which the recording has.
+/// Fails if the recording has no `meta` line or its script cannot be replayed. The recording of a
+/// live run cannot: its replication topology is in the servers' configuration files and its
+/// triggers are in the scenario, and the recording holds neither.
 pub fn against_model(
     recording: &[Line],
     behaviour: &'static Behaviour,

@@ -1,5 +1,5 @@
-//! A scenario as real servers are given it, for the model: they are driven once they have found
-//! together, and not to the microsecond.
+//! Adjustments that make a plan match a live run, which starts after the replicas have connected
+//! and whose timing has jitter.
 
 use std::iter::successors;
 use std::sync::Arc;
@@ -11,20 +11,21 @@ use rebound_sim::scenario::{
 };
 use rebound_sim::valkey::NodeId;
 
-/// What each replica of a replica may need: one that is refused, since the other is not connected
-/// itself, tries again a second later. No longer than needed: idle links may be about to time out.
+/// Warm-up time for each level of chained replication. A sub-replica is refused while its own
+/// primary is not connected, and retries a second later. The warm-up is kept short because idle
+/// links may be about to time out.
 const OF_EACH_IN_A_CHAIN: Duration = Duration::secs(1);
-/// More messages than a handshake has, connecting included, each sent when the last has come.
+/// Upper bound on the sequential messages of a replication handshake, including TCP's.
 const HANDSHAKE: u64 = 20;
 
-/// When all replicas of the model are surely connected.
+/// Returns a time by which all replicas of the model have connected.
 fn peace(plan: &Plan) -> Time {
     let above = |node: &NodeId| plan.nodes[usize::from(node.0)].replica_of;
     let nodes = (0..plan.nodes.len() as u16).map(NodeId);
     let longest = nodes.map(|node| successors(Some(node), above).count() as u64);
     let latencies = plan.network.profiles.iter().map(|p| match p.latency {
         Distribution::Constant(latency) => latency,
-        // Only the usual one can be driven, and that is shorter.
+        // Only the default distribution can run live, and it is shorter than this.
         Distribution::Uniform { .. } | Distribution::Table(_) => Duration::millis(1),
     });
     let handshake = latencies.max().unwrap_or_default().0 * HANDSHAKE;
@@ -32,8 +33,8 @@ fn peace(plan: &Plan) -> Time {
     Time(OF_EACH_IN_A_CHAIN.0 * chained + handshake)
 }
 
-/// The plan, with all that happens in it later: when everybody is connected, which is at the time
-/// that is returned.
+/// Delays everything in `plan` until all replicas have connected. Returns the new plan and the end
+/// of the warm-up.
 pub fn at_peace(plan: &Plan) -> (Plan, Time) {
     let begins = peace(plan);
     let mut plan = later(plan, begins.since(Time::ZERO));
@@ -49,14 +50,14 @@ pub fn at_peace(plan: &Plan) -> (Plan, Time) {
     (plan, begins)
 }
 
-/// On one machine a packet of the cluster bus is one segment, so its acknowledgement is delayed; if
-/// proxies are between the nodes, it comes from them.
+/// Configures TCP as on loopback. A cluster bus packet is one segment there, so its ACK is delayed.
+/// If `proxied`, the ACK comes from the proxy between the nodes.
 pub(crate) fn on_one_machine(plan: &mut Plan, proxied: bool) {
     plan.network.tcp.delayed_ack = TcpTimers::DELAYED_ACK;
     plan.network.tcp.proxied = proxied;
 }
 
-/// The plan, with all that happens in it later by so much.
+/// Returns `plan` with every scheduled time moved later by `by`.
 fn later(plan: &Plan, by: Duration) -> Plan {
     let mut later = plan.clone();
     let limits = &mut later.limits;
@@ -89,31 +90,31 @@ fn later(plan: &Plan, by: Duration) -> Plan {
     later
 }
 
-/// How long the links of real servers may have been silent when a run begins: it is waited for an
-/// acknowledgement, which comes once a second, and then for the crons to stand otherwise in each run.
+/// Longest time that replication links may have been idle when a live run starts. The driver waits
+/// for an ACK (sent once a second), then for a random time, so that cron phases differ between
+/// runs.
 const SILENT: Duration = Duration::millis(1_500);
 
-/// How long a Sentinel takes to save its configuration file on a machine that is shared: half of the
-/// times, and 99 % of them.
+/// Median and 99th percentile of the time a Sentinel takes to rewrite its configuration file on a
+/// shared machine.
 const SAVED: (Duration, Duration) = (Duration::millis(9), Duration::millis(150));
 
-/// By how much a step of the script may be too early or too late for what servers do meanwhile: each
-/// message between real ones goes through a proxy, which takes up to a millisecond more than the
-/// path, and who drives them is this late at most.
+/// Timing jitter of a live step. Each proxy adds up to 1 ms to a message, and a run is discarded if
+/// the driver lags by more than this.
 pub(crate) const UNPUNCTUAL: Duration = Duration::millis(20);
 
-/// How much longer a process may take to start than in the model, which has no such work. 9.1.2 alone
-/// spends some 30 ms on measuring how fast the processor's clock ticks.
+/// Startup time of a real process beyond the model's. 9.1.2 spends about 30 ms just on calibrating
+/// the processor's clock.
 pub(crate) const START: Duration = Duration::millis(50);
 
-/// The same for a Sentinel, which writes its configuration file first.
+/// Extra startup time of a Sentinel, which first writes its configuration file.
 const SENTINELS_START: Duration = Duration::millis(150);
 
-/// How long a node of a cluster may take to save `nodes.conf`, before which no packet leaves it
-/// (`clusterBeforeSleep`). In the model that takes no time.
+/// Time a cluster node may take to save `nodes.conf`, during which it sends no packet
+/// (`clusterBeforeSleep`). Saving takes no time in the model.
 const SAVING: Duration = Duration::millis(40);
 
-/// Lets all that is said on the paths between these hosts take up to `by` longer, each time anew.
+/// Adds a random delay of up to `by` to each message between the selected hosts.
 fn delay(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
     let network = &mut plan.network;
     let mut slower = |profile: usize| {
@@ -121,7 +122,7 @@ fn delay(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
         let (low, high) = match other.latency {
             Distribution::Constant(latency) => (latency, latency),
             Distribution::Uniform { low, high } => (low, high),
-            // Only the usual one can be driven, and that is shorter than this.
+            // Only the default distribution can run live, and it is shorter than this.
             Distribution::Table(_) => (Duration::micros(50), Duration::millis(1)),
         };
         other.latency = Distribution::Uniform {
@@ -146,7 +147,7 @@ fn delay(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
     for path in network.paths.iter_mut().filter(|path| is_meant(path)) {
         (path.forward, path.backward) = (slower(path.forward), slower(path.backward));
     }
-    // What is said of some of them in particular overrules this.
+    // The general path goes first, so that paths between particular hosts override it.
     let first = network.paths.iter().position(is_meant);
     let usual = slower(0);
     let all = PathPlan {
@@ -159,10 +160,12 @@ fn delay(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
     network.paths.insert(place, all);
 }
 
-/// The plan, with each step that has a time somewhat earlier or later, the end too, with those that
-/// wait for a state somewhat later, since that is polled, and with processes that take longer to
-/// start, in another way for each seed: which of two things comes first within that time proves
-/// nothing. All of it is later by what is returned, so that links have been silent for as long.
+/// Adds the timing jitter of a live run to `plan`, differently for each seed, because the order of
+/// two events within the jitter proves nothing.
+///
+/// Timed steps and the end of the load move earlier or later, steps with a polled trigger move
+/// later, and processes start more slowly. The whole plan is also delayed by the returned duration,
+/// during which the links are idle.
 pub(crate) fn unpunctual(plan: &Plan, seed: u64) -> (Plan, Duration) {
     let mut chance = Chooser::default();
     let stream = chance.stream("unpunctual");
@@ -170,7 +173,7 @@ pub(crate) fn unpunctual(plan: &Plan, seed: u64) -> (Plan, Duration) {
     let mut below = |limit: Duration| Duration(chance.below(stream, "shift", limit.0));
     let silent = below(SILENT);
     let mut other = later(plan, silent);
-    // What happens at one instant of the model happens in either order on real servers.
+    // Events that are simultaneous in the model happen in either order on real servers.
     if seed % 2 == 1 {
         other.tie_break = TieBreak::Seeded;
     }
@@ -188,7 +191,7 @@ pub(crate) fn unpunctual(plan: &Plan, seed: u64) -> (Plan, Duration) {
             {
                 item.after += below(UNPUNCTUAL);
             }
-            // The message itself waits for the step.
+            // The proxy holds the message until the step is done.
             Occasion::When { .. } => {}
         }
     }
@@ -204,14 +207,14 @@ pub(crate) fn unpunctual(plan: &Plan, seed: u64) -> (Plan, Duration) {
         delay(&mut other, (Selector::Bus, Selector::Bus), SAVING);
     }
     if seed % 2 == 1 && other.sentinel.is_some() {
-        // A Sentinel's two connections to a node that dies end at different times.
+        // A Sentinel's two connections to a crashed node close at different times.
         let watching = (Selector::Sentinels, Selector::Nodes);
         delay(&mut other, watching, UNPUNCTUAL);
     }
     (other, silent)
 }
 
-/// Whether real servers are asked again and again for it; messages are seen by the proxies.
+/// Returns whether a live run detects `trigger` by polling. Proxies see messages directly.
 fn is_polled(trigger: Trigger) -> bool {
     match trigger {
         Trigger::FailoverState(..)
@@ -233,7 +236,7 @@ mod tests {
     use super::*;
     use crate::Envelope;
 
-    /// A connection over a slow path takes longer than it takes the operator to end it.
+    /// Over a slow path, connecting takes longer than the operator waits before `REPLICAOF NO ONE`.
     #[test]
     fn whatever_happens_happens_to_nodes_that_are_connected() {
         let text = r#"{"name": "slow", "network": {"latency": "40ms"},
@@ -275,7 +278,7 @@ mod tests {
         assert!((0..100).all(|seed| times(seed)[1] < last));
     }
 
-    /// What the scenario says of the bus stays, and so does what it says of everybody else.
+    /// The scenario's own latencies, on the bus and elsewhere, are preserved.
     #[test]
     fn nodes_save_slowly_in_every_other_run() {
         let text = r#"{"name": "bus", "cluster": {}, "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}],
@@ -323,7 +326,7 @@ mod tests {
         assert_eq!(promoted, BTreeSet::from([Some(1), Some(2)]));
     }
 
-    /// Who waits for a demotion learns of it from a poll: by then the replica may have said PING.
+    /// A demotion is detected by polling, and by then the replica may have sent PING.
     #[test]
     fn a_step_that_waits_for_a_state_comes_after_it() {
         let text = r#"{"name": "late", "nodes": [{"name": "a"}], "timeline": [

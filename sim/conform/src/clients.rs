@@ -1,4 +1,4 @@
-//! A recording's clients: what each asked, when, of whom, and what it was answered.
+//! The clients of a recording: their commands, the nodes they asked and the replies.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +12,14 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, NodeId};
 
-/// What a client said before its command.
+/// The setup commands that a client sends on each connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Nothing.
+    /// No setup commands.
     Plain,
     /// `CLIENT CAPA redirect`.
     Capa,
-    /// That, and `READONLY`.
+    /// `CLIENT CAPA redirect` and `READONLY`.
     CapaReadOnly,
 }
 
@@ -37,7 +37,6 @@ impl Kind {
         }
     }
 
-    /// What it says first.
     pub(crate) fn preamble(self) -> &'static [Command] {
         match self {
             Kind::Plain => &[],
@@ -47,50 +46,44 @@ impl Kind {
     }
 }
 
-/// A redirect: when it came, who sent it, and its text with the server's name.
+/// A redirect that a command received.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Redirect {
-    /// When.
     pub at: Time,
-    /// By whom.
     pub by: NodeId,
-    /// Its text.
+    /// The reply, with the target's name in place of its address.
     pub text: String,
 }
 
-/// A whole command of a client that follows redirects, as recorded.
+/// A recorded command of a client that follows redirects, from issue to final reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Op {
-    /// Its line, counted from zero.
+    /// Zero-based index of its line in the recording.
     pub line: usize,
-    /// Whose.
+    /// The client's name.
     pub who: String,
-    /// What the client said first.
     pub kind: Kind,
-    /// The command, as recorded.
     pub text: String,
-    /// The command, or why the model cannot be asked it.
+    /// The parsed command, or the reason that the model does not support it.
     pub command: Result<Command, String>,
-    /// When it was issued.
     pub issued: Time,
-    /// Where it was sent first.
+    /// The node that it was first sent to.
     pub start: NodeId,
-    /// The first redirects.
+    /// The recorded redirects, which may be only the first few.
     pub redirects: Vec<Redirect>,
-    /// How many there were.
+    /// The total number of redirects.
     pub count: u32,
-    /// How many tries failed.
+    /// The number of failed attempts.
     pub failures: u32,
-    /// Who gave the last reply.
+    /// The node that sent the final reply.
     pub by: NodeId,
-    /// The last reply.
+    /// The final reply.
     pub last: String,
-    /// When it came.
     pub ended: Time,
 }
 
 impl Op {
-    /// How long the client took from a redirect (counted from zero) to the next reply.
+    /// Returns the time from the redirect with this index to the next reply.
     pub fn pace(&self, redirect: usize) -> Duration {
         let at = |place: usize| self.redirects.get(place).map(|r| r.at);
         let mean = || {
@@ -102,13 +95,13 @@ impl Op {
             (Some(from), Some(to)) => Some(to.since(from)),
             (_, _) => mean(),
         };
-        // A longer gap was no pace: the client waited for the server.
+        // In a longer gap the client was waiting for the server, which says nothing of its pace.
         let gap = gap.filter(|gap| *gap <= Duration::millis(25));
         gap.unwrap_or(Duration::millis(1))
             .max(Duration::micros(100))
     }
 
-    /// When it was sent first, if the server was slow to read it then.
+    /// Returns the issue time, moved later on the assumption that the server was slow to read it.
     pub(crate) fn issued_late(&self) -> Time {
         let first = self.redirects.first().map_or(self.ended, |first| first.at);
         if first.since(self.issued) <= Duration::millis(100) {
@@ -118,7 +111,7 @@ impl Op {
         }
     }
 
-    /// The pace, if the server was slow to read the command the last time.
+    /// Like [`Op::pace`], on the assumption that the server was slow to read the last attempt.
     pub fn late(&self, redirect: usize) -> Duration {
         let last = self
             .redirects
@@ -129,7 +122,7 @@ impl Op {
         gap.unwrap_or_else(|| self.pace(redirect))
     }
 
-    /// From the last time that it was sent to the end.
+    /// Returns the time from the last attempt to the final reply.
     pub fn waited(&self) -> Duration {
         let whole = self.redirects.len() as u64 == u64::from(self.count);
         let sent = self
@@ -140,69 +133,60 @@ impl Op {
     }
 }
 
-/// A command on a client's own connection.
+/// A command sent on a probe connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Send {
-    /// When it was sent.
     pub at: Time,
-    /// As recorded.
     pub text: String,
-    /// For the model, or why not.
+    /// The parsed command, or the reason that the model does not support it.
     pub command: Result<Command, String>,
-    /// How many replies had come before.
+    /// The number of replies received before it was sent.
     pub after: usize,
 }
 
-/// Something that a client was sent.
+/// A reply or Pub/Sub message received on a probe connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Heard {
-    /// When.
     pub at: Time,
-    /// What.
     pub text: String,
-    /// Whether it answers a command; else it is a message to a subscriber.
+    /// False for a Pub/Sub message.
     pub answers: bool,
 }
 
-/// A connection of a client that follows no redirects, as recorded.
+/// A probe: a recorded connection whose client follows no redirects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Probe {
-    /// Whose.
+    /// The client's name.
     pub who: String,
-    /// To whom it leads.
     pub node: NodeId,
-    /// When it was made.
     pub made: Time,
-    /// What was sent.
     pub sends: Vec<Send>,
-    /// What came.
     pub heard: Vec<Heard>,
-    /// When the server closed it.
+    /// The time at which the server closed the connection.
     pub closed: Option<Time>,
-    /// When the client did.
+    /// The time at which the client closed it.
     pub left: Option<Time>,
-    /// Commands that were left out, and why.
+    /// The reason for each command that was skipped.
     pub left_out: Vec<String>,
-    /// Why the rest of it is not compared.
+    /// The reason that the rest of the connection is not compared.
     pub cut_short: Option<String>,
-    /// Messages that have been seen by `rx`, and not yet by `push`.
+    /// Pub/Sub messages that an `rx` line has reported and a `push` line may report again.
     said_twice: usize,
 }
 
-/// All of a recording's clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Clients {
-    /// The whole commands, in the order in which they were issued.
+    /// Commands that follow redirects, in order of issue.
     pub ops: Vec<Op>,
-    /// The single connections, in the order in which they were made.
+    /// Probe connections, in order of opening.
     pub probes: Vec<Probe>,
 }
 
 impl Clients {
-    /// The clients of a recording.
+    /// Reads the clients of a recording.
     ///
     /// # Errors
-    /// If a line names a server that was not started, or a kind of client that there is not.
+    /// Fails if a line names a server that was not started, or an unknown kind of client.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of lines a few say this"
@@ -231,7 +215,8 @@ impl Clients {
                     open.insert(who, clients.probes.len());
                     clients.probes.push(Probe::new(who, node, instant(line.t)));
                 }
-                // Said by `tx` and `rx` as well, unless somebody left those out.
+                // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
+                // dropped.
                 Event::Probe { node, .. } if !told_by_line.contains(&who) => {
                     let node = members.known(node, place)?;
                     let mut probe = Probe::new(who, node, instant(line.t));
@@ -328,7 +313,7 @@ fn whole_probe(
             command: Ok(*command),
             after: probe.heard.len(),
         });
-        // What they are told is recorded nowhere then, and no difference.
+        // The replies to the setup commands were not recorded, so any reply matches.
         probe.heard.push(Heard {
             at,
             text: "anything".to_owned(),
@@ -390,7 +375,7 @@ impl Probe {
                 self.said_twice += usize::from(!answers);
                 self.heard.push(Heard { at, text, answers });
             }
-            // Some recordings have a message's `rx` as well.
+            // Some recordings report a message with both `rx` and `push`.
             Event::Push { .. } if self.said_twice > 0 => self.said_twice -= 1,
             Event::Push { reply, .. } => self.heard.push(Heard {
                 at,
@@ -403,8 +388,8 @@ impl Probe {
         }
     }
 
-    /// Leaves out commands that the model cannot be asked. Inside a transaction all that follows
-    /// depends on them.
+    /// Removes commands that the model does not support. Inside a transaction it removes all later
+    /// commands too, because they depend on the removed one.
     fn leave_out(&mut self) {
         let mut in_multi = false;
         let mut place = 0;

@@ -1,7 +1,7 @@
-//! A recording without what repeats itself: short enough to be kept in a repository, and with all
-//! that a comparison looks at. `docs/reference/recording-format.md` says what is left out.
+//! Compaction of a recording, so that it is small enough for a repository and keeps all that a
+//! comparison reads. `docs/reference/recording-format.md` lists the rules.
 //!
-//! Lines are kept as they were or left out, never changed.
+//! Lines are kept or dropped, never changed.
 
 mod commands;
 mod lines;
@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 
 use super::recording::{Event, Line};
 
-/// Milliseconds in which what repeats itself is kept again.
+/// A repeated line is kept again after this many milliseconds.
 const STRETCH_MS: f64 = 2_000.0;
 
-/// Changes that follow each other more closely than this are one.
+/// Changes that are closer together than this count as one.
 const AT_ONCE_MS: f64 = 20.0;
 
-/// Leaves out what repeats itself, and says in a `dropped` line how much that was. A recording
-/// that has such a line stays as it is.
+/// Drops repetitive lines, and adds a `dropped` line that counts them. A recording that already has
+/// such a line is returned unchanged.
 pub fn compact(recording: &[Line]) -> Vec<Line> {
     if (recording.iter()).any(|line| matches!(line.event, Event::Dropped { .. })) {
         return recording.to_vec();
@@ -43,7 +43,7 @@ pub fn compact(recording: &[Line]) -> Vec<Line> {
     short
 }
 
-/// Which lines stay, by place.
+/// Returns, for each line, whether to keep it.
 fn kept(recording: &[Line]) -> Vec<bool> {
     let paired = (recording.iter()).position(|line| line.event == Event::Paired);
     let mut kept: Vec<bool> = (recording.iter().enumerate())
@@ -58,14 +58,14 @@ fn kept(recording: &[Line]) -> Vec<bool> {
     kept
 }
 
-/// When something changed at the servers or in the script, in milliseconds, in order of time.
+/// Returns the times of all server state changes and script steps, in order.
 fn changes(recording: &[Line]) -> Vec<f64> {
     let changing = recording.iter().filter(|line| lines::is_change(line));
     changing.map(|line| line.t).collect()
 }
 
-/// The stretches between changes, each cut into pieces. What changes at both nodes within
-/// milliseconds makes one cut.
+/// The intervals between changes, as their boundaries. Nearly simultaneous changes, such as those
+/// of both nodes in a failover, make one boundary.
 struct Stretches(Vec<f64>);
 
 impl Stretches {
@@ -79,7 +79,7 @@ impl Stretches {
         Stretches(cuts)
     }
 
-    /// The stretch and the piece of it that an instant is in.
+    /// Returns the index of the interval that contains `t`, and of the [`STRETCH_MS`] period.
     fn at(&self, t: f64) -> (usize, u64) {
         let before = self.0.partition_point(|cut| *cut <= t);
         (before, (t / STRETCH_MS) as u64)

@@ -1,8 +1,8 @@
-//! What is compared: a recording with what the model made of its script.
+//! Comparison of a standalone recording with its replay in the model.
 //!
-//! Orders and kinds are compared, not milliseconds. Where the recording cannot say on which side
-//! of a phase's edge something was, either is right: the model is run with its clients somewhat
-//! earlier and later ([`SHIFTS`]), and what one of these runs gives is what the model does.
+//! The comparison covers the order and kind of events, not their exact times. Near a phase boundary
+//! a recording cannot show on which side a command fell, so the replay is repeated with the clients
+//! shifted earlier and later ([`SHIFTS`]). A fact matches if any of these runs reproduces it.
 
 mod commands;
 mod ending;
@@ -26,37 +26,36 @@ use super::words::Words;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::Behaviour;
 
-/// How often the model is run at most to find out when its phases are.
+/// Limit on the replays that calibrate the time map.
 const PASSES: usize = 3;
 
-/// By how many tenths of a millisecond clients are moved, one after the other, as far as the
-/// recorder may have been late.
+/// The client shifts to try, in tenths of a millisecond. Shifts beyond twice the recorder's lag are
+/// skipped.
 const SHIFTS: [i64; 20] = [
     0, 5, -5, 10, 15, -10, 20, 30, -20, 40, 50, 60, -30, 80, 100, 120, 150, -60, 200, -120,
 ];
 
-/// Recorded clients are at least so inexact.
+/// Minimum uncertainty of a recorded client's times.
 const LEAST_LAG: Duration = Duration::millis(5);
 
-/// The model's side: one run, and which of its instants are which of the recording's.
+/// One replay, with the mapping from recorded times to its own.
 struct Run {
     played: Played,
     time_map: TimeMap,
 }
 
-/// Both sides.
+/// A recording together with its baseline replay.
 struct Sides<'a> {
     recording: &'a [Line],
     plan: &'a Plan,
     milestones: Vec<Milestone>,
-    /// Whether clients' commands have been left out of the recording, so that keys may lack a
-    /// value.
+    /// True if compaction dropped client commands, so that a key may lack a value in the replay.
     thinned: bool,
-    /// The model with its clients at their times.
+    /// The replay without a client shift.
     run: Run,
 }
 
-/// Compares a recording with the model.
+/// Replays a standalone recording in the model and compares the two.
 pub(super) fn observe(
     recording: &[Line],
     behaviour: &'static Behaviour,
@@ -95,7 +94,7 @@ pub(super) fn observe(
         crowd.0.close(&sides, &run);
         crowd.1.close(&sides, &run);
         if open {
-            // What a client wrote in time, or did not, shows between servers too.
+            // The timing of a client's write also affects what happens between the servers.
             let other = of_servers(&sides, &run);
             for observation in servers.iter_mut().filter(|one| one.differs()) {
                 let same = |other: &&Observation| other.what == observation.what;
@@ -110,7 +109,7 @@ pub(super) fn observe(
     Ok(servers)
 }
 
-/// Whether the replica had something to acknowledge when the primary was to be moved.
+/// Returns whether the failover at `turn` had to wait for the replica to acknowledge writes.
 fn waited_for_sync(recording: &[Line], members: &Members, turn: Time) -> bool {
     let milestones = milestones::recorded(recording, members);
     let mut after = milestones
@@ -127,7 +126,7 @@ fn is_thinned(line: &Line) -> bool {
     lines.get("op").is_some_and(|count| *count > 0)
 }
 
-/// What a run shows of the servers.
+/// Compares everything except the clients.
 fn of_servers(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
     let mut observations = operator::observe(sides, run);
     observations.extend(phases::observe(sides, run));
@@ -160,7 +159,7 @@ fn plan(recording: &[Line], behaviour: &'static Behaviour) -> Result<Plan, Recor
     })
 }
 
-/// When the operator first said something that moved a primary, once the replicas were there.
+/// Returns the time of the first successful `FAILOVER` or `REPLICAOF` after the initial sync.
 fn turn(recording: &[Line], script: &Script) -> Time {
     let begin = script.begin().map_or(0, |(_, index)| index);
     let mut steps = script.steps[begin..].iter();
@@ -177,12 +176,12 @@ fn turn(recording: &[Line], script: &Script) -> Time {
 
 fn run(plan: &Plan, milestones: &[Milestone], time_map: &TimeMap, shift: Shift) -> Run {
     let mut played = play(plan, time_map, shift);
-    // What led up to the script's beginning is not what is compared.
+    // The setup before the script starts is not compared.
     let begin = plan.script.begin().map(|(_, index)| played.steps[index]);
     played
         .milestones
         .retain(|milestone| begin.is_none_or(|begin| milestone.at >= begin));
-    // What was waited for was seen late, by a poll: only what was done counts.
+    // Only actions anchor the time map, because polling saw the awaited conditions late.
     let steps = plan.script.steps.iter().zip(&played.steps);
     let done = steps.filter(|(step, _)| step.act().is_some());
     let mut knots: Vec<(Time, Time)> = done.map(|(step, at)| (step.at, *at)).collect();
@@ -198,7 +197,7 @@ fn run(plan: &Plan, milestones: &[Milestone], time_map: &TimeMap, shift: Shift) 
     }
 }
 
-/// The runs other than the first.
+/// Returns the client shifts to try after the baseline.
 fn shifts(lag: Duration) -> impl Iterator<Item = Shift> {
     let fits = move |tenths: &i64| tenths.unsigned_abs() * 100_000 <= lag.0.max(LEAST_LAG.0) * 2;
     let moved = SHIFTS.into_iter().filter(fits).flat_map(|tenths| {
@@ -211,7 +210,7 @@ fn shifts(lag: Duration) -> impl Iterator<Item = Shift> {
 }
 
 impl Sides<'_> {
-    /// How late the recorder was at most, and no less than any is.
+    /// Returns the recorder's largest lag, but at least [`LEAST_LAG`].
     fn lag(&self) -> Duration {
         self.plan.script.lag.max(LEAST_LAG)
     }
@@ -221,7 +220,7 @@ fn ms(at: Time) -> f64 {
     at.0 as f64 / 1e6
 }
 
-/// Counts what is compared and keeps what differs.
+/// An [`Observation`] under construction.
 struct Tally {
     what: String,
     compared: u32,
@@ -237,7 +236,7 @@ impl Tally {
         }
     }
 
-    /// Compares two texts.
+    /// Counts one fact, and records a difference if the texts are not equal.
     fn same(&mut self, at: Time, about: &str, recorded: &str, model: &str) {
         self.compared += 1;
         if recorded != model {
@@ -266,7 +265,6 @@ impl Tally {
     }
 }
 
-/// Something that cannot be compared.
 fn not_compared(what: impl Into<String>, why: impl Into<String>) -> Observation {
     Observation {
         what: what.into(),

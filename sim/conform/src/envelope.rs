@@ -1,9 +1,9 @@
-//! What the model's runs of a scenario show, over many seeds, and whether a run of real servers
-//! is one of them.
+//! The envelope of a scenario's model runs over many seeds, and the test of whether a live run lies
+//! within it.
 //!
-//! Real servers draw no seeds, so a single run of them cannot be the same as one of the model's.
-//! But whatever it shows must be shown by some run of the model, and what every run of the model
-//! shows amply it must show too.
+//! Real servers cannot be seeded, so a live run never equals a model run. Instead, everything that
+//! it shows must occur in some model run, and it must show everything that occurs clearly in all of
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,38 +22,35 @@ use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Behaviour, NodeId};
 use rebound_sim::world::Runner;
 
-/// What every run shows at least this many times, a run of real servers must show.
+/// A live run must show a command outcome that every model run has at least this often.
 const AMPLE: u32 = 5;
-/// What a node is for so long in every run, polls of a real server must see.
+/// Polls must see a node state that lasts this long in every model run.
 const LONG: Duration = Duration::millis(80);
-/// How many seeds are run at most, twice as many each time, while something is seen that no run
-/// shows: what the model does once in a hundred runs, real servers may do as well.
+/// The number of seeds doubles up to this limit while a difference remains, because real servers
+/// may show a behaviour that the model has in one run of a hundred.
 const MOST: u64 = 400;
-/// Of a cluster, whose runs take longer.
+/// The limit on seeds for a cluster, whose runs take longer.
 const MOST_OF_CLUSTER: u64 = 160;
 
-/// What a state of real servers may be shorter by, or not be seen at all, since they are polled.
+/// Time by which polling may shorten a state. A shorter state may be missed entirely.
 const SLACK: Duration = Duration::millis(40);
 
-/// What one run of the model shows.
+/// The observable results of one model run.
 struct Shown {
     seen: Seen,
-    /// How many findings each check has that has any.
+    /// The number of findings of each check that has any.
     totals: BTreeMap<CheckId, u64>,
-    /// Checks whose findings real servers must show: they have some even if everything lasts shorter by
-    /// [`SLACK`].
+    /// The checks that still have findings if every state is shortened by [`SLACK`].
     amply: BTreeSet<CheckId>,
-    /// Items of the timeline whose occasion did not come.
+    /// Indices of the timeline items whose trigger never fired.
     missed: BTreeSet<usize>,
 }
 
-/// Looks at a run of the model, once as it is and once with patience.
+/// The sink of a model run. It observes the run and repeats the polled checks with more tolerance.
 struct Onlooker {
     seen: Seen,
     patient: Checks,
-    /// What tells of its cluster, if it has one.
     kept: Option<Kept>,
-    /// What tells of its Sentinels, if it has some.
     watched: Option<sentinels::Kept>,
 }
 
@@ -70,12 +67,12 @@ impl Sink for Onlooker {
     }
 }
 
-/// Whether a check is about how long something is the case that only polls show.
+/// Returns whether a check measures the duration of a state that only polls can see.
 fn is_polled(check: CheckId) -> bool {
     matches!(check, CheckId::TwoPrimaries | CheckId::NoPrimary)
 }
 
-/// The plan with [`SLACK`] for what is polled.
+/// Returns `plan` with [`SLACK`] added to the limits of the polled checks.
 fn patient(plan: &Plan) -> Arc<Plan> {
     let mut patient = plan.clone();
     patient.checks.two_primaries.allowed_for += SLACK;
@@ -83,25 +80,25 @@ fn patient(plan: &Plan) -> Arc<Plan> {
     Arc::new(patient)
 }
 
-/// The runs of the model.
+/// The model's runs of one scenario, against which live runs are compared.
 pub struct Envelope {
     plan: Arc<Plan>,
     begins: Time,
     behaviour: &'static Behaviour,
-    /// How many seeds are run exactly as the scenario says. The later ones, which are only run if
-    /// something differs, are not quite in time.
+    /// The number of seeds that run with exact timing. Later seeds, which run only if something
+    /// differs, have jitter.
     punctual: u64,
     patient: Arc<Plan>,
     runner: Runner,
     runs: Vec<Shown>,
-    /// The same runs, if they are of a cluster.
+    /// The history of each run, if the plan has a cluster.
     stories: Vec<Story>,
-    /// The same runs, if there are Sentinels.
+    /// The history of each run, if the plan has Sentinels.
     watched: Vec<sentinels::Story>,
 }
 
 impl Envelope {
-    /// Runs of the plan under this behaviour, seeds zero to `seeds`.
+    /// Runs `plan` with seeds `0..seeds`.
     pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) -> Envelope {
         let (plan, begins) = at_peace(&plan);
         let plan = Arc::new(plan);
@@ -120,7 +117,7 @@ impl Envelope {
         envelope
     }
 
-    /// How many seeds have been run.
+    /// Returns the number of seeds that have been run.
     pub fn seeds(&self) -> u64 {
         self.runs.len() as u64
     }
@@ -168,7 +165,7 @@ impl Envelope {
             let all = CheckId::ALL.into_iter();
             let totals: BTreeMap<_, _> = all.filter_map(|c| Some((c, total(c)?))).collect();
             let amply = |check: &CheckId| {
-                // Later writes to the same keys may hide it from who reads them.
+                // Later writes to the same keys can hide a lost write in a live run.
                 let hidden = *check == CheckId::LostWrite;
                 !hidden && (!is_polled(*check) || patient.total(*check) > 0)
             };
@@ -181,8 +178,8 @@ impl Envelope {
         }
     }
 
-    /// Compares a run of real servers with the model's. `missed` are the items of the timeline whose
-    /// occasion did not come, by their places; `story` tells of a cluster, `watched` of Sentinels.
+    /// Compares a live run with the model's runs, adding seeds while a difference remains. `missed`
+    /// holds the indices of the timeline items whose trigger never fired.
     pub fn hold(
         &mut self,
         live: &Seen,
@@ -233,7 +230,8 @@ impl Envelope {
         found
     }
 
-    /// What never came was not carried out, and what follows from it cannot be compared.
+    /// Compares which triggers fired. A step whose trigger never fired did not run, so its effects
+    /// cannot be compared.
     fn occasions(&self, missed: &[usize]) -> Vec<Observation> {
         let items = self.plan.timeline.iter().enumerate();
         let waiting = items.filter(|(_, item)| matches!(item.occasion, Occasion::When { .. }));
@@ -289,8 +287,8 @@ impl Envelope {
         Some(observation(what, own.len(), differences))
     }
 
-    /// Polls can miss what does not last: what was seen must be part of what some run shows, in
-    /// order, and what lasts in every run must be seen.
+    /// Compares a node's states. Polls can miss short ones, so the live states must be a
+    /// subsequence of some run's, and must include every state that lasts long in all runs.
     fn states(&self, live: &Seen, node: NodeId) -> Observation {
         let place = usize::from(node.0);
         let own: Vec<&str> = texts(&live.states[place]);
@@ -369,8 +367,8 @@ impl Envelope {
         )
     }
 
-    /// A connection that ends early says less: what was said must be the beginning of what some
-    /// run says.
+    /// Compares handshakes. A connection may close early, so a live handshake must be a prefix of
+    /// one in the model.
     fn handshakes(&self, live: &Seen, from: NodeId, to: NodeId) -> Option<Observation> {
         let said = |seen: &Seen| -> BTreeMap<String, Time> {
             let mut said = BTreeMap::new();
@@ -511,7 +509,7 @@ impl Envelope {
     }
 }
 
-/// Whether every run that has this text has a longer one that begins with it.
+/// Returns whether every run has a longer handshake that starts with `text`.
 fn all_longer(runs: &[BTreeMap<String, Time>], text: &str) -> bool {
     let longer = format!("{text},");
     runs.iter()
@@ -522,13 +520,12 @@ fn texts(states: &[(Time, String)]) -> Vec<&str> {
     states.iter().map(|(_, text)| text.as_str()).collect()
 }
 
-/// Whether `part` is `whole` with some left out.
 fn is_part(part: &[&str], whole: &[&str]) -> bool {
     let mut rest = whole.iter();
     part.iter().all(|each| rest.any(|other| other == each))
 }
 
-/// A row that differs if there are differences.
+/// Returns an observation that agrees if there are no `differences`.
 pub(crate) fn observation(
     what: String,
     compared: usize,
@@ -545,7 +542,7 @@ pub(crate) fn observation(
     }
 }
 
-/// The first few of what the model shows.
+/// Lists the first three distinct texts and counts the rest.
 fn alternatives(texts: impl Iterator<Item = String>) -> String {
     let all: BTreeSet<String> = texts.collect();
     let mut shown: Vec<String> = all.iter().take(3).cloned().collect();

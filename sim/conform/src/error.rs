@@ -1,20 +1,20 @@
-//! What is wrong with a recording.
+//! The error for an invalid recording.
 
 use std::fmt;
 
-/// A recording that cannot be used, and why.
+/// An error in a recording, as a found and an expected value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordingError {
-    /// The line, counted from one; none if it is about the recording as a whole.
+    /// The one-based line number, or `None` if the error concerns the whole recording.
     pub line: Option<u64>,
-    /// What was found there.
+    /// A description of the content that was found.
     pub found: String,
-    /// What was expected instead.
+    /// A description of the content that was expected.
     pub expected: String,
 }
 
 impl RecordingError {
-    /// About a line, by its place in the recording, counted from zero.
+    /// Creates an error for the line with this zero-based index.
     pub fn at(index: usize, found: impl Into<String>, expected: impl Into<String>) -> Self {
         RecordingError {
             line: Some(index as u64 + 1),
@@ -23,7 +23,7 @@ impl RecordingError {
         }
     }
 
-    /// About the recording as a whole.
+    /// Creates an error for the whole recording.
     pub fn whole(found: impl Into<String>, expected: impl Into<String>) -> Self {
         RecordingError {
             line: None,

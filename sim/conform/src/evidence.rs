@@ -1,6 +1,5 @@
-//! What a recording shows of the machine that it was made on, so that the model's servers can be
-//! given the same: how long links take, when each server's clock ticks, how long a snapshot takes
-//! to load.
+//! Calibration of the model to the machine that made a recording: link latencies, cron phases and
+//! snapshot load times.
 
 mod clocks;
 
@@ -16,75 +15,69 @@ use rebound_sim::valkey::NodeId;
 use clocks::clock;
 pub(super) use clocks::{Clock, second};
 
-/// What is known of a proxy.
+/// The measured properties of the proxy in front of a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Path {
-    /// How long it takes one way without any delay of the script's.
+    /// One-way latency without any delay from the script.
     pub latency: Duration,
-    /// Whether what a handshake writes after PING was seen to come in one piece, so that nobody
-    /// waited for the acknowledgement of the first of it.
+    /// True if the handshake's writes after `PING` arrived together, so that none waited for the
+    /// TCP ACK of the first.
     pub early: bool,
 }
 
-/// A delay of a proxy that begins or ends, by the bytes that went on late.
+/// A change in a proxy's delay, inferred from bytes that it forwarded late.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delay {
-    /// When.
     pub at: Time,
     /// The server behind the proxy.
     pub node: NodeId,
-    /// Which way.
     pub way: Way,
-    /// How much longer things take from here on.
+    /// The extra latency from then on.
     pub by: Duration,
 }
 
-/// A proxy begins to reset connections as soon as they are made, or ceases to.
+/// A change in whether a proxy resets connections as soon as they are established.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Rejection {
-    /// When.
     pub at: Time,
     /// The server behind the proxy.
     pub node: NodeId,
-    /// Whether it begins.
     pub begins: bool,
 }
 
-/// What a recording shows of its machine.
+/// The properties of the recording machine that a replay reproduces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Evidence {
-    /// Of each server.
+    /// Indexed by node.
     pub clocks: Vec<Clock>,
-    /// Of the proxy in front of each.
+    /// Indexed by the node behind the proxy.
     pub paths: Vec<Path>,
-    /// The delays that no line says.
+    /// Delays that no `px_delay` line states.
     pub delays: Vec<Delay>,
-    /// When proxies reset connections as soon as they are made, which lines say only of each
-    /// connection.
+    /// The periods in which proxies reset connections. The recording has only the single resets.
     pub rejections: Vec<Rejection>,
-    /// When a primary asked for acknowledgements (`REPLCONF GETACK`) without a recorded `WAIT`, and
-    /// which.
+    /// Each `REPLCONF GETACK` that no recorded `WAIT` explains, with the primary that sent it.
     pub asked: Vec<(Time, NodeId)>,
-    /// When servers loaded a snapshot, by their logs. A server that loads does nothing else, if
-    /// the data is small.
+    /// The periods in which servers loaded a snapshot, by their logs. With a small dataset, a
+    /// loading server does nothing else.
     pub loading: Vec<(NodeId, Time, Time)>,
-    /// `repl-diskless-sync-delay`: none, if a full resynchronization was seen to begin at once.
+    /// `repl-diskless-sync-delay`. Zero if a full resync was seen to start at once.
     pub sync_delay: Duration,
 }
 
-/// Bytes that a proxy saw.
+/// A chunk of bytes that passed through a proxy.
 pub(super) struct Seen<'a> {
     pub(super) at: Time,
     pub(super) link: u32,
     pub(super) way: Way,
-    /// Whether they came in; else they went on, later.
+    /// True when the bytes arrive at the proxy, false when it forwards them after a delay.
     pub(super) came: bool,
-    /// How many, of which `data` has the first.
+    /// The chunk's length. `data` may hold only its beginning.
     pub(super) bytes: u64,
     pub(super) data: &'a str,
 }
 
-/// What the proxy in front of a server saw.
+/// Returns the chunks that the proxy in front of `of` recorded.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "of many kinds of lines a few say this"
@@ -113,8 +106,8 @@ pub(super) fn seen_by_proxy<'a>(
     })
 }
 
-/// Who has opened each of the connections through a server's proxy. A line may say so; else, of
-/// two servers, it is the other; else the port says so that a replica names in its handshake.
+/// Returns the node that opened each connection through a server's proxy. The source is the
+/// `px_accept` line, or the only other server, or else the port in the replica's handshake.
 pub(super) fn openers(recording: &[Line], members: &Members, of: NodeId) -> BTreeMap<u32, NodeId> {
     let mut openers = BTreeMap::new();
     for line in recording {
@@ -135,7 +128,7 @@ pub(super) fn openers(recording: &[Line], members: &Members, of: NodeId) -> BTre
     openers
 }
 
-/// Whose port `REPLCONF listening-port` names.
+/// Returns the node whose port `REPLCONF listening-port` names.
 fn names_itself(data: &str, members: &Members) -> Option<NodeId> {
     let commands = talk::commands(data);
     let port = commands.iter().find_map(|words| match &words[..] {
@@ -148,8 +141,7 @@ fn names_itself(data: &str, members: &Members) -> Option<NodeId> {
 const GETACK: &str = "GETACK";
 
 impl Evidence {
-    /// Of a recording in which the operator first moved a primary at `turn`, and in which
-    /// processes were stopped for these times.
+    /// Calibrates from a recording whose first role change was requested at `turn`.
     pub fn of(recording: &[Line], members: &Members, turn: Time, stops: &[Stop]) -> Evidence {
         let nodes: Vec<NodeId> = members.nodes().map(|(id, _)| id).collect();
         let paths = nodes.iter().map(|of| path(recording, members, *of));
@@ -181,14 +173,11 @@ impl Evidence {
     }
 }
 
-/// A process that was stopped for a while.
+/// A period in which a process was stopped by `SIGSTOP`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Stop {
-    /// Whose.
     pub node: NodeId,
-    /// From when.
     pub from: Time,
-    /// To when.
     pub to: Time,
 }
 
@@ -196,13 +185,13 @@ fn path(recording: &[Line], members: &Members, of: NodeId) -> Path {
     let seen: Vec<Seen<'_>> = seen_by_proxy(recording, members, of).collect();
     let latency = half_round_trip(&seen).unwrap_or(Duration::micros(300));
     Path {
-        // A busy machine is slow now and then, which the script cannot mean.
+        // An outlier comes from a busy machine and is not part of the script.
         latency: latency.clamp(Duration::micros(50), Duration::micros(1_500)),
         early: is_early(&seen),
     }
 }
 
-/// Whether the rest of a handshake came before anything was said to its beginning.
+/// Returns whether the rest of a handshake arrived before the reply to its first `REPLCONF`.
 fn is_early(seen: &[Seen<'_>]) -> bool {
     let Some(begin) = seen.iter().position(|s| s.data.contains("listening-port")) else {
         return false;
@@ -234,13 +223,13 @@ fn loading(recording: &[Line], members: &Members) -> Vec<(NodeId, Time, Time)> {
     let mut since: BTreeMap<NodeId, Time> = BTreeMap::new();
     for line in recording {
         if let (Some(node), Event::Log { line: text }) = (members.node(&line.who), &line.event) {
-            // From 9.0 on a thread reads the snapshot, and the server serves meanwhile.
+            // From 9.0 on, a thread downloads the snapshot while the server keeps serving.
             if text.starts_with("Full resync from") || text.contains("detected RDB download") {
                 since.insert(node, instant(line.t));
             } else if text.ends_with("sync: Finished with success")
                 && let Some(from) = since.remove(&node)
             {
-                // Logs are rounded down.
+                // Log timestamps are rounded down.
                 all.push((node, from, instant(line.t) + Duration::millis(2)));
             }
         }
@@ -248,8 +237,8 @@ fn loading(recording: &[Line], members: &Members) -> Vec<(NodeId, Time, Time)> {
     all
 }
 
-/// The two halves of a round trip through a proxy: from what came in to what came back for it,
-/// at the first PING.
+/// Estimates a proxy's one-way latency as the mean of two turnarounds: from the first `PING` to its
+/// `+PONG`, and from there to the next command.
 fn half_round_trip(seen: &[Seen<'_>]) -> Option<Duration> {
     let pong = seen.iter().position(|s| s.data.starts_with("+PONG"))?;
     let link = seen[pong].link;
@@ -265,7 +254,7 @@ fn half_round_trip(seen: &[Seen<'_>]) -> Option<Duration> {
     Some(Duration((to_server.0 + next.at.since(from).0) / 2))
 }
 
-/// When a proxy held something.
+/// Returns the periods in which a proxy held data.
 fn holds(recording: &[Line], members: &Members, of: NodeId) -> Vec<(Time, Time)> {
     let mut holds = Vec::new();
     let mut since = None;
@@ -286,8 +275,8 @@ fn holds(recording: &[Line], members: &Members, of: NodeId) -> Vec<(Time, Time)>
     holds
 }
 
-/// The delays of a proxy that bytes show which went on late, outside of holds. How long they are
-/// is much the same; when they begin and end lies between two pieces, of which one was late.
+/// Infers a proxy's delays from the bytes that it forwarded late outside of holds. The delay is
+/// taken to be their median, and to change halfway between a late chunk and a prompt one.
 fn silent_delays(recording: &[Line], members: &Members, of: NodeId) -> Vec<Delay> {
     let seen: Vec<Seen<'_>> = seen_by_proxy(recording, members, of).collect();
     let holds = holds(recording, members, of);
@@ -319,8 +308,8 @@ fn silent_delays(recording: &[Line], members: &Members, of: NodeId) -> Vec<Delay
     delays
 }
 
-/// From when to when a proxy reset connections as soon as they were made. It began, and ceased,
-/// halfway between a connection that it reset and one that it did not.
+/// Infers the periods in which a proxy reset connections. Each boundary lies halfway between a
+/// connection that it reset and one that it accepted.
 fn rejections(recording: &[Line], members: &Members, of: NodeId) -> Vec<Rejection> {
     let mut rejections = Vec::new();
     let (mut before, mut last) = (false, Time::ZERO);
@@ -345,15 +334,15 @@ fn rejections(recording: &[Line], members: &Members, of: NodeId) -> Vec<Rejectio
     rejections
 }
 
-/// When pieces came in, and how long after they went on, if they did not at once; those aside
-/// that were held.
+/// Returns each chunk's arrival time, and its forwarding delay if it had one. Held chunks are
+/// skipped.
 fn forward_gaps(
     seen: &[Seen<'_>],
     way: Way,
     holds: &[(Time, Time)],
 ) -> Vec<(Time, Option<Duration>)> {
     let mut gaps: Vec<(Time, Option<Duration>)> = Vec::new();
-    // Those that came in: link, size, place among the gaps.
+    // Chunks not yet seen to be forwarded: link, size, index in `gaps`.
     let mut waiting: Vec<(u32, u64, usize)> = Vec::new();
     for s in seen.iter().filter(|s| s.way == way) {
         if s.came {
@@ -364,7 +353,7 @@ fn forward_gaps(
         let same = |(link, bytes, _): &(u32, u64, usize)| (*link, *bytes) == (s.link, s.bytes);
         if let Some(index) = waiting.iter().position(same) {
             let (_, _, gap) = waiting[index];
-            // What came in before on this connection has gone on by now.
+            // Earlier chunks on this connection must have been forwarded by now.
             let mut at = 0;
             waiting.retain(|(link, ..)| {
                 at += 1;

@@ -1,4 +1,4 @@
-//! The checks, held over the records of a run of real servers.
+//! The model's checks, applied to the trace of a live run.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,10 @@ use rebound_sim::trace::Record;
 use rebound_sim::valkey::Data;
 use rebound_view::Run;
 
-/// Whether a check can be judged from what can be seen of real servers; if not, what it would need.
+/// Returns `Ok` if `check` can be evaluated on real servers.
+///
+/// # Errors
+/// Returns the reason if the check needs information that is not visible from outside.
 pub const fn judged_live(check: CheckId) -> Result<(), &'static str> {
     match check {
         CheckId::Bounce
@@ -44,18 +47,21 @@ pub const fn judged_live(check: CheckId) -> Result<(), &'static str> {
     }
 }
 
-/// What the checks found.
+/// The findings of the checks in a live run.
 #[derive(Clone, Debug, Default)]
 pub struct Judged {
-    /// How many findings each check has that has any.
+    /// The number of findings of each check that has any.
     pub totals: BTreeMap<CheckId, u64>,
-    /// The first few, in order of time.
+    /// The first few findings, in time order.
     pub found: Vec<Found>,
 }
 
-/// Holds the checks that can be held over the records of a run, in order of time, that ended at
-/// `until`; `run` has all of them. `nodes` says of each node which writes it has, whether it is a
-/// primary and whether it runs; `waits` says of a command without an end what it waits for.
+/// Runs every check that supports live runs over `records`, which are in time order and end at
+/// `until`.
+///
+/// `run` must have observed all of the records. `nodes` holds each node's writes, whether it is a
+/// primary and whether it is running. `waits` describes what a client's unfinished command waits
+/// for.
 pub fn judge(
     run: &Run,
     records: &[Record],

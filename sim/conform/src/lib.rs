@@ -1,12 +1,15 @@
-//! The model compared with real servers: recordings of what they did, the same script run through
-//! the model, and what agrees.
+//! Conformance testing: comparison of Rebound's model with real Valkey servers.
 //!
-//! A recording is one run of two or more servers: the script that was carried out, and what
-//! clients, operators and servers were seen to do. [`parse`] reads one and [`against_model`]
-//! compares it. Whether it was made long ago or a moment ago makes no difference.
+//! A recording is one run of two or more servers: its script, and the observed behaviour of
+//! clients, operators and servers. [`parse`] reads a recording and [`compare_recording`] compares
+//! it with the model.
 //!
-//! [`live`] starts real servers and makes a recording of them; [`mod@bench`] is the bench on which the
-//! model's servers are driven by hand.
+//! - [`recording`] defines the file format.
+//! - A recording of standalone servers is replayed step by step on the [`harness`], which also
+//!   drives the model's servers in tests.
+//! - Runs with random timing are compared statistically with many model runs: by [`cluster`], by
+//!   [`sentinels`], and for a live run by an [`Envelope`] and by [`distributions`].
+//! - [`live`] starts real servers, runs a scenario on them and records it.
 
 mod agreement;
 pub mod answer;

@@ -1,4 +1,4 @@
-//! From a text to a recording's lines, with one clear message for whatever is wrong on the way.
+//! The parser of recordings, which reports the first problem in one clear message.
 
 use serde_json::error::Category;
 use serde_json::{Map, Value};
@@ -7,14 +7,14 @@ use super::error::RecordingError;
 use super::recording::{Event, Line};
 use rebound_sim::scenario::{hint, phrase, quoted};
 
-/// By how much a line's time may lie before that of a line above it, in milliseconds. Lines of
-/// several sources are merged by time, and some sources round.
+/// Milliseconds by which a line may precede an earlier line. Lines from several sources are merged
+/// by time, and some sources round.
 const OUT_OF_ORDER_MS: f64 = 50.0;
 
-/// How long a recording may be, in milliseconds: as long as a run.
+/// Maximum length of a recording in milliseconds, the same as that of a run.
 const LONGEST_MS: f64 = 3_600_000.0;
 
-/// What lines can say, as `ev` names it.
+/// The valid values of `ev`.
 const EVENTS: [&str; 48] = [
     "close",
     "closed_by_server",
@@ -66,13 +66,14 @@ const EVENTS: [&str; 48] = [
     "tx",
 ];
 
-/// Reads a recording: JSON lines, the first of them `meta`, one of them `end`. The lines that it
-/// gives are in order of time, which is counted from the first of them, whatever clock the file
-/// goes by. Fields that the format does not know are passed over.
+/// Parses a recording: JSON lines, of which the first is `meta` and one is `end`.
+///
+/// The result is sorted by time, and times count from the first line, whatever clock the file uses.
+/// Unknown fields are ignored.
 ///
 /// # Errors
-/// If the text is no recording, is cut short or longer than an hour, or a line says what the format
-/// does not have.
+/// Fails if the text is not a recording, is truncated, is longer than an hour or has an invalid
+/// line.
 pub fn parse(text: &str) -> Result<Vec<Line>, RecordingError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut numbered = (text.lines().enumerate())
@@ -103,12 +104,12 @@ pub fn parse(text: &str) -> Result<Vec<Line>, RecordingError> {
     if !lines.iter().any(ends) {
         return Err(cut_short(latest, "without an \"end\" line"));
     }
-    // Stable: what is told at the same time stays in the order of the file.
+    // The sort is stable, so simultaneous lines keep their order in the file.
     lines[1..].sort_by(|a, b| a.t.total_cmp(&b.t));
     Ok(lines)
 }
 
-/// What a cluster is configured with, where its `meta` says so (`nt`) and no line of its own.
+/// Returns a `config` line if `meta` holds the cluster's node timeout (`nt`).
 fn node_timeout(meta: &str) -> Option<Line> {
     let meta: Value = serde_json::from_str(meta).ok()?;
     let node_timeout = u32::try_from(meta["nt"].as_u64()?).ok()?;
@@ -119,7 +120,7 @@ fn node_timeout(meta: &str) -> Option<Line> {
     })
 }
 
-/// The Sentinels, where `meta` tells of them.
+/// Returns a `sentinels` line if `meta` holds the Sentinels' settings.
 fn sentinels(meta: &str) -> Option<Line> {
     let mut meta: Map<String, Value> = serde_json::from_str(meta).ok()?;
     meta.insert("ev".to_owned(), "sentinels".into());
@@ -138,8 +139,8 @@ fn cut_short(latest: f64, how: &str) -> RecordingError {
     )
 }
 
-/// The first line, which must be the recording's `meta`; a file of another kind is called by its
-/// name.
+/// Parses the first line, which must be `meta`. If the file is of another known kind, the error
+/// says which.
 fn first_line(text: &str, index: usize, first: &str) -> Result<Line, RecordingError> {
     let expected = "a recording, whose first line is an object with \"ev\": \"meta\"";
     let read = line(index, first);
@@ -174,7 +175,7 @@ fn is_object(text: &str) -> bool {
     matches!(serde_json::from_str(text), Ok(Value::Object(_)))
 }
 
-/// What a JSON document is, if it is something else that Rebound reads or writes.
+/// Names the kind of a JSON document that is not a recording.
 fn other_kind(value: Value) -> Option<String> {
     let Value::Object(fields) = value else {
         return Some("a JSON document that is not an object".to_owned());
@@ -197,13 +198,13 @@ fn other_kind(value: Value) -> Option<String> {
     }
 }
 
-/// Whether a line is the beginning of one.
+/// Returns whether a line is truncated JSON.
 fn is_cut(text: &str) -> bool {
     let read: Result<Value, _> = serde_json::from_str(text);
     read.is_err_and(|error| error.classify() == Category::Eof)
 }
 
-/// Counts the times of a line from the first one's. What lies before that is counted so already.
+/// Makes a line's times relative to `origin`. Times below `origin` are relative already.
 fn count_from(origin: f64, line: &mut Line) {
     for at in line.instants() {
         if *at >= origin {
@@ -253,7 +254,6 @@ fn check_once(index: usize, event: &Event, before: &[Line]) -> Result<(), Record
     Ok(())
 }
 
-/// Reads a line.
 fn line(index: usize, text: &str) -> Result<Line, RecordingError> {
     let wrong = |found: String, expected: String| RecordingError::at(index, found, expected);
     let value: Value = serde_json::from_str(text).map_err(|error| {
@@ -277,7 +277,7 @@ fn line(index: usize, text: &str) -> Result<Line, RecordingError> {
     }
 }
 
-/// Reads its fields. serde takes the number of an event for its name, which nobody can mean.
+/// Deserializes a line. `ev` must be a string, although serde would accept a variant's index.
 fn read(fields: &Map<String, Value>) -> Result<Line, String> {
     if fields.get("ev").is_some_and(|event| !event.is_string()) {
         return Err("an event without a name".to_owned());
@@ -285,7 +285,7 @@ fn read(fields: &Map<String, Value>) -> Result<Line, String> {
     serde_json::from_value(Value::Object(fields.clone())).map_err(|error| error.to_string())
 }
 
-/// What is wrong with a line that is an object: what was found, and what was expected.
+/// Explains why a JSON object is not a valid line, as (found, expected).
 fn mistake(fields: &Map<String, Value>, error: &str) -> (String, String) {
     let named = match fields.get("ev") {
         Some(Value::String(name)) => name,
@@ -308,8 +308,8 @@ fn mistake(fields: &Map<String, Value>, error: &str) -> (String, String) {
     if let Some(name) = said.strip_prefix("missing field ") {
         return (format!("{here} without {name}"), format!("field {name}"));
     }
-    // serde does not say which field. Without it the complaint is another one; but without one
-    // that all lines have, it always is.
+    // serde does not name the faulty field, so find the one whose removal changes the error.
+    // Removing `t` or `who` always changes it, so those are tried last.
     let (all, own): (Vec<&str>, Vec<&str>) = fields
         .keys()
         .map(String::as_str)

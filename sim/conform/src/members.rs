@@ -1,4 +1,4 @@
-//! Who is who in a recording: its servers, by name and by port.
+//! The table of a recording's servers, by name and by port.
 
 use super::error::RecordingError;
 use super::recording::{Event, Line};
@@ -8,29 +8,29 @@ use rebound_sim::valkey::{AddressBook, NodeId};
 /// A server of a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Member {
-    /// Its name: `A`, `B`, ….
+    /// The name: `A`, `B`, ….
     pub name: String,
-    /// The port that it listens on itself.
+    /// The server's own port.
     pub port: u16,
-    /// The port of its proxy, which it announces.
+    /// The port of its proxy, which the server announces.
     pub announced: u16,
 }
 
-/// The servers of a recording, in the order in which they were started.
+/// The servers of a recording, in the order of their first start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Members {
     members: Vec<Member>,
     host: String,
 }
 
-/// The most characters of all names in a message.
+/// Limit on the list of names in an error message, in characters.
 const LONGEST: usize = 80;
 
 impl Members {
-    /// The servers that a recording starts.
+    /// Reads the servers from a recording's `start` lines.
     ///
     /// # Errors
-    /// If there are none, or fewer than a failover needs.
+    /// Fails if there are fewer than the two that a failover needs.
     pub fn of(recording: &[Line]) -> Result<Members, RecordingError> {
         let mut members: Vec<Member> = Vec::new();
         for (index, line) in recording.iter().enumerate() {
@@ -76,7 +76,7 @@ impl Members {
         Ok(members)
     }
 
-    /// The host that an operator's command names together with a proxy's port.
+    /// Returns the host that an operator's command names together with a proxy's port.
     fn announced_host(&self, line: &Line) -> Option<String> {
         let Event::Tx { cmd, .. } = &line.event else {
             return None;
@@ -89,22 +89,20 @@ impl Members {
         pair.map(|pair| pair[0].to_owned())
     }
 
-    /// The servers.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &Member)> {
         let numbered = self.members.iter().enumerate();
         numbered.map(|(index, member)| (NodeId(index as u16), member))
     }
 
-    /// The server of that name.
     pub fn node(&self, name: &str) -> Option<NodeId> {
         let (id, _) = self.nodes().find(|(_, member)| member.name == name)?;
         Some(id)
     }
 
-    /// The server of that name, which a line must know.
+    /// Looks up the server that the line at `index` names.
     ///
     /// # Errors
-    /// If there is none.
+    /// Fails if no such server was started.
     pub fn known(&self, name: &str, index: usize) -> Result<NodeId, RecordingError> {
         self.node(name).ok_or_else(|| {
             let names: Vec<&str> = self.members.iter().map(|m| m.name.as_str()).collect();
@@ -116,36 +114,36 @@ impl Members {
         })
     }
 
-    /// The server behind a proxy, by the proxy's name: `PB` is in front of `B`.
+    /// Returns the server behind a proxy: `PB` is in front of `B`.
     pub(crate) fn behind(&self, proxy: &str) -> Option<NodeId> {
         self.node(proxy.strip_prefix('P')?)
     }
 
-    /// Who dials the proxy in front of `of`, as far as that is clear without what is said: who a
-    /// line names, or of two servers the other.
+    /// Returns the node that connects to the proxy of `of`: the `named` one, or else the only other
+    /// server.
     pub(crate) fn dialler(&self, named: Option<&str>, of: NodeId) -> Option<NodeId> {
         let only = (self.members.len() == 2).then(|| self.after(of));
         named.and_then(|name| self.node(name)).or(only)
     }
 
-    /// The server that listens at, or announces, a port.
+    /// Returns the server that listens on or announces `port`.
     pub(crate) fn at_port(&self, port: u16) -> Option<NodeId> {
         let has = |member: &Member| member.port == port || member.announced == port;
         let (id, _) = self.nodes().find(|(_, member)| has(member))?;
         Some(id)
     }
 
-    /// A server's name.
     pub fn name(&self, node: NodeId) -> &str {
         &self.members[usize::from(node.0)].name
     }
 
-    /// The next server after one, round and round: where a client goes that cannot reach it.
+    /// Returns the next server in round-robin order, which a client tries if it cannot reach
+    /// `node`.
     pub fn after(&self, node: NodeId) -> NodeId {
         NodeId((node.0 + 1) % self.members.len() as u16)
     }
 
-    /// What the servers announce.
+    /// Returns the servers' announced addresses.
     pub fn addresses(&self) -> AddressBook {
         let announced = self
             .members
@@ -154,7 +152,7 @@ impl Members {
         AddressBook::new(announced)
     }
 
-    /// A text with servers' names for their addresses.
+    /// Replaces the servers' addresses in `text` by their names.
     pub fn with_names(&self, text: &str) -> String {
         let named = |word: &str| -> String {
             let port = word.rsplit_once(':').filter(|(host, _)| *host == self.host);

@@ -1,13 +1,13 @@
-//! The milestones of a failover, as servers' logs tell them and as the model's events do.
+//! The milestones of a standalone failover, from server logs and from the model's trace.
 //!
 //! | in the log | in the model |
 //! |---|---|
-//! | `FAILOVER requested to …` | [`Event::Failover`], `waiting-for-sync` |
-//! | `… is synced, failing over.`, `… time out exceeded, failing over.` | the same, `failover-in-progress` |
-//! | `Successful partial resynchronization with …`, `Full resync from …`, on a server whose failover is in progress | the same, `no-failover` by success |
-//! | `FAILOVER to … aborted: …` | the same, by what the log says |
-//! | `… MODE enabled (…)` | [`Event::Role`], from replica to primary |
-//! | `REPLICAOF … enabled (…)` | the same, to replica, outside a failover |
+//! | `FAILOVER requested to …` | a failover event, `waiting-for-sync` |
+//! | `… is synced, failing over.`, `… time out exceeded, failing over.` | a failover event, `failover-in-progress` |
+//! | `Successful partial resynchronization with …` or `Full resync from …` during a failover | a failover event, `no-failover` by success |
+//! | `FAILOVER to … aborted: …` | a failover event, `no-failover` for the logged reason |
+//! | `… MODE enabled (…)` | a role change from replica to primary |
+//! | `REPLICAOF … enabled (…)` | a role change to replica outside a failover |
 
 use std::fmt;
 
@@ -17,18 +17,18 @@ use super::script::instant;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverEnd, FailoverState, NodeId, Note, Role};
 
-/// What a milestone is.
+/// The kinds of milestone in a standalone failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Mark {
-    /// A failover begins.
+    /// `FAILOVER` is accepted.
     Requested,
-    /// The old primary demotes itself and dials.
+    /// The old primary demotes itself and connects to the target.
     InProgress,
-    /// The failover is over, so.
+    /// The failover ends.
     Over(FailoverEnd),
-    /// The server becomes a primary, but not because its own failover came to nothing.
+    /// The server becomes a primary, other than by aborting its own failover.
     Promoted,
-    /// The operator makes it a replica.
+    /// `REPLICAOF` makes the server a replica.
     Demoted,
 }
 
@@ -48,21 +48,17 @@ impl fmt::Display for Mark {
     }
 }
 
-/// A milestone.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Milestone {
-    /// When.
     pub at: Time,
-    /// On which server.
     pub node: NodeId,
-    /// What.
     pub what: Mark,
 }
 
-/// How long logs round down: their times are whole milliseconds.
+/// The mean error of a log timestamp, which is truncated to milliseconds.
 const ROUNDING: Duration = Duration::micros(500);
 
-/// The milestones that a recording's logs tell.
+/// Returns the milestones in a recording's logs.
 pub fn recorded(recording: &[Line], members: &Members) -> Vec<Milestone> {
     let mut in_progress = vec![false; members.nodes().count()];
     let mut found = Vec::new();
@@ -115,16 +111,14 @@ fn of_log(text: &str, in_progress: bool) -> Option<Mark> {
     })
 }
 
-/// Keeps the milestones that the model passes.
+/// Collects milestones from the model's trace events.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Passing {
     states: Vec<(Option<Role>, FailoverState)>,
-    /// Those passed so far.
     pub passed: Vec<Milestone>,
 }
 
 impl Passing {
-    /// Takes note of what a node of the model has done.
     pub fn note(&mut self, at: Time, node: NodeId, note: &Note) {
         match *note {
             Note::Failover { state, how, .. } => {
@@ -167,13 +161,13 @@ impl Passing {
         &mut self.states[place]
     }
 
-    /// A process is there anew: what it is then it has not become.
+    /// Forgets a dead node's state, so that its role after a restart does not count as a change.
     pub fn forget(&mut self, node: NodeId) {
         *self.of(node) = (None, FailoverState::NoFailover);
     }
 }
 
-/// Pairs of the same milestones of both, by server, kind and which of them it is.
+/// Pairs each recorded milestone with the model's of the same server, kind and ordinal.
 pub fn pairs(recorded: &[Milestone], modelled: &[Milestone]) -> Vec<(Milestone, Milestone)> {
     let mut used = vec![false; modelled.len()];
     let mut pairs = Vec::new();

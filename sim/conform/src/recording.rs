@@ -1,32 +1,36 @@
-//! The format of recordings: one JSON object per line, in the order of time.
+//! The recording format: one JSON object per line, in time order.
 //!
-//! `t` is in milliseconds since the run's start, `who` says whose line it is: the bench that
-//! carries out the script (`lab`), its operator (`admin`), a server (`A`, `B`, …), the proxy in
-//! front of a server (`PA`, `PB`, …: whoever dials that server dials its proxy, except clients),
-//! and everybody else is a client. See `docs/reference/recording-format.md`.
+//! `t` is in milliseconds since the start of the run. `who` names the source of the line:
+//! - `lab` is the recorder that runs the script, and `admin` is its operator.
+//! - `A`, `B`, … are servers.
+//! - `PA`, `PB`, … are the proxies in front of them. Everything but a client connects to a server
+//!   through its proxy.
+//! - Any other name is a client.
+//!
+//! See `docs/reference/recording-format.md`.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The script's family of runs in which a scenario was driven on real servers.
+/// The script family (`scenario` in `meta`) of a recording that a live run has made.
 pub const DRIVEN: &str = "live";
 
-/// A line.
+/// One line of a recording.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Line {
     /// Milliseconds since the start.
     pub t: f64,
-    /// Whose line it is.
+    /// The source of the line.
     pub who: String,
-    /// What happened.
+    /// The event.
     #[serde(flatten)]
     pub event: Event,
 }
 
 impl Line {
-    /// All instants that it names, its own first.
+    /// Returns every timestamp in the line, `t` first.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "most lines name no other instant"
@@ -45,7 +49,7 @@ impl Line {
         instants
     }
 
-    /// How long what it tells of took.
+    /// Returns the latency of an `op` or `probe` line, and zero for any other.
     pub(crate) fn took(&self) -> f64 {
         if let Event::Op { lat, .. } | Event::Probe { lat, .. } = self.event {
             lat
@@ -55,71 +59,72 @@ impl Line {
     }
 }
 
-/// A direction through a proxy: from who dialled to the server behind it, or back.
+/// A direction through a proxy.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Way {
-    /// From who dialled to the server.
+    /// From the connecting side to the server behind the proxy.
     C2s,
-    /// From the server to who dialled.
+    /// From the server to the connecting side.
     S2c,
 }
 
-/// A redirect on a command's way: who sent it, when, and its text.
+/// A redirect that a command received: the node, the time and the reply.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Hop(pub String, pub f64, pub String);
 
-/// A failed try on a command's way: at which node, when, and what went wrong.
+/// A failed attempt of a command: the node, the time and the error.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure(pub String, pub f64, pub String);
 
-/// How a node of a cluster sees another, or itself: flags such as `master,fail`, its primary or `-`,
-/// its epoch, the link to it, and its slots.
+/// One entry of `CLUSTER NODES`: flags such as `master,fail`, the primary or `-`, the config epoch,
+/// the link state and the slots.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeSeen(pub String, pub String, pub u64, pub String, pub String);
 
-/// A name, or an empty one for `null`.
+/// Deserializes a name, with `null` as the empty string.
 fn or_nobody<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     Option::deserialize(from).map(Option::unwrap_or_default)
 }
 
-/// What a line says.
+/// The content of a line, tagged by `ev`. Each variant's description starts with its source, if
+/// that is fixed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "ev", rename_all = "snake_case")]
 pub enum Event {
-    /// `lab`, first: what this is a recording of.
+    /// `lab`: the first line, which identifies the recording.
     Meta {
-        /// What the version is called, such as `8.1.8`.
+        /// Short name of the version, such as `8.1.8`.
         label: String,
-        /// What the server's binary says of itself.
+        /// The version line that the server printed.
         version: String,
-        /// The script's family.
+        /// The family of the script.
         scenario: String,
-        /// The script's name in it.
+        /// The name of the script within its family.
         variant: String,
-        /// Which run of it.
+        /// The number of this run of the script.
         n: u32,
     },
     /// `lab`: a server is started.
     Start {
-        /// Which.
+        /// The server.
         node: String,
-        /// The port that it listens on itself; its proxy listens on this and ten.
+        /// The server's own port. By default its proxy listens on this port plus ten.
         port: u16,
-        /// The port of its proxy, which it announces, where that is another.
+        /// The port of its proxy, which the server announces, if that is not the default.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         announced: Option<u16>,
     },
-    /// `lab`: what the servers of a cluster are configured with.
+    /// `lab`: the configuration of a cluster's servers.
     Config {
         /// `cluster-node-timeout`, in milliseconds.
         #[serde(rename = "cluster-node-timeout")]
         node_timeout: u32,
     },
-    /// `lab`: the Sentinels of the run, and what they are configured with. In a recording's `meta` as
-    /// well.
+    /// `lab`: the number and configuration of the Sentinels. These fields may also appear in
+    /// `meta`.
     Sentinels {
-        /// How many.
+        /// The number of Sentinels.
         sentinels: u8,
         /// `quorum`
         quorum: u32,
@@ -132,320 +137,319 @@ pub enum Event {
     },
     /// `lab`, at the end: acknowledged writes that a node lacks.
     Lost {
-        /// Which.
+        /// The node.
         node: String,
-        /// How many were acknowledged.
+        /// The number of acknowledged writes.
         acked: u64,
-        /// How many of them are missing.
+        /// The number of those that are missing.
         missing: u64,
     },
-    /// `lab`: a process has ended by itself.
+    /// `lab`: a process has exited without being killed.
     Exited {
-        /// Whose.
+        /// The process's node.
         node: String,
     },
-    /// A Sentinel: what has changed in its `SENTINEL MASTER`. Polled.
+    /// A Sentinel: polled changes in its `SENTINEL MASTER`.
     Sentinel {
-        /// Field by field.
+        /// The changed fields.
         d: serde_json::Map<String, Value>,
     },
-    /// A server: something that a Sentinel had it do.
+    /// A server: a command that a Sentinel sent to it.
     Slowlog {},
-    /// A client library: which it is.
+    /// A client library: its identity.
     Lib {
-        /// Its version.
+        /// The library's version.
         version: String,
     },
-    /// A client library: an error that its application was given.
+    /// A client library: an error that it returned to its application.
     Error {},
-    /// A client library: an event of its own.
+    /// A client library: an event that it emitted.
     Event {},
-    /// `lab`: a node of a cluster as it is when the script begins.
+    /// `lab`: a cluster node at the start of the script.
     Node {
-        /// Which.
+        /// The node.
         node: String,
-        /// By which id logs call it.
+        /// Its cluster node ID, which logs use.
         id: String,
-        /// Whose replica it is.
+        /// Its primary, if it is a replica.
         #[serde(default)]
         primary: Option<String>,
-        /// Its slots: the first and the last of each range, one after the other.
+        /// Its slots, as the first and last slot of each range in turn.
         #[serde(default)]
         slots: Option<Vec<u16>>,
     },
-    /// `lab`: the replicas are synchronized; the script begins.
+    /// `lab`: the replicas are in sync and the script starts.
     Paired,
-    /// `lab`: a place in the script.
+    /// `lab`: a named position in the script.
     Mark {
-        /// Its name.
+        /// The name.
         what: String,
     },
-    /// `lab`: what the script waited for is the case.
+    /// `lab`: a condition that the script waited for has become true.
     Reached {
-        /// Of which node.
+        /// The node that the condition is about.
         #[serde(default)]
         node: String,
-        /// What.
+        /// The condition.
         what: String,
     },
-    /// `lab`: what the script waited for has not become the case in time; it went on.
+    /// `lab`: the wait for a condition has timed out, and the script continues.
     NotReached {
-        /// Of which node.
+        /// The node that the condition is about.
         node: String,
-        /// What.
+        /// The condition.
         what: String,
     },
     /// `lab`: a signal is sent to a server's process.
     Signal {
-        /// Which server's.
+        /// The server.
         node: String,
-        /// `SIGSTOP`, `SIGCONT`, `SIGKILL`.
+        /// `SIGSTOP`, `SIGCONT` or `SIGKILL`.
         sig: String,
     },
-    /// `lab`: lines that have been left out of this recording, so as to keep it short. What
-    /// remains is as it was.
+    /// `lab`: compaction has dropped lines from this recording. The other lines are unchanged.
     Dropped {
-        /// How many, by their `ev`.
+        /// The number of dropped lines for each `ev`.
         lines: BTreeMap<String, u64>,
     },
-    /// `lab`, near the end.
+    /// `lab`: the end of the run. A few lines may follow.
     End {
-        /// How late the recorder was at most.
+        /// The recorder's largest lag, in milliseconds.
         loop_maxlag_ms: f64,
     },
     /// A client or the operator connects.
     Connect {
-        /// To which node.
+        /// The target node.
         node: String,
-        /// At which port.
+        /// The target port.
         port: u16,
-        /// From which port.
+        /// The local port.
         lport: u16,
     },
     /// A command is sent.
     Tx {
-        /// To which node.
+        /// The target node.
         node: String,
         /// The command, its words joined by spaces.
         cmd: String,
     },
-    /// A reply.
+    /// A reply is received.
     Rx {
-        /// From which node.
+        /// The node that replied.
         node: String,
-        /// As RESP2 without line ends: `+OK`, `:1`, `-ERR …`; `$value`, `$-1` for nil; an array
-        /// is an array.
+        /// The reply as RESP2 without line ends: `+OK`, `:1`, `-ERR …`, `$value`, or `$-1` for nil.
+        /// An array is a JSON array.
         reply: Value,
     },
-    /// A connection is closed by who opened it.
+    /// A client or the operator closes its connection.
     Close {
-        /// To which node it led.
+        /// The node at the other end.
         node: String,
     },
-    /// A whole command of a client that follows redirects; its single requests are left out.
-    /// One of a real client library has neither a kind nor redirects.
+    /// A complete command of a client that follows redirects. Its single requests are not recorded.
+    /// The commands of a real client library have no kind and no redirects.
     Op {
-        /// `plain`, `capa` (said `CLIENT CAPA redirect`), `capa+ro` (and `READONLY`).
+        /// `plain`, `capa` (sent `CLIENT CAPA redirect`) or `capa+ro` (also sent `READONLY`).
         #[serde(default)]
         kind: String,
         /// The command.
         cmd: String,
-        /// When it was issued.
+        /// The time of issue.
         t0: f64,
-        /// Where it was sent first.
+        /// The node that it was first sent to.
         #[serde(default)]
         start: String,
-        /// Who gave the last reply; nobody knows it of some libraries.
+        /// The node that sent the final reply. Empty if the library does not expose it.
         #[serde(default, deserialize_with = "or_nobody")]
         node: String,
-        /// The last reply; null if there was none.
+        /// The final reply, or null if there was none.
         #[serde(rename = "final")]
         last: Value,
-        /// Redirects in a row.
+        /// The number of consecutive redirects.
         #[serde(default)]
         red: u32,
-        /// Of those, to a node that had already been asked.
+        /// The number of those that led to a node which had already been asked.
         #[serde(default)]
         back: u32,
         /// The first twelve redirects.
         #[serde(default)]
         hops: Vec<Hop>,
-        /// Failed attempts, only as many as are of interest.
+        /// A sample of the failed attempts.
         #[serde(default)]
         errs: Vec<Failure>,
-        /// How many tries failed.
+        /// The total number of failed attempts.
         nerr: u32,
-        /// From issue to end.
+        /// Milliseconds from issue to end.
         lat: f64,
     },
-    /// A single command on a connection of its own, not followed anywhere.
+    /// A single command on its own connection, whose redirect is not followed.
     Probe {
-        /// In which part of the script it was sent.
+        /// The part of the script in which it was sent.
         phase: String,
-        /// To which node.
+        /// The target node.
         node: String,
         /// As in [`Event::Op`].
         kind: String,
         /// The command.
         cmd: String,
-        /// The reply; null if there was none before the end.
+        /// The reply, or null if there was none before the end.
         reply: Value,
-        /// Why the connection ended before a reply came.
+        /// The reason, if the connection ended before a reply.
         closed: Option<String>,
-        /// When it was sent.
+        /// The time of sending.
         t0: f64,
-        /// From there to the reply.
+        /// Milliseconds from sending to the reply.
         lat: f64,
     },
-    /// A message that a subscriber was sent.
+    /// A subscriber receives a message.
     Push {
-        /// By which node.
+        /// The node that sent it.
         node: String,
         /// As in [`Event::Rx`].
         reply: Value,
     },
-    /// A client gives up on a node after a failure and goes on at another.
+    /// A client switches to another node after a failure.
     Fallback {
-        /// What went wrong.
+        /// The error.
         err: String,
-        /// From where.
+        /// The node that failed.
         frm: String,
-        /// To where.
+        /// The node that is tried next.
         to: String,
     },
-    /// A server closed a client's connection.
+    /// A server closes a client's connection.
     ClosedByServer {
-        /// Which.
+        /// The server.
         node: String,
     },
-    /// A server: fields of `INFO replication`, all of them the first time and then what changed.
-    /// Polled, so short states can be missing.
+    /// A server: fields of `INFO replication`, all at first and then only changes. They are polled,
+    /// so short states can be missing.
     Info {
-        /// Field by field.
+        /// The changed fields.
         d: serde_json::Map<String, Value>,
     },
-    /// A server of a cluster: what has changed in its `CLUSTER NODES`, by node. Polled as well.
+    /// A cluster node: polled changes in its `CLUSTER NODES`.
     Nodes {
-        /// Node by node.
+        /// The changed entries, by node.
         d: BTreeMap<String, NodeSeen>,
     },
-    /// A server of a cluster: what has changed in its `CLUSTER INFO`.
+    /// A cluster node: polled changes in its `CLUSTER INFO`.
     ClusterInfo {
-        /// Field by field.
+        /// The changed fields.
         d: serde_json::Map<String, Value>,
     },
-    /// A server of a cluster: its `CLUSTER SLOTS`, if that has changed.
+    /// A cluster node: its `CLUSTER SLOTS`, after a change.
     Slots {
         /// The ranges.
         reply: Value,
     },
-    /// A server of a cluster: its `CLUSTER SHARDS`, if that has changed.
+    /// A cluster node: its `CLUSTER SHARDS`, after a change.
     Shards {
         /// The shards.
         reply: Value,
     },
-    /// A server: its poll failed.
+    /// A server: a poll has failed.
     InfoErr {
-        /// Why.
+        /// The error.
         err: String,
     },
     /// A server: a line of its log.
     Log {
-        /// Without time and level.
+        /// The text, without time and level.
         line: String,
     },
-    /// A proxy: somebody dials the server behind it.
+    /// A proxy: it accepts a connection for its server.
     PxAccept {
         /// The number of the connection.
         link: u32,
-        /// Which node, where that is not the only other one.
+        /// The connecting node, unless there is only one other node.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         from: Option<String>,
     },
-    /// A proxy: bytes come in. They go on at once, unless they are held or delayed.
+    /// A proxy: bytes arrive. They are forwarded at once unless they are held or delayed.
     Px {
         /// The connection.
         link: u32,
-        /// Which way.
+        /// The direction.
         dir: Way,
-        /// How many bytes.
+        /// The number of bytes.
         n: u64,
-        /// The first of them.
+        /// The first bytes, one character each.
         data: String,
     },
-    /// A proxy: bytes that were held or delayed go on.
+    /// A proxy: it forwards bytes that were held or delayed.
     PxFwd {
         /// The connection.
         link: u32,
-        /// Which way.
+        /// The direction.
         dir: Way,
-        /// How many bytes.
+        /// The number of bytes.
         n: u64,
-        /// The first of them.
+        /// The first bytes, one character each.
         data: String,
     },
-    /// A proxy: from here on everything takes this much longer, each way.
+    /// A proxy: it sets its extra latency in each direction.
     PxDelay {
-        /// Milliseconds.
+        /// The extra latency in milliseconds.
         ms: f64,
-        /// Whose connections, where not all are meant.
+        /// The node whose connections are affected. Absent for all nodes.
         #[serde(default, rename = "frm", skip_serializing_if = "Option::is_none")]
         from: Option<String>,
     },
-    /// A proxy holds whatever comes in from here on.
+    /// A proxy: it starts to hold arriving bytes.
     PxHold {
-        /// Which ways.
+        /// The held directions.
         dirs: Vec<Way>,
-        /// Whose connections, where not all are meant.
+        /// The node whose connections are affected. Absent for all nodes.
         #[serde(default, rename = "frm", skip_serializing_if = "Option::is_none")]
         from: Option<String>,
     },
-    /// A proxy lets go what it holds, and holds nothing more.
+    /// A proxy: it forwards the held bytes and stops holding.
     PxRelease {
-        /// Which ways.
+        /// The released directions.
         dirs: Vec<Way>,
-        /// Whose connections, where not all are meant.
+        /// The node whose connections are affected. Absent for all nodes.
         #[serde(default, rename = "frm", skip_serializing_if = "Option::is_none")]
         from: Option<String>,
     },
-    /// A proxy cuts a connection.
+    /// A proxy: it cuts a connection.
     PxCut {
         /// The connection.
         link: u32,
-        /// `cut`: data in flight is lost; `cutbefore`: the bytes that were seen last have
-        /// not gone on either.
+        /// `cut` if data in flight is lost, or `cutbefore` if the last recorded bytes were not
+        /// forwarded either.
         why: String,
     },
-    /// A proxy: somebody dials, and its connection is reset as soon as it is made. No other line
-    /// tells of it.
+    /// A proxy: it resets a connection as soon as it is established. No other line mentions that
+    /// connection.
     PxReject {
-        /// Which node, where that is not the only other one.
+        /// The connecting node, unless there is only one other node.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         from: Option<String>,
     },
-    /// A proxy stops listening.
+    /// A proxy: it stops listening.
     PxRefuse,
-    /// A proxy listens again.
+    /// A proxy: it listens again.
     PxListen,
     /// A proxy: one side has closed a connection.
     PxClose {
         /// The connection.
         link: u32,
-        /// The way that the end travels.
+        /// The direction in which the close travels.
         dir: Way,
     },
-    /// A proxy cannot reach the server behind it.
+    /// A proxy: it cannot connect to its server.
     PxTargetError {
         /// The connection.
         link: u32,
-        /// Why.
+        /// The error.
         err: String,
     },
-    /// A single redirect of a client that keeps no whole commands.
+    /// A single redirect of a client that records no `op` lines.
     Redirect {
-        /// By which node.
+        /// The node that redirected.
         node: String,
-        /// To where.
+        /// The target.
         to: String,
     },
 }

@@ -1,4 +1,4 @@
-//! A recording's script carried out on the model's servers, with its clients.
+//! Playback of a recording's script and clients on the model's servers.
 
 mod clients;
 mod stage;
@@ -23,88 +23,75 @@ pub use clients::{OpReplies, ProbeReplies};
 use stage::Stage;
 use talks::Talks;
 
-/// Everything that a recording asks of the model.
+/// Everything from a recording that its playback needs.
 pub struct Plan {
-    /// Who is who.
     pub members: Members,
-    /// What its commands mean.
     pub words: Words,
-    /// What the program that drives its servers and the operator did.
     pub script: Script,
-    /// What its clients did.
     pub clients: Clients,
-    /// What its machine was like.
     pub evidence: Evidence,
-    /// The rules that the model's servers follow.
     pub behaviour: &'static Behaviour,
 }
 
-/// How the clients' times are moved against the recorded ones.
+/// An offset of the clients' times from the recorded ones.
 ///
-/// A client's recorded time is its own: the server read the command later, by as much as the
-/// recorder was late. Near the edge of a phase that decides.
+/// A recorded time is the client's own, and the server read the command later by up to the
+/// recorder's lag. Near a phase boundary that changes the result.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Shift {
-    /// By how much, in nanoseconds, later or (below zero) earlier.
+    /// Nanoseconds later, or earlier if negative.
     pub by: i64,
-    /// How redirects are followed.
     pub pace: Pace,
 }
 
-/// When a client sends a command on after a redirect. What is recorded is when the redirect came
-/// and when the next reply did.
+/// The rule for when a client resends a command after a redirect. The recording has only the times
+/// of the redirect and of the next reply.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub enum Pace {
-    /// So that the next reply comes when it did, as long as it came soon; the last time soon.
+    /// Reproduces each short recorded gap between replies, and makes the last attempt promptly.
     #[default]
     AsRecorded,
-    /// At once.
+    /// Resends immediately.
     AtOnce,
-    /// As recorded, the last time too: the server may have been slow to read it.
+    /// Reproduces the last gap too, as if the server had been slow to read that attempt.
     Late,
 }
 
-/// What a server is at the end.
+/// A server's state at the end of a playback.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Ending {
-    /// What `INFO` would say; none of a dead process.
+    /// `None` if the process is dead.
     pub state: Option<NodeState>,
-    /// Its replication ids.
+    /// `master_replid` and `master_replid2`.
     pub replids: (ReplId, Option<ReplId>),
-    /// Its replication offset.
     pub offset: u64,
 }
 
-/// What came of a replay.
+/// The result of one playback.
 pub struct Played {
-    /// When each step of the script was taken.
+    /// The time of each step of the script.
     pub steps: Vec<Time>,
-    /// The steps that waited in vain.
+    /// Indices of the steps whose wait timed out.
     pub in_vain: Vec<usize>,
-    /// The operator's reply at each step, and when it came.
+    /// For each step, the operator's reply and its time.
     pub operator: Vec<Option<(Time, String)>>,
-    /// The replication offset of who was asked, at each step of the operator's.
+    /// For each operator command, the replication offset of its target.
     pub offsets: Vec<Option<u64>>,
-    /// The milestones that were passed.
     pub milestones: Vec<Milestone>,
-    /// Each server's states, and since when.
+    /// Each server's states, with their start times.
     pub states: Vec<Vec<(Time, NodeState)>>,
-    /// What passed between servers.
     pub wire: Vec<Passed>,
-    /// What each whole command met.
     pub ops: Vec<OpReplies>,
-    /// The replies on each single connection.
     pub probes: Vec<ProbeReplies>,
-    /// The replication id of the first server when the script began.
+    /// The first server's replication ID at the start of the script.
     pub first_replid: ReplId,
-    /// What each server is at the end.
     pub endings: Vec<Ending>,
 }
 
-/// How often the recorders poll servers: a server has a turn at least as often as that.
+/// The recorders' polling interval. Each poll makes a real server run its event loop.
 const POLL: Duration = Duration::millis(5);
 
-/// Carries the plan out. `time_map` says when clients do what they did.
+/// Plays a recording back. `time_map` converts the clients' recorded times to the model's.
 pub fn play(plan: &Plan, time_map: &TimeMap, shift: Shift) -> Played {
     let config = Config {
         repl_diskless_sync_delay: plan.evidence.sync_delay,
@@ -113,12 +100,13 @@ pub fn play(plan: &Plan, time_map: &TimeMap, shift: Shift) -> Played {
     };
     let mut bench = Bench::empty(plan.behaviour, config, plan.words.addresses.clone());
     for (to, _) in plan.members.nodes() {
-        // Whoever syncs with this one takes so long, nearly all of it before it loads.
+        // A full resync from this node takes the recorded time, nearly all of it before the load.
         let others = plan.members.nodes().filter(|(from, _)| *from != to);
         let load = others.map(|(from, _)| plan.evidence.clocks[usize::from(from.0)].load);
         let load = match plan.behaviour.snapshot_reader {
             SnapshotReader::EventLoop => load.max().unwrap_or_default(),
-            // Nearly all of it is the wait for `replicationCron`, which the model has.
+            // Nearly all of the time is the wait for `replicationCron`, which the model has
+            // already.
             SnapshotReader::Thread => Duration::millis(1),
         };
         let persistence = plan.evidence.clocks[usize::from(to.0)].persistence;
@@ -179,7 +167,7 @@ pub fn play(plan: &Plan, time_map: &TimeMap, shift: Shift) -> Played {
     }
 }
 
-/// What `INFO` would say of a server; none of a dead process.
+/// Returns the state that `INFO` would report, or `None` for a dead process.
 fn state(bench: &Bench, node: NodeId) -> Option<NodeState> {
     let belief = bench.server(node).belief();
     bench.is_running(node).then_some(NodeState {
@@ -189,7 +177,7 @@ fn state(bench: &Bench, node: NodeId) -> Option<NodeState> {
     })
 }
 
-/// Keeps what the servers go through.
+/// Collects the servers' milestones and states during a playback.
 struct Watch {
     passing: Passing,
     states: Vec<Vec<(Time, NodeState)>>,
@@ -206,7 +194,7 @@ impl Watch {
     fn look(&mut self, bench: &mut Bench) {
         for (node, note) in std::mem::take(&mut bench.events) {
             self.passing.note(bench.now, node, &note);
-            // A turn may pass through a state, and a poll that is read in it shows that.
+            // One event loop iteration may pass through a state, and a poll in it would show that.
             if let Note::Failover { state, .. } = note
                 && let Some((_, last)) = self.states[usize::from(node.0)].last().copied()
                 && last.failover != state
@@ -231,7 +219,7 @@ impl Watch {
     }
 }
 
-/// Whether what the script waits for is the case.
+/// Returns whether the condition that the script waits for holds.
 fn is_met(wait: Wait, bench: &Bench, talks: &Talks) -> bool {
     let linked = |node| bench.server(node).belief().link == LinkState::Up;
     let online = |node| {
@@ -267,7 +255,7 @@ fn is_met(wait: Wait, bench: &Bench, talks: &Talks) -> bool {
 }
 
 impl Step {
-    /// What it does, if it does something.
+    /// Returns the step's action, or `None` if it is a wait.
     pub fn act(&self) -> Option<&Act> {
         match &self.what {
             What::Do(act) => Some(act),

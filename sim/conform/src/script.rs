@@ -1,8 +1,8 @@
-//! A recording's script: what the program that drives the servers and the operator did, and what they waited for.
+//! The script of a standalone recording: the actions of the recorder and the operator, and the
+//! conditions that they waited for.
 //!
-//! The lines of a recording say when. What counts is after what: a step is carried out so long
-//! after the last condition before it as it was then, so that the model may take its own time in
-//! between.
+//! Playback times each step relative to the last wait before it, not by its absolute time, so that
+//! the model may take its own time to reach each condition.
 
 use super::error::RecordingError;
 use super::evidence::{Delay, Rejection, Stop, openers};
@@ -14,133 +14,121 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, FailoverState, NodeId, Role};
 
-/// An instant of a recording, in whole nanoseconds.
+/// Converts a recording's milliseconds to a time, rounded to nanoseconds.
 pub fn instant(ms: f64) -> Time {
-    // A float as large as it may be becomes the largest integer.
+    // The cast saturates, so any float is safe.
     Time((ms.max(0.0) * 1e6).round() as u64)
 }
 
-/// A length of a recording.
+/// Converts a recording's milliseconds to a duration.
 pub fn length(ms: f64) -> Duration {
     Duration(instant(ms).0)
 }
 
-/// What the script waits for.
+/// A condition that the script waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Wait {
     /// There are replicas, and the link of each is up.
     Paired,
-    /// A server's failover is in this state.
+    /// A server has this failover state.
     Failover(NodeId, FailoverState),
     /// A server has this role.
     Role(NodeId, Role),
     /// A server's link to its primary is up.
     Linked(NodeId),
-    /// A replica counts as online at its primary; of a primary, each of its replicas.
+    /// A replica is online at its primary. For a primary, all of its replicas are.
     Online(NodeId),
-    /// So much of a handshake has been said.
+    /// A handshake has reached this many requests and replies.
     Said {
-        /// By whom.
         from: NodeId,
-        /// To whom.
         to: NodeId,
-        /// How many commands.
         asked: usize,
-        /// How many replies have come to them.
         answered: usize,
     },
     /// `PSYNC … FAILOVER` has been sent.
     PsyncFailover,
 }
 
-/// What the script does.
+/// An action of the script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Act {
-    /// A server is started.
+    /// Starts a server.
     Start {
-        /// Which.
         node: NodeId,
-        /// Whose replica it is by its configuration.
+        /// The primary in its configuration file.
         primary: Option<NodeId>,
-        /// Whether it has been started before.
+        /// True for a restart.
         again: bool,
     },
-    /// The operator says something.
+    /// Sends an operator's command.
     Say {
-        /// To whom.
         node: NodeId,
-        /// What, as recorded.
         text: String,
-        /// What, or why the model cannot be asked it.
+        /// The parsed command, or the reason that the model does not support it.
         command: Result<Command, String>,
-        /// On a new connection.
+        /// True if it is sent on a new connection.
         anew: bool,
     },
-    /// A proxy holds what comes in.
+    /// Makes a node's proxy hold these directions.
     Hold(NodeId, Vec<Way>),
-    /// It lets go.
+    /// Releases held directions.
     Release(NodeId, Vec<Way>),
-    /// It breaks a connection. What it has seen and does not hold has gone on.
+    /// Breaks a connection at a proxy. Data that the proxy has seen and does not hold was
+    /// forwarded.
     Cut {
-        /// The server behind it.
+        /// The server behind the proxy.
         node: NodeId,
-        /// Whose connection, if that is known; else all.
+        /// The node that opened the connection, or `None` for all connections.
         from: Option<NodeId>,
     },
-    /// It stops listening, or listens again.
+    /// Sets whether a node's proxy refuses connections.
     Refuse(NodeId, bool),
-    /// It resets connections as soon as they are made, or no longer.
+    /// Sets whether a node's proxy resets connections as soon as they are established.
     Reject(NodeId, bool),
-    /// From here on everything takes this much longer through it, one way.
+    /// Sets the extra latency of one direction of a node's proxy.
     Delay(NodeId, Way, Duration),
-    /// A process is stopped, or goes on.
+    /// Stops or resumes a process.
     Stop(NodeId, bool),
-    /// A process is killed.
+    /// Kills a process.
     Kill(NodeId),
-    /// A write and a `WAIT` for it, by somebody whom the recording does not show.
+    /// Sends a write and a `WAIT`, for a client that the recording omits.
     Acknowledge(NodeId, [Command; 2]),
-    /// A write, by somebody whom the recording does not show.
+    /// Sends a write, for a client that the recording omits.
     Write(NodeId, Command),
-    /// The recording ends.
+    /// Ends the playback.
     End,
 }
 
-/// A step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
-    /// Goes on when this is the case.
     Wait(Wait),
-    /// Does this.
     Do(Act),
 }
 
-/// A step of the script, and when it was taken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// When, in the recording.
+    /// The time in the recording.
     pub at: Time,
-    /// Its line, counted from zero.
+    /// Zero-based index of its line in the recording.
     pub line: usize,
-    /// What.
     pub what: What,
 }
 
-/// A script.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Script {
-    /// Its steps, in order; the last is the end.
+    /// The steps in order. The last one is always `End`.
     pub steps: Vec<Step>,
-    /// How late the recorder was at most.
+    /// The recorder's largest lag.
     pub lag: Duration,
-    /// What the script waited for that is not known here, so that only the clock is followed.
+    /// Awaited conditions that are unknown. Playback follows the clock there instead.
     pub unknown: Vec<String>,
 }
 
 impl Script {
-    /// The script of a recording.
+    /// Reads the script of a recording.
     ///
     /// # Errors
-    /// If it has a step that cannot be carried out.
+    /// Fails if a step cannot be played back.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of lines a few say this"
@@ -237,7 +225,7 @@ impl Script {
                     })?;
                     What::Do(Act::Refuse(node, false))
                 }
-                // Says where the script is, and does nothing.
+                // Any other mark only names a position in the script.
                 None => return Ok(()),
             },
             Event::Reached { node, what } => match reached(node, what, place, members)? {
@@ -289,7 +277,7 @@ impl Script {
             }
             Event::PxCut { link, why } => {
                 let word = last_word(&recording[..place], members, node, Some(*link));
-                // The word itself has not gone on.
+                // With `cutbefore`, the message itself was not forwarded.
                 let withheld = word
                     .filter(|_| why == "cutbefore")
                     .map(|word| vec![word.way]);
@@ -313,7 +301,7 @@ impl Script {
         }
     }
 
-    /// What comes next follows a word: it is waited for where it was said, and `act` is done then.
+    /// Inserts a wait for the handshake message that the next step reacted to, and `act` after it.
     fn follow(&mut self, word: Option<Word>, recording: &[Line], act: Option<Act>) {
         let Some(word) = word else { return };
         let after = self.steps.partition_point(|step| step.line <= word.line);
@@ -327,14 +315,14 @@ impl Script {
         self.steps.splice(after..after, steps);
     }
 
-    /// When everything was in place and the script began, and which step that is.
+    /// Returns the time and index of the step that ends the initial sync.
     pub fn begin(&self) -> Option<(Time, usize)> {
         let waits = |step: &Step| step.what == What::Wait(Wait::Paired);
         let place = self.steps.iter().position(waits)?;
         Some((self.steps[place].at, place))
     }
 
-    /// For how long processes were stopped.
+    /// Returns the periods in which processes were stopped.
     pub(crate) fn stops(&self) -> Vec<Stop> {
         let mut stops: Vec<Stop> = Vec::new();
         for step in &self.steps {
@@ -354,22 +342,21 @@ impl Script {
         stops
     }
 
-    /// Adds delays that no line says.
+    /// Inserts the inferred changes of proxy delays.
     pub fn delay(&mut self, delays: &[Delay]) {
         for delay in delays {
             self.insert(delay.at, Act::Delay(delay.node, delay.way, delay.by));
         }
     }
 
-    /// Adds when proxies reset connections as soon as they are made.
+    /// Inserts the inferred periods in which proxies reset connections.
     pub(crate) fn reject(&mut self, rejections: &[Rejection]) {
         for Rejection { at, node, begins } in rejections {
             self.insert(*at, Act::Reject(*node, *begins));
         }
     }
 
-    /// Adds what makes a primary ask its replicas for an acknowledgement, a write and a `WAIT`
-    /// for it, where no line says who did.
+    /// Inserts a write and a `WAIT` for each `REPLCONF GETACK` that no recorded command explains.
     pub(crate) fn ask_for_acknowledgements(&mut self, asked: &[(Time, NodeId)], words: &mut Words) {
         for (at, node) in asked {
             let commands = ["SET seed again", "WAIT 1 1000"];
@@ -380,8 +367,8 @@ impl Script {
         }
     }
 
-    /// Adds a write just before `at`, to whom the operator speaks then: clients' writes have been
-    /// left out of the recording, of which the replica had not acknowledged the last.
+    /// Inserts a write just before the operator's command at `at`. It stands in for the dropped
+    /// client writes that the replica had not yet acknowledged.
     pub(crate) fn write_before(&mut self, at: Time, words: &mut Words) {
         let mut spoken = self.steps.iter().filter_map(|step| {
             let Some(Act::Say { node, .. }) = step.act() else {
@@ -398,7 +385,7 @@ impl Script {
 
     fn insert(&mut self, at: Time, act: Act) {
         let place = self.steps.partition_point(|step| step.at <= at);
-        // The end stays last.
+        // `End` stays last.
         let place = place.min(self.steps.len() - 1);
         let line = self.steps[place].line;
         let what = What::Do(act);
@@ -406,19 +393,19 @@ impl Script {
     }
 }
 
-/// A word of a handshake that a proxy saw.
+/// A handshake message that a proxy saw.
 #[derive(Copy, Clone)]
 struct Word {
-    /// Its line, counted from zero.
+    /// Zero-based index of its line in the recording.
     line: usize,
     way: Way,
-    /// [`Wait::Said`]: it, and what was said before it.
+    /// The condition that this message and all before it were sent.
     said: Wait,
 }
 
-/// The last word that came to a proxy, on one of its connections or on any, if it belongs to a
-/// handshake: what the proxy did next may have followed from it. The stream's words come all the
-/// time.
+/// Returns the last message at a proxy, on connection `of` or on any, if it is part of a handshake.
+/// The proxy's next action may have been a reaction to it. Stream data arrives all the time and
+/// triggers nothing.
 fn last_word(before: &[Line], members: &Members, to: NodeId, of: Option<u32>) -> Option<Word> {
     let word = before.iter().enumerate().rev().find_map(|(place, line)| {
         let Event::Px { link, dir, .. } = &line.event else {
@@ -443,9 +430,8 @@ fn last_word(before: &[Line], members: &Members, to: NodeId, of: Option<u32>) ->
     Some(Word { line, way, said })
 }
 
-/// Whose replica a server is when its process begins: it connects to its primary of itself, and
-/// `INFO` says so. An operator's or a Sentinel's `REPLICAOF` makes it one only later, as does a
-/// failover.
+/// Infers the primary in a server's configuration file from its first connection attempt or its
+/// first `INFO`. Returns `None` if `REPLICAOF` or a failover comes first.
 fn configured(after: &[Line], members: &Members, node: NodeId) -> Option<NodeId> {
     for line in after {
         if let Event::Tx { node: to, cmd } = &line.event {
@@ -481,7 +467,7 @@ fn configured(after: &[Line], members: &Members, node: NodeId) -> Option<NodeId>
     None
 }
 
-/// What a line `reached` says; none if it is not known.
+/// Parses the condition of a `reached` line. Returns `None` if it is unknown.
 fn reached(
     node: &str,
     what: &str,
@@ -489,7 +475,7 @@ fn reached(
     members: &Members,
 ) -> Result<Option<Wait>, RecordingError> {
     let node = members.known(node, place)?;
-    // Some say again of whom.
+    // Some recordings repeat the node's name in the condition.
     let what = match what.split_once(' ') {
         Some((name, rest)) if members.node(name) == Some(node) => rest,
         _ => what,

@@ -1,5 +1,5 @@
-//! What an onlooker sees of a run, be it one of the model or of real servers: the operator's
-//! replies, what each node is one after the other, how nodes shake hands, and how commands end.
+//! The externally observable behaviour of a live or modelled run: the operator's replies, each
+//! node's states, replication handshakes and command outcomes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,31 +16,31 @@ use rebound_sim::valkey::{
 };
 use rebound_view::{Command as OpenCommand, Node, Run, Said};
 
-/// How often something was seen, and when first.
+/// The occurrences of one command outcome.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Often {
-    /// How often.
+    /// The number of commands.
     pub count: u32,
-    /// When first.
+    /// The time of the first.
     pub first: Time,
-    /// How many redirects were followed, of each command no more than are told apart.
+    /// The total of their redirects, counting at most three for each command.
     pub redirects: u64,
 }
 
-/// What two nodes said to each other on one connection, until it was a replication stream.
+/// The replication handshake on one connection between two nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Exchange {
-    /// When it began.
+    /// The time of its first message.
     pub at: Time,
-    /// What the node that dialled asked, in order.
+    /// The requests of the connecting node, in order.
     pub asks: Vec<String>,
-    /// What it was answered, in order; several `+OK` in a row count as one.
+    /// The replies in order. Consecutive equal replies count as one.
     pub answers: Vec<String>,
 }
 
 impl Exchange {
     fn ask(&mut self, what: &str) {
-        // Real servers say port and address one after the other.
+        // Real servers send the port and the address as two commands, and the model as one.
         if self.asks.last().is_none_or(|last| last != what) {
             self.asks.push(what.to_owned());
         }
@@ -53,28 +53,28 @@ impl Exchange {
     }
 }
 
-/// What is seen of a run. Records go in by [`Sink`], what is said between real servers by
-/// [`Seen::asked`] and [`Seen::answered`].
+/// The observable behaviour of one run. Trace records enter through [`Sink`], and the handshakes of
+/// real servers through [`Seen::record_request`] and [`Seen::record_reply`].
 #[derive(Clone, Debug)]
 pub struct Seen {
     plan: Arc<Plan>,
-    /// What happens before is the beginning, and looks different each time.
+    /// The end of the warm-up, which differs between runs and is not compared.
     pub(crate) begins: Time,
-    /// Each node's commands by its operator, with their replies.
+    /// Each node's operator commands, with their replies.
     pub operator: BTreeMap<NodeId, Vec<(Time, String)>>,
-    /// What each node is, one after the other.
+    /// Each node's states, with their start times.
     pub states: Vec<Vec<(Time, String)>>,
-    /// Exchanges by who dialled, whom, and a number of the connection.
+    /// The handshakes, by connecting node, accepting node and connection number.
     pub exchanges: BTreeMap<(NodeId, NodeId, u64), Exchange>,
-    /// How commands ended, by group and class.
+    /// The command outcomes, by client group and description.
     pub commands: BTreeMap<(usize, String), Often>,
     run: Run,
-    /// Connections that belong to the beginning.
+    /// Connections that were opened during the warm-up.
     early: BTreeSet<(NodeId, NodeId, u64)>,
 }
 
 impl Seen {
-    /// Nothing, yet. What nodes do before `begins` to find together is not compared.
+    /// Starts an empty observation. The nodes' warm-up before `begins` is ignored.
     pub fn new(plan: &Arc<Plan>, begins: Time) -> Seen {
         Seen {
             begins,
@@ -88,14 +88,14 @@ impl Seen {
         }
     }
 
-    /// A node has asked another something, on this connection.
+    /// Records a handshake request on connection `link`.
     pub fn asked(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: &str) {
         if let Some(exchange) = self.exchange(at, ends, link) {
             exchange.ask(what);
         }
     }
 
-    /// A node has been answered.
+    /// Records a handshake reply on connection `link`.
     pub fn answered(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: String) {
         if let Some(exchange) = self.exchange(at, ends, link) {
             exchange.answer(what);
@@ -117,12 +117,12 @@ impl Seen {
         Some(self.exchanges.entry(key).or_insert_with(new))
     }
 
-    /// The run that its records have made so far.
+    /// Returns the state of the run after the records so far.
     pub(crate) fn run(&self) -> &Run {
         &self.run
     }
 
-    /// The run is over: what has no end, and what each node is.
+    /// Ends the run, and counts the open commands as unfinished.
     pub fn end(&mut self) {
         let clients = self.run.clients();
         let open = clients.flat_map(|(id, client)| client.open().map(move |open| (id, open)));
@@ -132,7 +132,7 @@ impl Seen {
         }
     }
 
-    /// What each node is at the end.
+    /// Returns each node's final state.
     pub(crate) fn last_states(&self) -> Vec<String> {
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
         nodes.map(|node| state(self.run.node(node))).collect()
@@ -168,7 +168,7 @@ impl Seen {
         names.join(" > ")
     }
 
-    /// The nodes by which a command came to where it is: no more than are told apart.
+    /// Returns the nodes that a command has visited, up to its third redirect.
     fn path(&self, command: &OpenCommand) -> Vec<NodeId> {
         let from = command.path.first().map(|hop| hop.from);
         let to = command
@@ -185,8 +185,8 @@ impl Seen {
         if at < self.begins {
             states.clear();
         }
-        // Of what a node is for no time at all, nobody can see anything, except that an order to hand
-        // over may be followed by a question of somebody else's before `beforeSleep` ends the wait.
+        // A state of zero duration is invisible, except `waiting-for-sync`: another client's
+        // request can be served between `FAILOVER` and the `beforeSleep` that ends the wait.
         let waits = FailoverState::WaitForSync.name();
         let passed = |(since, state): &(Time, String)| *since == at && !state.ends_with(waits);
         if states.last().is_some_and(passed) {
@@ -228,11 +228,11 @@ impl Seen {
     }
 }
 
-/// The kind of an operator's reply whose value is up to what clients have done just before, or which
-/// counts the connections of who looks on; none if the value can be compared.
+/// Returns the type of an operator's reply whose value cannot be compared, because it depends on
+/// the latest client commands or counts the driver's own connections.
 fn up_to_chance(command: CommandKind, reply: Reply) -> Option<&'static str> {
     match (command, reply) {
-        // What a script has written does not tell whose it was.
+        // A value that a script has written does not identify its write.
         (_, Reply::Value(_)) => Some("a value"),
         (
             CommandKind::ClientKill
@@ -248,8 +248,7 @@ fn up_to_chance(command: CommandKind, reply: Reply) -> Option<&'static str> {
     }
 }
 
-/// What a node asks another while they shake hands, by one name per step; none for what belongs
-/// to the stream.
+/// Returns the name of a handshake step, or `None` for a command of the replication stream.
 fn asked(command: Command) -> Option<&'static str> {
     if command == Command::Ping {
         Some("PING")
@@ -266,10 +265,10 @@ fn asked(command: Command) -> Option<&'static str> {
     }
 }
 
-/// What a node is while its process is not there.
+/// The state of a node without a process.
 pub(crate) const NOT_RUNNING: &str = "not running";
 
-/// What a node is, in words.
+/// Describes a node's role, link and failover state.
 fn state(node: &Node) -> String {
     let Some(Said { role, link, .. }) = node.said() else {
         return NOT_RUNNING.to_owned();
@@ -284,7 +283,7 @@ fn state(node: &Node) -> String {
     match node.failover {
         FailoverState::NoFailover => role.to_owned(),
         FailoverState::WaitForSync | FailoverState::InProgress => {
-            // The link of a node that hands over comes and goes with the handshake.
+            // During a hand-over the link state changes with each handshake step.
             let role = role.split(',').next().unwrap_or(role);
             format!("{role}, {}", node.failover.name())
         }
@@ -380,7 +379,7 @@ mod tests {
     use super::*;
     use crate::Envelope;
 
-    /// Nobody writes, so the wait is over in the turn in which it begins.
+    /// Without writes, the wait ends in the event loop iteration in which it starts.
     #[test]
     fn a_wait_for_nothing_may_be_seen() {
         let text = r#"{"name": "idle", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],

@@ -1,5 +1,4 @@
-//! What servers say to each other on a connection before the stream flows, as the proxy between
-//! them saw it.
+//! The replication handshakes in a recording, as the proxies saw them.
 
 use std::collections::BTreeMap;
 
@@ -10,23 +9,21 @@ use super::script::instant;
 use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;
 
-/// A character of a piece that is only partly shown.
+/// Placeholder for a byte that the recording omits.
 const HIDDEN: char = '\u{fffd}';
 
-/// No word of a handshake is longer than this, nor hides more.
+/// Upper bound on the length of a handshake argument, and on the omitted bytes of a chunk.
 const LONG: u64 = 4_096;
 
-/// What was said on one connection until the stream flows.
+/// The requests and replies on one connection before the replication stream starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Talk {
-    /// What the opener said, command by command.
     pub(crate) said: Vec<String>,
-    /// What it was answered, in the same order.
     pub(crate) answered: Vec<String>,
 }
 
 impl Talk {
-    /// Whether `PSYNC` has been answered, so that the stream follows.
+    /// Returns whether `PSYNC` has its reply, so that the stream follows.
     pub(crate) fn is_over(&self) -> bool {
         let asked = self
             .said
@@ -50,7 +47,7 @@ impl std::fmt::Display for Talk {
     }
 }
 
-/// What was said on each connection through the proxy in front of a server, and since when.
+/// Returns the start time and handshake of each connection through a server's proxy.
 pub(crate) fn talks(
     recording: &[Line],
     members: &Members,
@@ -72,7 +69,7 @@ pub(crate) fn talks(
                 Way::S2c => answered,
             };
             all.push_str(seen.data);
-            // What is not shown has its length at least.
+            // Pad the omitted bytes, so that RESP lengths stay valid.
             let hidden = seen.bytes.saturating_sub(seen.data.chars().count() as u64);
             all.extend((0..hidden.min(LONG)).map(|_| HIDDEN));
         }
@@ -83,7 +80,7 @@ pub(crate) fn talks(
         .collect()
 }
 
-/// Commands in RESP, up to PSYNC; what follows is the stream's.
+/// Parses both directions of a connection up to `PSYNC` and its reply.
 fn talk(said: &str, answered: &str, members: &Members) -> Talk {
     let mut talk = Talk::default();
     let mut answers = answered.split("\r\n").map(str::trim_start);
@@ -123,7 +120,7 @@ fn failover(words: &[&str]) -> &'static str {
     }
 }
 
-/// What counts of a reply: all of an error, and the word of what is no error.
+/// Returns the part of a reply that is compared: all of an error, or the first word of a status.
 pub(crate) fn first_word(answer: &str) -> String {
     match answer.strip_prefix('+') {
         Some(_) => answer.split(' ').next().unwrap_or(answer).to_owned(),
@@ -131,7 +128,7 @@ pub(crate) fn first_word(answer: &str) -> String {
     }
 }
 
-/// Arrays of bulk strings, as far as they are whole.
+/// Parses the complete RESP arrays of bulk strings in a capture that may be truncated.
 pub(crate) fn commands(data: &str) -> Vec<Vec<String>> {
     let data: Vec<char> = data.chars().collect();
     let mut rest = &data[..];
@@ -143,7 +140,7 @@ pub(crate) fn commands(data: &str) -> Vec<Vec<String>> {
             let Some((length, after)) = header(rest, '$') else {
                 return all;
             };
-            // The word, and the line's end, whether it is shown or not.
+            // Skip the CRLF by length, because the recording may omit it.
             if after.len() < length + 2 {
                 return all;
             }
@@ -155,12 +152,12 @@ pub(crate) fn commands(data: &str) -> Vec<Vec<String>> {
     all
 }
 
-/// A line with a sign and a number, and what follows it.
+/// Parses a RESP header such as `*3`, and returns its number and the rest of the data.
 fn header(data: &[char], sign: char) -> Option<(usize, &[char])> {
     let rest = data.strip_prefix(&[sign])?;
     let digits = rest.iter().take_while(|c| c.is_ascii_digit()).count();
     let number: String = rest[..digits].iter().collect();
-    // Longer than any word of a handshake.
+    // No handshake has a longer argument.
     let number = number.parse().ok().filter(|n| *n <= LONG as usize)?;
     Some((number, rest.get(digits + 2..)?))
 }

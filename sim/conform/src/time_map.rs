@@ -1,17 +1,16 @@
-//! The recording's time and the model's: which instant of the one is which of the other.
+//! The mapping from a recording's time to the model's.
 
 use rebound_engine::{Duration, Time};
 
-/// A map of instants, straight between the knots, of slope one before the first and after the
-/// last.
+/// A piecewise linear map of times, with slope one before the first knot and after the last.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TimeMap {
-    /// Recorded and modelled, neither ever running back.
+    /// (recorded, modelled) pairs. Neither component decreases.
     knots: Vec<(Time, Time)>,
 }
 
 impl TimeMap {
-    /// The map that joins these pairs. Where they run back they are bent straight.
+    /// Builds the map through these pairs, raising any modelled time that would run backwards.
     pub(crate) fn joining(mut knots: Vec<(Time, Time)>) -> TimeMap {
         knots.sort_unstable();
         let mut latest = Time::ZERO;
@@ -19,14 +18,14 @@ impl TimeMap {
             *modelled = latest.max(*modelled);
             latest = *modelled;
         }
-        // Of several at one recorded instant the last counts, so that the map is one.
+        // Keep the last knot of each recorded time, so that the map is a function.
         knots.reverse();
         knots.dedup_by_key(|(recorded, _)| *recorded);
         knots.reverse();
         TimeMap { knots }
     }
 
-    /// The model's instant.
+    /// Converts a recorded time to the model's.
     pub(crate) fn modelled(&self, recorded: Time) -> Time {
         let after = self.knots.partition_point(|(at, _)| *at <= recorded);
         let before = after.checked_sub(1).map(|index| self.knots[index]);
@@ -38,23 +37,23 @@ impl TimeMap {
                 let (part, whole) = (recorded.since(from).0, next_from.since(from).0);
                 let length = next_to.since(to).0;
                 let scaled = u128::from(length) * u128::from(part) / u128::from(whole.max(1));
-                // No more than the length, which is one of these spans.
+                // `scaled` is at most `length`, so it fits.
                 to + Duration(scaled as u64)
             }
         }
     }
 
-    /// Between which knots an instant of the recording lies, counted from zero.
+    /// Returns the index of the segment that contains a recorded time.
     pub(crate) fn place_recorded(&self, at: Time) -> usize {
         self.knots.partition_point(|(recorded, _)| *recorded <= at)
     }
 
-    /// The same of an instant of the model.
+    /// Returns the index of the segment that contains a modelled time.
     pub(crate) fn place_modelled(&self, at: Time) -> usize {
         self.knots.partition_point(|(_, modelled)| *modelled <= at)
     }
 
-    /// How far the two are from one another at most, at the knots.
+    /// Returns the largest difference from `other` at this map's knots.
     pub(crate) fn farthest(&self, other: &TimeMap) -> Duration {
         let apart = self.knots.iter().map(|(recorded, modelled)| {
             let other = other.modelled(*recorded);

@@ -1,4 +1,4 @@
-//! The bench's cluster bus: messages at once or after a delay, and partitions.
+//! The harness's cluster bus, with a fixed delay and partitions.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ struct BusLink {
     from: NodeId,
     to: NodeId,
     connected: bool,
-    /// When each arrives: towards `to`, and back.
+    /// Messages in flight towards `to`, with their arrival times.
     forward: VecDeque<(Time, BusMessage)>,
     backward: VecDeque<(Time, BusMessage)>,
 }
@@ -25,12 +25,12 @@ struct BusLink {
 pub(super) struct Bus {
     links: Vec<BusLink>,
     delay: Duration,
-    /// Pairs between which nothing passes.
+    /// Pairs of nodes that cannot reach each other.
     parted: Vec<(NodeId, NodeId)>,
 }
 
 impl Bench {
-    /// A cluster whose slots are dealt out evenly to the primaries, in order.
+    /// Starts a cluster whose slots are divided evenly among the primaries, in order.
     pub fn cluster(
         version: &str,
         replica_of: &[Option<NodeId>],
@@ -39,7 +39,7 @@ impl Bench {
         Bench::cluster_with_tags(version, replica_of, 1, tune)
     }
 
-    /// The same, with so many neighbouring keys in a slot.
+    /// Like [`Bench::cluster`], with `keys_per_tag` consecutive keys in each slot.
     pub fn cluster_with_tags(
         version: &str,
         replica_of: &[Option<NodeId>],
@@ -75,17 +75,17 @@ impl Bench {
         bench
     }
 
-    /// How long messages on the bus take from now on.
+    /// Sets the latency of bus messages that are sent from now on.
     pub fn delay_bus(&mut self, delay: Duration) {
         self.bus.delay = delay;
     }
 
-    /// Nothing passes between these any more on the bus: what is sent is lost.
+    /// Partitions two nodes on the bus. Messages between them are dropped.
     pub fn part(&mut self, one: NodeId, other: NodeId) {
         self.bus.parted.push((one, other));
     }
 
-    /// Everything passes again.
+    /// Ends all partitions of the bus.
     pub fn join(&mut self) {
         self.bus.parted.clear();
         for index in 0..self.bus.links.len() {
@@ -137,7 +137,7 @@ impl Bench {
                 link.expect("a link").forward.push_back((at, message));
             }
             Way::In => {
-                // The other may have closed it since.
+                // The peer may have closed the link in the meantime.
                 if let Some(link) = links.iter_mut().find(|l| l.from == peer && l.to == node) {
                     link.backward.push_back((at, message));
                 }
@@ -159,7 +159,7 @@ impl Bench {
         }
     }
 
-    /// A process dies, and its connections with it.
+    /// Closes all bus connections of a node whose process has died.
     pub(super) fn bus_dies(&mut self, node: NodeId) {
         let (gone, kept) = std::mem::take(&mut self.bus.links)
             .into_iter()
@@ -181,7 +181,7 @@ impl Bench {
         }
     }
 
-    /// Delivers what is due. Whether there was anything.
+    /// Delivers the messages that are due, and returns whether there were any.
     pub(super) fn bus_arrives(&mut self) -> bool {
         let now = self.now;
         let due = |queue: &mut VecDeque<(Time, BusMessage)>| {
@@ -214,20 +214,20 @@ impl Bench {
         heads.min().unwrap_or(Time::NEVER)
     }
 
-    /// A key whose slot is this node's, by its own account.
+    /// Returns a key whose slot `node` believes that it owns.
     pub fn key_of(&self, node: NodeId) -> u32 {
         let owner = |key: &u32| self.server(node).slot_owner(HashSlot::of_key(*key, 1));
         let found = (0..).find(|key| owner(key) == Some(node));
         found.expect("a node with slots has keys")
     }
 
-    /// A SET of a key with a new value.
+    /// Returns a `SET` of `key` with a fresh value.
     pub fn set_key(&mut self, key: u32) -> Command {
         self.writes += 1;
         Command::Set(key, WriteId(self.writes))
     }
 
-    /// What has happened in the cluster, with the node that saw it.
+    /// Returns the cluster events so far, each with the node that reported it.
     pub fn cluster_events(&self) -> impl Iterator<Item = (NodeId, ClusterEvent)> + '_ {
         self.events.iter().filter_map(|(node, note)| {
             let Note::Cluster(what) = *note else {

@@ -1,5 +1,5 @@
-//! What a driver with a clock of its own needs of the bench: nodes started one by one, time in
-//! steps, clients whose replies come when they come.
+//! Low-level control of the harness for a caller with its own schedule: starting single nodes,
+//! stepping time and collecting replies asynchronously.
 
 use rebound_engine::{Duration, Time};
 use rebound_net::{Closing, HostId};
@@ -10,8 +10,8 @@ use rebound_sim::valkey::{
 use super::{Bench, Client, Connection};
 
 impl Bench {
-    /// A bench with a node for each of the addresses that a node listens at, none of them started,
-    /// each with a history of its own.
+    /// Creates a harness with one node for each node address. No node is started, and each has its
+    /// own replication ID.
     pub fn empty(behaviour: &'static Behaviour, config: Config, addresses: AddressBook) -> Bench {
         let mut bench = Bench::of(behaviour, config, addresses);
         for n in 0..bench.nodes.len() {
@@ -20,8 +20,8 @@ impl Bench {
         bench
     }
 
-    /// Starts a node. `phase` is where in its second `serverCron` is: a real one begins with the
-    /// process, but a recording shows its ticks and not when that was.
+    /// Starts a node with `serverCron` at `phase` within its second. A real cron starts with the
+    /// process, but a recording shows only its later ticks.
     pub(crate) fn launch(&mut self, node: NodeId, phase: Duration, clock: Clock) {
         self.nodes[usize::from(node.0)].running = true;
         self.with_turn(node, |server, turn, primary| {
@@ -37,12 +37,12 @@ impl Bench {
         });
     }
 
-    /// Whether a node's process is there.
+    /// Returns whether the node's process exists.
     pub fn is_running(&self, node: NodeId) -> bool {
         self.nodes[usize::from(node.0)].running
     }
 
-    /// Whom a node follows, if its process is there.
+    /// Returns the node's primary, if the node is a running replica.
     pub(crate) fn primary_of(&self, node: NodeId) -> Option<NodeId> {
         let primary = self.server(node).primary();
         let primary = primary.filter(|_| self.is_running(node));
@@ -54,17 +54,17 @@ impl Bench {
         tune(&mut self.nodes[usize::from(node.0)].config);
     }
 
-    /// How many nodes there are, started or not.
+    /// Returns the number of nodes, started or not.
     pub fn len(&self) -> u16 {
         self.nodes.len() as u16
     }
 
-    /// Whether there are none.
+    /// Returns whether the harness has no nodes.
     pub fn is_empty(&self) -> bool {
         self.nodes.is_empty()
     }
 
-    /// When something happens next without input.
+    /// Returns the time of the next timer or message arrival.
     pub(crate) fn next_instant(&self) -> Time {
         let up = self
             .nodes
@@ -75,14 +75,14 @@ impl Bench {
         timers.min(self.next_on_bus()).min(self.next_on_wire())
     }
 
-    /// Makes this the present and lets everything happen that happens now. Everything that happens
-    /// without input before then must have happened ([`Bench::next_instant`]).
+    /// Sets the clock to `at` and runs everything that is due. `at` must not be later than
+    /// [`Bench::next_instant`].
     pub(crate) fn go_to(&mut self, at: Time) {
         self.now = self.now.max(at);
         self.settle();
     }
 
-    /// Every process takes a turn, as on a request that changes nothing.
+    /// Runs one event loop iteration of every process, as a read-only request would.
     pub(crate) fn nudge(&mut self) {
         for n in 0..self.nodes.len() {
             if self.nodes[n].running && !self.nodes[n].stopped {
@@ -94,8 +94,8 @@ impl Bench {
         self.settle();
     }
 
-    /// A client connects; none if there is no process or no room. A stopped process accepts, as
-    /// its kernel does.
+    /// Connects a client. Returns `None` if the process is dead or has no free connection. A
+    /// stopped process accepts, because its kernel does.
     pub(crate) fn try_connect(&mut self, node: NodeId) -> Option<Client> {
         let place = &mut self.nodes[usize::from(node.0)];
         if !place.running {
@@ -113,7 +113,7 @@ impl Bench {
         Some(client)
     }
 
-    /// Puts a command in the server's way. Nothing happens before the next [`Bench::settle`].
+    /// Queues a command at the server, which handles it in the next [`Bench::settle`].
     pub(crate) fn submit(&mut self, client: Client, command: Command) {
         let Connection {
             node, slot, open, ..
@@ -127,7 +127,7 @@ impl Bench {
         }
     }
 
-    /// A client closes its connection.
+    /// Closes a client's connection.
     pub fn hang_up(&mut self, client: Client) {
         let Connection {
             node, slot, open, ..
@@ -140,8 +140,8 @@ impl Bench {
         }
     }
 
-    /// The connections on which something has come, or that the server has closed, since this was
-    /// asked last.
+    /// Returns the connections that have received a reply, or were closed by the server, since the
+    /// last call.
     pub fn news(&mut self) -> Vec<Client> {
         let mut news = std::mem::take(&mut self.news);
         news.sort_unstable();
@@ -149,7 +149,7 @@ impl Bench {
         news
     }
 
-    /// All replies that have come on a connection.
+    /// Takes all replies that a connection has received.
     pub fn replies(&mut self, client: Client) -> Vec<Reply> {
         self.connections[client.0].replies.drain(..).collect()
     }

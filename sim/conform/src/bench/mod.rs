@@ -1,5 +1,7 @@
-//! A bench for servers: turns at will, messages at once unless a link is held or delayed, no queue
-//! and no network. What it shows is the servers' own rules.
+//! A test harness that steps the model's servers by hand.
+//!
+//! There is no event queue and no network model: a message arrives at once unless its link is held
+//! or delayed. A test therefore observes only the servers' own rules.
 
 mod bus;
 mod driver;
@@ -18,14 +20,13 @@ use rebound_sim::valkey::{
     WriteId,
 };
 
-/// The primary, to begin with.
+/// The initial primary.
 pub const A: NodeId = NodeId(0);
-/// Its replica, and the target of failovers.
+/// The first replica, and the target of failovers.
 pub const B: NodeId = NodeId(1);
 /// A second replica.
 pub const C: NodeId = NodeId(2);
 
-/// A client of a server.
 struct Connection {
     node: NodeId,
     slot: ConnSlot,
@@ -33,7 +34,7 @@ struct Connection {
     open: bool,
 }
 
-/// A client's connection.
+/// A handle to a client's connection in a [`Bench`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Client(usize);
 
@@ -46,43 +47,44 @@ struct Node {
     stopped: bool,
 }
 
-/// The bench.
+/// A set of model servers, with their links and clients, that the caller steps by hand.
 pub struct Bench {
-    /// The present.
+    /// The current virtual time.
     pub now: Time,
     nodes: Vec<Node>,
     links: Vec<Link>,
     connections: Vec<Connection>,
     /// Clients' open connections, by node and slot.
     by_slot: BTreeMap<(u16, u32), Client>,
-    /// Clients' connections on which something has come, or that were closed, since the last
-    /// [`Bench::news`].
+    /// Connections that have received a reply or were closed since the last
+    /// [`Bench::take_readable`].
     news: Vec<Client>,
     addresses: AddressBook,
     payloads: Payloads,
-    /// What nodes have answered to `CLUSTER SLOTS`.
+    /// The nodes' replies to `CLUSTER SLOTS`.
     pub topologies: Topologies,
     chance: Dice,
     bus: bus::Bus,
-    /// Which directed pairs (opener, accepter) are held, and in which direction.
+    /// Held directions, as (opener, accepter, forward).
     held: Vec<(NodeId, NodeId, bool)>,
-    /// How long what such a pair carries in that direction takes, where it takes time.
+    /// Latency of each direction that has one, keyed like `held`.
     delays: BTreeMap<(NodeId, NodeId, bool), Duration>,
     refused: Vec<NodeId>,
-    /// To whom connections are reset as soon as they are made.
+    /// Nodes whose incoming server connections are reset as soon as they are established.
     rejected: Vec<NodeId>,
-    /// Which of them acknowledge early (see [`Bench::acknowledge_early`]).
+    /// (opener, accepter) pairs whose handshake is acknowledged early
+    /// ([`Bench::acknowledge_early`]).
     early: Vec<(NodeId, NodeId)>,
     writes: u32,
-    /// What nodes have said on connections to other nodes, but for acknowledgements.
+    /// The commands that nodes have sent to other nodes, except `REPLCONF ACK`.
     pub handshake: Vec<(NodeId, String)>,
-    /// What has happened on connections between nodes, the stream and snapshots aside.
+    /// The events on connections between nodes, except the replication stream and snapshots.
     pub wire: Vec<Passed>,
-    /// What the servers have noted.
+    /// The servers' trace events.
     pub events: Vec<(NodeId, Note)>,
 }
 
-/// Chance, the same in every test.
+/// A linear congruential generator, so that every test sees the same random choices.
 struct Dice(u64);
 
 impl Chance for Dice {
@@ -92,18 +94,21 @@ impl Chance for Dice {
     }
 }
 
-/// The behaviour of that name; panics if there is none.
+/// Returns the behaviour called `name`.
+///
+/// # Panics
+/// Panics if there is no such behaviour.
 pub fn behaviour(name: &str) -> &'static Behaviour {
     Behaviour::named(name).unwrap_or_else(|| panic!("no behaviour {name}"))
 }
 
 impl Bench {
-    /// A primary A and its replicas, synchronized and acknowledged.
+    /// Starts primary [`A`] and `nodes - 1` replicas, and runs until they are in sync.
     pub fn new(version: &str, nodes: u16) -> Bench {
         Bench::with(version, nodes, |_| {})
     }
 
-    /// The same, with another configuration.
+    /// Like [`Bench::new`], with `tune` applied to every node's configuration.
     pub fn with(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Bench {
         let mut bench = Bench::unstarted(version, nodes, tune);
         for n in 0..nodes {
@@ -143,7 +148,7 @@ impl Bench {
         bench
     }
 
-    /// A bench with a node for each of the addresses that a node listens at, none of them started.
+    /// Creates one node for each node address, without starting any.
     fn of(behaviour: &'static Behaviour, config: Config, addresses: AddressBook) -> Bench {
         let nodes = addresses.nodes().map(|(id, _)| Node {
             server: Server::new(id),
@@ -177,17 +182,17 @@ impl Bench {
         }
     }
 
-    /// A server.
+    /// Returns a node's server.
     pub fn server(&self, node: NodeId) -> &Server {
         &self.nodes[usize::from(node.0)].server
     }
 
-    /// Its part in a failover.
+    /// Returns a node's `master_failover_state`.
     pub fn state(&self, node: NodeId) -> FailoverState {
         self.server(node).failover_state()
     }
 
-    /// Whether it is a primary.
+    /// Returns whether a node is a primary.
     pub fn is_primary(&self, node: NodeId) -> bool {
         self.server(node).primary().is_none()
     }
@@ -198,7 +203,7 @@ impl Bench {
         });
     }
 
-    /// The process dies: its connections close.
+    /// Kills a node's process, which closes its connections.
     pub fn kill(&mut self, node: NodeId) {
         let place = usize::from(node.0);
         let config = self.nodes[place].config.clone();
@@ -221,14 +226,14 @@ impl Bench {
         }
     }
 
-    /// A dead process is started again.
+    /// Restarts a dead process.
     pub fn start(&mut self, node: NodeId) {
         self.nodes[usize::from(node.0)].running = true;
         self.boot(node, Start::Now);
         self.settle();
     }
 
-    /// What the node's configuration file says from here on.
+    /// Sets `replicaof` in the node's configuration file, for its next start.
     pub fn configure(&mut self, node: NodeId, primary: Option<NodeId>) {
         self.nodes[usize::from(node.0)].primary = primary.map(AddressBook::of);
     }
@@ -295,7 +300,7 @@ impl Bench {
         &mut self.nodes[usize::from(node.0)].server
     }
 
-    /// Lets everything happen that happens at this instant.
+    /// Runs until nothing more happens at the current time.
     pub fn settle(&mut self) {
         for _ in 0..10_000 {
             let mut busy = self.bus_arrives();
@@ -327,7 +332,7 @@ impl Bench {
         panic!("the servers never come to rest");
     }
 
-    /// Lets time pass.
+    /// Advances virtual time by `span`, running every timer and delivery on the way.
     pub fn advance(&mut self, span: Duration) {
         let end = self.now + span;
         loop {
@@ -351,7 +356,7 @@ impl Bench {
         self.settle();
     }
 
-    /// Nobody can connect to a node any more (or again).
+    /// Sets whether other servers' connections to `node` are refused.
     pub fn refuse(&mut self, node: NodeId, yes: bool) {
         self.refused.retain(|refused| *refused != node);
         if yes {
@@ -359,8 +364,8 @@ impl Bench {
         }
     }
 
-    /// Servers' connections to a node are reset as soon as they are made (or no longer): something
-    /// in front of the node accepts them, and the node does not learn of it.
+    /// Sets whether other servers' connections to `node` are reset as soon as they are established,
+    /// as by a proxy in front of it. The node never sees them.
     pub(crate) fn reject(&mut self, node: NodeId, yes: bool) {
         self.rejected.retain(|rejected| *rejected != node);
         if yes {
@@ -380,19 +385,19 @@ impl Bench {
         self.settle();
     }
 
-    /// A client connects.
+    /// Connects a client.
     pub fn connect(&mut self, node: NodeId) -> Client {
         self.try_connect(node).expect("room for a client")
     }
 
-    /// A client that said `CLIENT CAPA redirect`.
+    /// Connects a client and sends `CLIENT CAPA redirect`.
     pub fn capa(&mut self, node: NodeId) -> Client {
         let client = self.connect(node);
         assert_eq!(self.ask(client, Command::ClientCapa), Some(Reply::Ok));
         client
     }
 
-    /// Sends a command and lets everything happen.
+    /// Sends a command, then runs [`Bench::settle`].
     pub fn send(&mut self, client: Client, command: Command) {
         let (node, slot) = (
             self.connections[client.0].node,
@@ -406,29 +411,29 @@ impl Bench {
         self.settle();
     }
 
-    /// The next reply that has come, if any.
+    /// Takes the oldest unread reply, if there is one.
     pub fn reply(&mut self, client: Client) -> Option<Reply> {
         self.connections[client.0].replies.pop_front()
     }
 
-    /// Sends a command; the next reply, if one has come.
+    /// Sends a command and takes the oldest unread reply, if there is one.
     pub fn ask(&mut self, client: Client, command: Command) -> Option<Reply> {
         self.send(client, command);
         self.reply(client)
     }
 
-    /// Whether the server has left the connection open.
+    /// Returns whether the connection is still open.
     pub fn is_open(&self, client: Client) -> bool {
         self.connections[client.0].open
     }
 
-    /// A SET of key 1 with a new value.
+    /// Returns a `SET` of key 1 with a fresh value.
     pub fn set(&mut self) -> Command {
         self.writes += 1;
         Command::Set(1, WriteId(self.writes))
     }
 
-    /// `FAILOVER TO node …` at A, by an operator.
+    /// Sends `FAILOVER TO` [`B`] to [`A`] on a new connection, and returns the reply.
     pub fn failover(&mut self, force: bool, timeout_ms: Option<u32>) -> Option<Reply> {
         let admin = self.connect(A);
         let to = Some(AddressBook::of(B));
@@ -442,12 +447,13 @@ impl Bench {
         )
     }
 
-    /// A is in `failover-in-progress`, its hand-over connection held.
+    /// Returns a pair in which [`A`] is in `failover-in-progress`, with its connection to [`B`]
+    /// held.
     pub fn in_progress(version: &str) -> Bench {
         Bench::in_progress_with(version, 2, |_| {})
     }
 
-    /// The same, with a given number of nodes and another configuration.
+    /// Like [`Bench::in_progress`], with `nodes` nodes and `tune` applied to their configuration.
     pub fn in_progress_with(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Bench {
         let mut bench = Bench::with(version, nodes, tune);
         bench.hold(A, B, true);
@@ -456,14 +462,15 @@ impl Bench {
         bench
     }
 
-    /// Lets the held hand-over go on to its end.
+    /// Releases the held hand-over and asserts that it succeeds.
     pub fn complete(&mut self) {
         self.release(A, B, true);
         assert_eq!(self.state(A), FailoverState::NoFailover);
         assert!(self.is_primary(B) && !self.is_primary(A));
     }
 
-    /// A is in `waiting-for-sync`: B has not acknowledged a write.
+    /// Returns a pair in which [`A`] is in `waiting-for-sync`, because [`B`] has not acknowledged a
+    /// write.
     pub fn waiting(version: &str, timeout_ms: Option<u32>) -> Bench {
         let mut bench = Bench::new(version, 2);
         bench.hold(B, A, false);

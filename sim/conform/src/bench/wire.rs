@@ -1,4 +1,4 @@
-//! The bench's connections between servers: messages at once or after a delay, held, cut, refused.
+//! The harness's replication links, which can be delayed, held, cut or refused.
 
 use std::collections::VecDeque;
 
@@ -8,11 +8,11 @@ use rebound_sim::valkey::{Addr, Command, ConnSlot, Input, LinkNo, Message, NodeI
 
 use super::Bench;
 
-/// What is in flight on a connection.
+/// An item in flight on a link.
 #[derive(Copy, Clone)]
 enum Carried {
     Message(Message),
-    /// The end who sends has closed it.
+    /// The sender has closed the connection.
     End,
 }
 
@@ -22,13 +22,12 @@ pub(super) struct Link {
     number: LinkNo,
     pub(super) to: NodeId,
     slot: ConnSlot,
-    /// When each arrives: towards `to`, and back.
+    /// Items in flight towards `to`, with their arrival times.
     forward: VecDeque<(Time, Carried)>,
     backward: VecDeque<(Time, Carried)>,
-    /// Whether who opened it, and who accepted it, still have it.
     opener_has_it: bool,
     accepter_has_it: bool,
-    /// `REPLCONF listening-port` travels without delay, and so does its reply.
+    /// Set while `REPLCONF listening-port` or its reply is travelling without delay.
     hurried: bool,
 }
 
@@ -41,33 +40,33 @@ impl Link {
         }
     }
 
-    /// Whether nobody will learn anything more by it.
+    /// Returns whether both ends have closed the link.
     pub(super) fn is_over(&self) -> bool {
         !self.opener_has_it && !self.accepter_has_it
     }
 }
 
-/// Something that happened on a connection between servers.
+/// A timestamped event on a connection between servers.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Passed {
-    /// When it was sent.
+    /// The time of sending.
     pub at: Time,
-    /// Who has opened the connection.
+    /// The node that opened the connection.
     pub from: NodeId,
-    /// Who has accepted it.
+    /// The node that accepted the connection.
     pub to: NodeId,
-    /// Which of the opener's.
+    /// The opener's number for the connection.
     pub link: LinkNo,
-    /// What.
+    /// The event.
     pub what: WireEvent,
 }
 
-/// What happened on a connection.
+/// The kinds of event on a connection between servers.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum WireEvent {
-    /// It was made.
+    /// The connection was established.
     Made,
-    /// It could not be made.
+    /// The connection was refused.
     Refused,
     /// The opener sent a message.
     Sent(Message),
@@ -87,7 +86,7 @@ impl Bench {
         });
     }
 
-    /// How long what `from` has opened to `to` carries takes, in one direction.
+    /// Sets the latency in one direction of the connections that `from` opens to `to`.
     pub fn delay(&mut self, from: NodeId, to: NodeId, forward: bool, delay: Duration) {
         self.delays.insert((from, to, forward), delay);
     }
@@ -98,9 +97,9 @@ impl Bench {
         delay.copied().unwrap_or(Duration::ZERO)
     }
 
-    /// Whether the first of what a handshake writes at once after PING is acknowledged before its
-    /// reply comes, so that Nagle's rule holds back nothing of the rest. Then its way costs no
-    /// time, for nothing waits for it.
+    /// Models a handshake whose first write after `PING` is acknowledged before its reply arrives,
+    /// so that Nagle's algorithm delays none of the following writes. That first write then takes
+    /// no time, because nothing waits for it.
     pub(crate) fn acknowledge_early(&mut self, from: NodeId, to: NodeId) {
         self.early.push((from, to));
     }
@@ -222,7 +221,7 @@ impl Bench {
         self.put(index, true, Carried::Message(message));
     }
 
-    /// What was sent before arrives first.
+    /// Closes the accepter's end. Data that it sent earlier arrives first.
     pub(super) fn link_closed_by_accepter(&mut self, node: NodeId, slot: ConnSlot) {
         let Some(index) = self.accepted(node, slot) else {
             return;
@@ -242,7 +241,7 @@ impl Bench {
         link.opener_has_it = false;
         let (from, to) = (link.from, link.to);
         if self.is_held(from, to, true) && self.delay_of(index, true) == Duration::ZERO {
-            // What is held is lost with the connection.
+            // Held data is lost with the connection.
             self.links[index].forward.clear();
         }
         self.put(index, true, Carried::End);
@@ -255,7 +254,7 @@ impl Bench {
         self.held.contains(&(from, to, forward))
     }
 
-    /// Delivers what is due on a connection in one direction. Whether there was anything.
+    /// Delivers the due items in one direction of a link, and returns whether there were any.
     pub(super) fn deliver(&mut self, index: usize, forward: bool) -> bool {
         let now = self.now;
         self.deliver_until(index, forward, now)
@@ -294,7 +293,7 @@ impl Bench {
         !arrived.is_empty()
     }
 
-    /// When the next thing arrives on a connection that is not held.
+    /// Returns the next arrival time on any direction that is not held.
     pub(super) fn next_on_wire(&self) -> Time {
         let heads = self.links.iter().flat_map(|link| {
             [true, false].into_iter().filter_map(move |forward| {
@@ -310,18 +309,18 @@ impl Bench {
         heads.min().unwrap_or(Time::NEVER)
     }
 
-    /// Holds what connections that `from` opens to `to` carry, in one direction.
+    /// Holds one direction of the connections that `from` opens to `to`.
     pub fn hold(&mut self, from: NodeId, to: NodeId, forward: bool) {
         self.held.push((from, to, forward));
     }
 
-    /// Lets a held direction go.
+    /// Releases a held direction.
     pub fn release(&mut self, from: NodeId, to: NodeId, forward: bool) {
         self.held.retain(|held| *held != (from, to, forward));
         self.settle();
     }
 
-    /// Lets through what a held direction carries now, and holds on.
+    /// Delivers the data now in flight in a held direction, and keeps holding it.
     pub fn pass(&mut self, from: NodeId, to: NodeId, forward: bool) {
         for index in 0..self.links.len() {
             if self.links[index].from == from && self.links[index].to == to {
@@ -331,8 +330,8 @@ impl Bench {
         self.settle();
     }
 
-    /// Lets what `to` has sent on connections that `from` has opened arrive, unless it is held: `to`
-    /// ends in order.
+    /// Delivers all that `to` has sent on connections opened by `from`, unless it is held. Used
+    /// when `to` shuts down cleanly.
     pub(super) fn flush(&mut self, from: NodeId, to: NodeId) {
         for index in 0..self.links.len() {
             if self.links[index].from == from
@@ -344,7 +343,7 @@ impl Bench {
         }
     }
 
-    /// Lets what is under way between two servers arrive that does until then and is not held.
+    /// Delivers at once the data between two servers that is due by `until` and is not held.
     pub(crate) fn hurry(&mut self, from: NodeId, to: NodeId, until: Time) {
         for index in 0..self.links.len() {
             if self.links[index].from == from && self.links[index].to == to {
@@ -358,7 +357,7 @@ impl Bench {
         self.settle();
     }
 
-    /// Breaks the connections that `from` has opened to `to`; data in flight is lost.
+    /// Breaks the connections that `from` has opened to `to`. Data in flight is lost.
     pub fn cut(&mut self, from: NodeId, to: NodeId) {
         for index in (0..self.links.len()).rev() {
             if self.links[index].from == from && self.links[index].to == to {

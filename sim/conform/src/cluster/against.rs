@@ -1,7 +1,8 @@
-//! Runs of real clusters held against the model's.
+//! Statistical comparison of real cluster histories with the model's.
 //!
-//! Servers draw their own chance, so no run of the model is the recorded one. But what was recorded
-//! must be among what the model's runs show, and what they all show must have been recorded.
+//! Real servers make their own random choices, so no model run equals a recorded one. Instead,
+//! everything recorded must occur in some model run, and everything that occurs in all model runs
+//! must have been recorded.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,21 +12,20 @@ use crate::agreement::{Difference, Observation};
 use crate::distributions::differ_by_chance;
 use crate::envelope::observation;
 
-/// Logs have whole milliseconds.
+/// Resolution of log timestamps.
 const CLOCK: Millis = 1.0;
-/// Linux may keep a packet of the bus back until the one before is acknowledged, up to 40 ms later.
+/// Linux may delay a bus packet until the previous one is acknowledged, which takes up to 40 ms.
 const KEPT_BACK: Millis = 45.0;
-/// Clients think and pause, so when one is served again is known to this.
+/// Uncertainty of the time at which a client is served again, given its think time and pauses.
 const CLIENTS: Millis = 150.0;
-/// A recorded client that fails goes on at any node. One that takes the cluster for down does so for
-/// about two seconds after it is whole again, and the client stays.
+/// Extra outage of a client that retries at a node which considers the cluster down. After a
+/// failure a recorded client picks any node and stays with it, and that node reports `CLUSTERDOWN`
+/// for about two seconds after the cluster has recovered.
 const ASTRAY: Millis = 2_200.0;
-/// As rarely as this two runs of the same distribution look different.
 const BY_CHANCE: f64 = 0.001;
-/// A new value of a range may lie outside of those that n runs showed, by so many nths of it.
 const BEYOND: Millis = 4.0;
 
-/// Compares runs of real clusters with the model's runs of the same script.
+/// Compares histories of real clusters with the model's histories of the same script.
 pub fn against(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
     let model: Vec<Known<'_>> = model.iter().map(Known::of).collect();
     let recorded: Vec<Known<'_>> = recorded.iter().map(Known::of).collect();
@@ -43,8 +43,8 @@ pub fn against(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
     ]
 }
 
-/// Compares what only several runs can show: how long replicas wait, and how often what happens only
-/// sometimes does.
+/// Compares the properties that need several real runs: the distribution of election delays, and
+/// the frequency of events that occur only in some runs.
 pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
     let model: Vec<Known<'_>> = model.iter().map(Known::of).collect();
     let recorded: Vec<Known<'_>> = recorded.iter().map(Known::of).collect();
@@ -57,7 +57,7 @@ pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
         .into()
 }
 
-/// A run, with its milestones by what they are.
+/// A history with its milestones indexed by description.
 struct Known<'a> {
     story: &'a Story,
     keyed: Vec<(String, &'a Milestone)>,
@@ -83,14 +83,14 @@ fn difference(at_ms: Millis, recorded: impl Into<String>, model: impl Into<Strin
     }
 }
 
-/// What happened at all: something that no run of the model shows, or not what all of them do.
+/// Reports recorded events that no model run has, and missing events that every model run has.
 fn happenings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let shown: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
     let always = shown.iter().filter(|key| {
         let mut runs = model.iter();
         runs.all(|run| run.at.contains_key(**key))
     });
-    // When each of them has happened in every run.
+    // The latest time at which each of these events occurs in any model run.
     let always: Vec<(&String, Millis)> = always
         .map(|key| {
             let at = model.iter().map(|run| run.at[*key].at);
@@ -117,7 +117,7 @@ fn happenings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     observation("node events".to_owned(), compared, differ)
 }
 
-/// How often what happens only sometimes does.
+/// Compares the share of runs in which each event occurs.
 fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let keys: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
     let count = |runs: &[Known<'_>], key: &String| {
@@ -141,8 +141,8 @@ fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     observation("event frequencies".to_owned(), keys.len(), differ)
 }
 
-/// How probable it is that something which happens in this share of all runs happens in so many of
-/// `all`, or still further from what is to be expected.
+/// Returns the two-sided p-value of a binomial test: `seen` successes in `all` trials with
+/// probability `share`.
 fn as_far_off(seen: usize, all: usize, share: f64) -> f64 {
     let chance = |times: usize| {
         let ways = (0..times).map(|i| (all - i) as f64 / (i + 1) as f64);
@@ -153,7 +153,7 @@ fn as_far_off(seen: usize, all: usize, share: f64) -> f64 {
     2.0 * at_most.min(at_least)
 }
 
-/// By how much two things may be recorded the other way round.
+/// Returns the largest gap at which two milestones may have been recorded in the wrong order.
 fn leeway(one: &Milestone, other: &Milestone, late: Millis) -> Millis {
     match (one.is_logged(), other.is_logged()) {
         (true, true) if one.node == other.node => CLOCK,
@@ -162,7 +162,7 @@ fn leeway(one: &Milestone, other: &Milestone, late: Millis) -> Millis {
     }
 }
 
-/// What always comes first in the model, and did not.
+/// Reports pairs of events that were recorded in an order that no model run has.
 fn order(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let mut differ = Vec::new();
     let mut compared = 0;
@@ -171,7 +171,7 @@ fn order(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
             for (first, earlier) in &run.keyed[..place] {
                 let between = |run: &Known<'_>| Some(run.at.get(then)?.at - run.at.get(first)?.at);
                 compared += 1;
-                // Recorded: `first`, and `then` so much later. Is it ever so in the model?
+                // `then` was recorded this long after `first`. Some model run must have that order.
                 let recorded = later.at - earlier.at;
                 if recorded <= leeway(earlier, later, run.story.late) {
                     continue;
@@ -191,8 +191,7 @@ fn order(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     observation("order of events".to_owned(), compared, differ)
 }
 
-/// What each node does to take over or to be replaced, one after the other: some run of the model has
-/// all of it in this order.
+/// Checks that each node's sequence of failover steps occurs in some model run.
 fn takeovers(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let steps = |run: &Known<'_>, node: &str| {
         let steps = run
@@ -215,16 +214,16 @@ fn takeovers(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     observation("steps of each takeover".to_owned(), compared, differ)
 }
 
-/// How long something took.
+/// The time from a cause to the milestone that it leads to.
 struct Phase {
     what: String,
     at: Millis,
     took: Millis,
-    /// By how much that may be off if the machine is in time.
+    /// Measurement error of `took` on a machine without lag.
     slack: Millis,
 }
 
-/// The phases of a run: how long what follows from something came after it.
+/// Returns the time from its cause for each milestone that has one.
 fn phases_of(run: &Known<'_>) -> Vec<Phase> {
     let mut phases = Vec::new();
     for (place, (then, later)) in run.keyed.iter().enumerate() {
@@ -292,7 +291,6 @@ fn phases_of(run: &Known<'_>) -> Vec<Phase> {
     phases
 }
 
-/// The least and the most of some values, and how far beyond them others may lie.
 fn spread(values: &[Millis]) -> Option<(Millis, Millis)> {
     let least = values.iter().copied().reduce(Millis::min)?;
     let most = values.iter().copied().reduce(Millis::max)?;
@@ -324,7 +322,7 @@ fn phases(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     observation("how long each step takes".to_owned(), compared, differ)
 }
 
-/// The delays that a run's replicas drew, by their ranks.
+/// Returns the election delays that replicas chose, by replica rank and failed primary rank.
 fn delays_of(runs: &[Known<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
     let mut delays: BTreeMap<(u64, u64), Vec<Millis>> = BTreeMap::new();
     for milestone in runs.iter().flat_map(|run| &run.story.milestones) {
@@ -346,7 +344,7 @@ fn delays(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let mut compared = 0;
     for ((rank, primaries), seen) in delays_of(recorded) {
         let Some(shown) = modelled.get(&(rank, primaries)) else {
-            // That is said of what happens.
+            // `compare_events` reports a rank that the model never has.
             continue;
         };
         compared += seen.len();
@@ -375,7 +373,7 @@ fn delays(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     observation("delays of elections".to_owned(), compared, differ)
 }
 
-/// Compares one thing of each run, which must be that of some run of the model.
+/// Checks that the value of `of` for each recorded run is also its value for some model run.
 fn among(
     what: &str,
     recorded: &[Known<'_>],

@@ -1,4 +1,4 @@
-//! What runs of a cluster agree on, and where they differ.
+//! Comparison of recorded manual failovers with the model's.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,21 +6,21 @@ use super::run::{Millis, Op, Run};
 use crate::agreement::{Difference, Observation, Outcome};
 use rebound_sim::valkey::ClusterFailover;
 
-/// How much is known of what real servers do.
+/// The share of real behaviour that a set of recorded runs is assumed to cover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Known {
-    /// What one run showed. What it did not show may be by chance.
+    /// A single run. Anything missing from it may be missing by chance.
     OneRun,
-    /// The latest things that could happen were seen, but how early others can be was not.
+    /// The runs show the latest time of each event, but not the earliest.
     UpperBounds,
-    /// All that can happen was seen, and how early and late.
+    /// The runs show every possible event, with its earliest and latest time.
     All,
 }
 
-/// What one side showed under each heading.
+/// The values observed for each named fact.
 pub type Sets = BTreeMap<String, BTreeSet<String>>;
 
-/// What runs showed, heading by heading.
+/// Collects the values that `of` yields for each fact over all runs.
 pub fn sets(runs: &[Run], of: impl Fn(&Run) -> Vec<(String, String)>) -> Sets {
     let mut sets = Sets::new();
     for (key, value) in runs.iter().flat_map(of) {
@@ -29,7 +29,7 @@ pub fn sets(runs: &[Run], of: impl Fn(&Run) -> Vec<(String, String)>) -> Sets {
     sets
 }
 
-/// What every run must agree on, whatever its times: texts, offsets, epochs.
+/// Returns the facts that do not depend on timing: reply texts, offsets and epochs.
 pub fn facts(run: &Run) -> Vec<(String, String)> {
     let fact = |what: &str, is: String| (what.to_owned(), is);
     let epochs: BTreeSet<u64> = ["b election", "b epoch", "a voted", "c voted", "d voted"]
@@ -43,7 +43,7 @@ pub fn facts(run: &Run) -> Vec<(String, String)> {
         ClusterFailover::Agreed => {
             handed_over == run.numbers("a asks-from") && handed_over.len() == 1
         }
-        // It may have written more, or not.
+        // The old primary may or may not have accepted further writes.
         ClusterFailover::Force | ClusterFailover::Takeover => true,
     };
     vec![
@@ -59,13 +59,13 @@ pub fn facts(run: &Run) -> Vec<(String, String)> {
     ]
 }
 
-/// The ways of the writes that the old primary held.
+/// Returns the route of each write that the old primary held.
 fn ways(run: &Run) -> Vec<(String, String)> {
     let way = |op: &Op| ("the ways of held writes".to_owned(), op.path());
     run.held().map(way).collect()
 }
 
-/// The steps of the failover, and how many packets of the bus each waits for.
+/// Intervals of the failover, as (from, to, number of bus packets in between).
 const STEPS: [(&str, &str, u8); 5] = [
     ("b accepted", "a paused", 1),
     ("a paused", "b election", 1),
@@ -74,7 +74,7 @@ const STEPS: [(&str, &str, u8); 5] = [
     ("a paused", "a demoted", 4),
 ];
 
-/// What follows from what.
+/// The causal chain of a manual failover.
 const CAUSES: [&str; 11] = [
     "b accepted",
     "a paused",
@@ -89,17 +89,16 @@ const CAUSES: [&str; 11] = [
     "a continued",
 ];
 
-/// What a recorded packet took beyond the path's latency, and what a log's time may be off.
+/// Allowance for each packet: processing beyond the path's latency, and timestamp error.
 const PER_PACKET: Millis = 2.0;
 
-/// How much longer a recorded packet may take than any of the model's: before it leaves, its sender
-/// may have to save `nodes.conf`.
+/// Extra time that a real packet may take because its sender first saves `nodes.conf`.
 const SAVING: Millis = 45.0;
 
-/// Clients think for 10 ms, so the first command of the pause comes up to that much later.
+/// The clients' think time, by which the first command may trail the start of the pause.
 const THINKING: Millis = 10.0;
 
-/// Compares what was recorded with runs of the model.
+/// Compares recorded manual failovers with runs of the model.
 pub fn observations(recorded: &[Run], model: &[Run], known: Known) -> Vec<Observation> {
     let both = |of: fn(&Run) -> Vec<(String, String)>| [sets(recorded, of), sets(model, of)];
     let one = known == Known::OneRun;
@@ -124,7 +123,7 @@ pub fn observations(recorded: &[Run], model: &[Run], known: Known) -> Vec<Observ
     ));
     let [seen, modelled] = both(Run::answers);
     let matching = match known {
-        // Few have asked each node just then.
+        // Few requests reach a given node during a given phase.
         Known::OneRun | Known::UpperBounds => Match::WithinWhereAsked,
         Known::All => Match::Equal,
     };
@@ -201,15 +200,14 @@ fn observation(
     }
 }
 
-/// What makes two sets agree.
+/// The rule by which a recorded set of values matches the model's.
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Match {
-    /// What was recorded can come up in the model.
+    /// The recorded values are a subset of the model's.
     Within,
-    /// The same, unless nobody has time to ask in the model: it has no disk to wait for, so that some
-    /// phases are over at once.
+    /// Like `Within`, but an empty set in the model also matches. The model does not wait for a
+    /// disk, so some phases end before any request arrives.
     WithinWhereAsked,
-    /// The same.
     Equal,
 }
 
@@ -237,7 +235,7 @@ fn side_by_side(recorded: &Sets, model: &Sets, matching: Match) -> Vec<(String, 
     differ
 }
 
-/// Most redirects that a command met in a row.
+/// Returns the longest redirect chain of any command, capped at three.
 fn longest(run: &Run) -> usize {
     let met = run.redirects.iter().rposition(|commands| *commands > 0);
     met.unwrap_or(0)
@@ -246,7 +244,7 @@ fn longest(run: &Run) -> usize {
 fn longest_chain(recorded: &[Run], model: &[Run], known: Known, when: Millis) -> Observation {
     let most = |runs: &[Run]| runs.iter().map(longest).max().unwrap_or(0);
     let (seen, modelled) = (most(recorded), most(model));
-    // That a command met the last one of a chain is by chance, with few that could.
+    // Few commands can meet the longest chain, so a single run may miss it.
     let same = match known {
         Known::OneRun => (seen..=seen.max(2)).contains(&modelled),
         Known::UpperBounds | Known::All => seen == modelled,
@@ -264,8 +262,8 @@ fn longest_chain(recorded: &[Run], model: &[Run], known: Known, when: Millis) ->
     )
 }
 
-/// Pairs of events whose order was the same in every run, by more than the error of logs. Of
-/// one run only what follows from each other: of the rest the order is by chance.
+/// Returns the pairs of events that have the same order in every run, by more than the timestamp
+/// error. For a single run only the causal chain counts, because any other order may be accidental.
 fn ordered(recorded: &[Run], known: Known) -> Vec<(&str, &str)> {
     let mut kinds: BTreeSet<&str> = BTreeSet::new();
     if let Some(run) = recorded.first() {
@@ -303,14 +301,14 @@ fn order(recorded: &[Run], model: &[Run], known: Known, when: Millis) -> Observa
     observation("order of the failover's steps", compared, differ, when)
 }
 
-/// How far what was recorded and the model may be apart, in milliseconds.
+/// The tolerance between recorded and modelled durations, in milliseconds.
 #[derive(Copy, Clone)]
 enum Bounds {
-    /// What was recorded may take longer than in the model by so much, and is not quicker.
+    /// A recorded duration may exceed the model's by this much, and may not be shorter.
     Within(Millis),
-    /// The model is not later than what was recorded.
+    /// The model's longest duration may exceed the recorded longest by this much.
     NotLater(Millis),
-    /// Neither is it earlier.
+    /// Like `NotLater`, and the same bound applies to the shortest durations.
     Same(Millis),
 }
 

@@ -1,5 +1,4 @@
-//! A scenario of a cluster that was driven on real servers, and the model's runs of the same
-//! scenario, as stories.
+//! Cluster histories of a live run and of the model's runs of the same scenario.
 
 use super::against::against;
 use super::story::{Story, What};
@@ -10,19 +9,19 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::{Occasion, Plan};
 use rebound_sim::valkey::NodeId;
 
-/// The rows of a comparison to which a single driven run is held. How long steps take, and the order
-/// of what happens at several nodes, are also the machine's, which may let a server wait. What
-/// clients are answered is compared with all their redirects elsewhere.
+/// The observations that apply to a single live run. Step durations and the order of events across
+/// nodes also depend on the machine's scheduler. Replies to clients are compared by the envelope,
+/// with their redirects.
 const HELD: [&str; 3] = ["node events", "delays of elections", "final slot owners"];
 
-/// Compares a driven run with the model's.
+/// Compares a live run with the model's runs.
 pub(crate) fn hold(driven: &Story, model: &[Story]) -> Vec<Observation> {
     let mut observed = against(std::slice::from_ref(driven), model);
     observed.retain(|observation| HELD.contains(&observation.what.as_str()));
     observed
 }
 
-/// When the first thing is done that has a time; if nothing has one, when the scenario `begins`.
+/// Returns the time of the first timed step, or `begins` if there is none.
 fn since(plan: &Plan, begins: Time) -> Time {
     let times = plan.timeline.iter().filter_map(|item| match item.occasion {
         Occasion::At(time) => Some(time + item.after),
@@ -31,8 +30,8 @@ fn since(plan: &Plan, begins: Time) -> Time {
     times.min().unwrap_or(begins)
 }
 
-/// Leaves out what the two sides take for different instants: a full resynchronization is logged
-/// when it begins, after `repl-diskless-sync-delay`.
+/// Drops full resyncs if the two sides timestamp them differently: a real server logs one only when
+/// it starts, after `repl-diskless-sync-delay`.
 fn leave_out(plan: &Plan, story: &mut Story) {
     let mut nodes = plan.nodes.iter();
     if nodes.any(|node| node.config.repl_diskless_sync_delay > Duration::ZERO) {
@@ -41,7 +40,7 @@ fn leave_out(plan: &Plan, story: &mut Story) {
     }
 }
 
-/// What a run of the model tells, of this plan.
+/// Returns the history of a model run of `plan`.
 pub(crate) fn modelled(plan: &Plan, begins: Time, seed: u64, kept: &Kept) -> Story {
     let since = since(plan, begins);
     let mut story = Story::modelled(format!("seed {seed}"), plan, since, kept.records());
@@ -49,13 +48,13 @@ pub(crate) fn modelled(plan: &Plan, begins: Time, seed: u64, kept: &Kept) -> Sto
     story
 }
 
-/// What the recording of real servers tells that were driven by this plan.
+/// Returns the history in the recording of a live run of `plan`.
 pub fn driven(plan: &Plan, recording: &[Line]) -> Story {
     let is_done = |line: &&Line| matches!(&line.event, Event::Mark { what } if what != "healed");
     let first = recording.iter().find(is_done);
     let begins = recording.iter().find(|line| line.event == Event::Paired);
     let begins = first.or(begins).map_or(0.0, |line| line.t);
-    // Nodes are called by letters there, in their order.
+    // A live recording names the nodes by letters, in the plan's order.
     let called = |who: &str| {
         let node = match who.as_bytes() {
             [letter @ b'A'..=b'Z'] => NodeId(u16::from(letter - b'A')),
@@ -66,7 +65,7 @@ pub fn driven(plan: &Plan, recording: &[Line]) -> Story {
     };
     let mut story = Story::recorded(plan.name.clone(), recording, begins, called).0;
     leave_out(plan, &mut story);
-    // As long as the model's.
+    // Truncate to the length of the model's runs.
     let lasts = plan.limits.load_until.since(since(plan, Time::ZERO));
     story.end = story.end.min(lasts.as_nanos() as f64 / 1e6);
     let end = story.end;

@@ -1,4 +1,4 @@
-//! What servers' logs and polls tell of a cluster's run.
+//! Extraction of a cluster history from a recording's server logs and polls.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,8 +7,8 @@ use super::story::{Milestone, Story, What, shard};
 use crate::recording::{Event, Failure, Hop, Line, NodeSeen};
 use rebound_sim::valkey::{ElectionReset, HashSlot, VoteRefusal};
 
-/// Lines of logs that begin like this, and what they tell. The texts are those of
-/// `cluster_legacy.c` and `replication.c` from 8.0 to 9.2.
+/// Prefixes of log lines, each with its parser. The texts are from `cluster_legacy.c` and
+/// `replication.c`, 8.0 to 9.2.
 const LOG: [(&str, Tells); 28] = [
     ("NODE ", |log| log.peer(0).map(What::Suspects)),
     ("FAIL message received from ", |log| {
@@ -87,10 +87,10 @@ const LOG: [(&str, Tells); 28] = [
     ("Full resync from primary", |_| Some(What::StartsOver)),
 ];
 
-/// What a line of a log tells; nothing if a name, a number or a reason in it is unknown.
+/// Parses a log line. Returns `None` if a node ID, number or reason in it is unknown.
 type Tells = fn(&Log<'_>) -> Option<What>;
 
-/// Words by which logs say why a vote is refused.
+/// Phrases with which the log explains a denied vote.
 const REFUSALS: [(&str, VoteRefusal); 8] = [
     ("its primary is up", VoteRefusal::PrimaryIsUp),
     ("already voted", VoteRefusal::AlreadyVoted),
@@ -105,14 +105,14 @@ const REFUSALS: [(&str, VoteRefusal); 8] = [
     ("): reqEpoch (", VoteRefusal::OldEpoch),
 ];
 
-/// A line of a log, and how the servers are called whose ids may be in it.
+/// A log line, with the node names by cluster node ID.
 struct Log<'a> {
     text: &'a str,
     ids: &'a BTreeMap<&'a str, String>,
 }
 
 impl Log<'_> {
-    /// The name of the nth server that is mentioned.
+    /// Returns the name of the `nth` node that the line mentions.
     fn peer(&self, nth: usize) -> Option<String> {
         let words = self.text.split(|c: char| !c.is_ascii_alphanumeric());
         words
@@ -121,7 +121,7 @@ impl Log<'_> {
             .cloned()
     }
 
-    /// The number behind these words.
+    /// Returns the number that follows `before`.
     fn number(&self, before: &str) -> Option<u64> {
         let (_, rest) = self.text.split_once(before)?;
         let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
@@ -134,16 +134,17 @@ impl Log<'_> {
     }
 }
 
-/// The first and the last slot of a range, and who has it at the start.
+/// The first and last slot of a range, and its initial owner.
 type Range = ((u16, u16), String);
 
-/// How much earlier than something was done a server's clock may put what follows from it.
+/// Time by which a log timestamp may precede the action that caused the line.
 const BEFORE: Millis = 5.0;
 
 impl Story {
-    /// What a recording tells from `since` on, in milliseconds since its start. `called` is how the
-    /// model calls a server of the recording. Also says which lines of logs begin like one that
-    /// is known and cannot be understood.
+    /// Reads the history of a recording from `since` (milliseconds) on. `called` maps a recorded
+    /// server name to the model's.
+    ///
+    /// Also returns the log lines that have a known prefix but could not be parsed.
     pub fn recorded(
         name: String,
         recording: &[Line],
@@ -176,7 +177,7 @@ impl Story {
             )]
             match &line.event {
                 Event::Log { line: text } if at > -BEFORE => {
-                    // What is a primary now was called so before 8.0.
+                    // Logs before 8.0 say "master".
                     let text = &text.replace("master", "primary");
                     let Some((_, tells)) = LOG.iter().find(|(start, _)| text.starts_with(start))
                     else {
@@ -233,7 +234,7 @@ impl Story {
         (story, unread)
     }
 
-    /// Reads who is who; how the servers are called whose ids logs have, and who has which slots.
+    /// Fills in the topology. Returns the node names by cluster node ID, and the slot ranges.
     fn layout<'a>(
         &mut self,
         recording: &'a [Line],
@@ -259,7 +260,7 @@ impl Story {
         (ids, slots)
     }
 
-    /// What servers answer to a client's command on its way.
+    /// Adds every reply that a client's command received on its route.
     fn answers(&mut self, command: &Event, called: &impl Fn(&str) -> String) {
         let Event::Op {
             kind,
@@ -286,21 +287,21 @@ impl Story {
         if let Some(text) = last.as_str() {
             (self.words).insert((called(node), said(&verb, text)));
         }
-        // Not all failed tries are in the recording.
+        // A recording may omit failed attempts, and then the chain length is unknown.
         if errs.len() as u32 == *nerr {
             self.redirects = self.redirects.max(in_a_row(hops, errs));
         }
     }
 }
 
-/// How a command is called: `SET`, or `GET` by a client that said `READONLY`.
+/// Returns the command's name, followed by `after READONLY` if its client sent that.
 fn verb(kind: &str, command: &str) -> String {
     let verb = command.split(' ').next().unwrap_or_default();
     let readonly = kind.ends_with("+ro");
     format!("{verb}{}", if readonly { " after READONLY" } else { "" })
 }
 
-/// What was answered to it, without addresses and numbers.
+/// Describes a reply by its error code, without addresses or numbers.
 fn said(verb: &str, text: &str) -> String {
     let error = text
         .strip_prefix('-')
@@ -308,7 +309,7 @@ fn said(verb: &str, text: &str) -> String {
     format!("{verb}: {}", error.unwrap_or("served"))
 }
 
-/// The most redirects without a failed try between them.
+/// Returns the longest chain of redirects without a failed attempt in between.
 fn in_a_row(hops: &[Hop], errs: &[Failure]) -> u32 {
     let hops = hops.iter().map(|Hop(_, at, _)| (*at, true));
     let mut steps: Vec<(f64, bool)> = hops
@@ -319,7 +320,7 @@ fn in_a_row(hops: &[Hop], errs: &[Failure]) -> u32 {
     rows.map(|row| row.len() as u32).max().unwrap_or(0)
 }
 
-/// When writes were served, by whose slots they went to at the start.
+/// The times of successful writes, grouped by the initial owner of their slot.
 pub(super) struct Writes<'a> {
     slots: &'a [((u16, u16), String)],
     at: BTreeMap<&'a str, Vec<Millis>>,
@@ -343,8 +344,8 @@ impl<'a> Writes<'a> {
         }
     }
 
-    /// The longest time between two writes to the slots of each node, from the first thing that was
-    /// done on and up to the last write to any.
+    /// Returns each shard's longest gap between successful writes, from the first action to the
+    /// last write to any shard.
     pub(super) fn outages(
         mut self,
         nodes: &BTreeMap<String, Option<String>>,

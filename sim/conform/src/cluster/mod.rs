@@ -1,13 +1,12 @@
-//! Recordings of clusters, compared with the model.
+//! Comparison of cluster recordings with the model.
 //!
-//! A cluster's nodes gossip on a clock of their own, so a recording is not replayed step by step:
-//! its script is run through the model under many seeds, and what was recorded must be among what
-//! the model does.
+//! Cluster nodes gossip on their own timers, so a recording is not replayed step by step. Its
+//! script runs in the model under many seeds, and the recorded behaviour must be among the results.
 //!
-//! A recording that says what its cluster looks like may have any layout and script: both sides are
-//! told as a [`Story`], and [`against`] compares stories. Older ones have three primaries and a
-//! replica that is sent `CLUSTER FAILOVER`, with `FORCE` or `TAKEOVER` perhaps; of these the answers
-//! in each phase of the failover are compared.
+//! A recording with `node` lines may have any topology and script. Both sides are reduced to a
+//! [`Story`], and [`compare_histories`] compares those. A recording without them has three
+//! primaries and one replica that receives `CLUSTER FAILOVER`, optionally with `FORCE` or
+//! `TAKEOVER`; [`compare_manual_recording`] compares the replies in each phase of that failover.
 
 mod against;
 mod compare;
@@ -42,10 +41,10 @@ use super::error::RecordingError;
 use super::recording::Line;
 use rebound_sim::valkey::Behaviour;
 
-/// Seeds under which the script is run.
+/// The seeds with which the model runs a recorded manual failover.
 pub const SEEDS: Range<u64> = 0..20;
 
-/// Steps that wait for a packet of the bus, from when one sends it to when the other has it.
+/// Pairs of events that are separated by exactly one bus packet.
 const PACKETS: [(&str, &str); 4] = [
     ("b accepted", "a paused"),
     ("a paused", "b told-offset"),
@@ -53,11 +52,11 @@ const PACKETS: [(&str, &str); 4] = [
     ("b won", "a demoted"),
 ];
 
-/// Below this, in milliseconds, a bus is as it is on one machine.
+/// A bus latency below this counts as plain loopback.
 const SLOW_MS: Millis = 50.0;
 
-/// Paths of the model's network that do what the recorded bus did. A recording does not say how
-/// slow its bus was made; the fastest of its packets does, to ten milliseconds.
+/// Returns the `network.paths` entries that reproduce the recorded bus latency. The recording does
+/// not state the latency, so it is estimated from the fastest packet and rounded to 10 ms.
 pub fn paths_of(run: &Run) -> String {
     let took = PACKETS
         .iter()
@@ -70,10 +69,10 @@ pub fn paths_of(run: &Run) -> String {
     format!(r#"{{"from": "bus", "to": "bus", "latency": "{latency}ms"}}"#)
 }
 
-/// Compares a recording of a cluster with the model.
+/// Compares the recording of a manual failover with the model.
 ///
 /// # Errors
-/// If the recording is of another script, or its logs do not tell of the failover.
+/// Fails if the recording has another script, or its logs do not mention the failover.
 pub fn observe(
     recording: &[Line],
     behaviour: &'static Behaviour,

@@ -1,4 +1,4 @@
-//! Runs the recorded script through the model.
+//! Model runs of the recorded manual failover.
 
 use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, ClusterEvent, ClusterFailover, CommandKind, HashSlot, NodeId,
@@ -14,14 +14,15 @@ use rebound_sim::client::{CommandOutcome, Note as ClientNote};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::{Runner, scenario};
 
-/// Sent when the cluster has been up for a second.
+/// The time of `CLUSTER FAILOVER`, in milliseconds.
 const START: f64 = 1_000.0;
 
-/// Follows `MOVED` at once and stays where it takes it. The limit is beyond all that was
-/// recorded; it ends a loop that would never end.
+/// Follows `MOVED` at once and stays at the target. The limit exceeds every recorded chain and only
+/// ends infinite loops.
 const POLICY: &str = r#"{"preset": "valkey-cli-cluster", "max_redirects": 16}"#;
 
-/// Arrivals stand for clients that begin every command at the same node.
+/// Returns the scenario. One-shot clients stand in for recorded clients that send every command to
+/// the same node first.
 fn script(how: ClusterFailover, paths: &str) -> String {
     let how = match how {
         ClusterFailover::Agreed => "",
@@ -49,11 +50,11 @@ fn script(how: ClusterFailover, paths: &str) -> String {
     )
 }
 
-/// Runs of these seeds. `how` is how the replica is told to take over; `paths` are those of the
-/// network, as a scenario has them in its `network.paths`.
+/// Runs the manual failover once for each seed. `paths` is the JSON content of the scenario's
+/// `network.paths`.
 ///
 /// # Errors
-/// If the paths are none that a scenario can have: what is wrong with them.
+/// Fails if `paths` is not valid in a scenario.
 pub fn model_runs(
     behaviour: &'static Behaviour,
     how: ClusterFailover,
@@ -86,8 +87,7 @@ fn node_at(addr: Addr) -> char {
     found.map_or('?', letter)
 }
 
-/// A redirect's words, with `SLOT` for the slot of the key that is asked for: recordings use
-/// another key.
+/// Formats a redirect with `SLOT` in place of the slot number, because recordings use another key.
 fn words(via: RedirectKind) -> String {
     if via == RedirectKind::Moved(HashSlot::of_key(0, 1)) {
         "MOVED SLOT".to_owned()
@@ -96,7 +96,7 @@ fn words(via: RedirectKind) -> String {
     }
 }
 
-/// What a log would tell of an event of a cluster, and its number.
+/// Returns the marks that a real log would yield for a cluster event, each with its number.
 fn marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Option<u64>)> {
     match what {
         ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
@@ -127,7 +127,7 @@ fn marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Option<u64>)> {
     }
 }
 
-/// What a trace tells, in the terms of a recording.
+/// Converts a trace to the form in which recordings are read.
 fn told(name: String, how: ClusterFailover, trace: &[Record]) -> Run {
     let mut run = Run {
         name,

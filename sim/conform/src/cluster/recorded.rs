@@ -1,5 +1,4 @@
-//! What a recording of a cluster tells: its logs and its clients' commands, in the terms of the
-//! model's trace.
+//! Extraction of a manual failover from a recording's logs and client commands.
 
 use serde_json::Value;
 
@@ -9,8 +8,8 @@ use crate::recording::{Event, Line};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{ClusterFailover, HashSlot};
 
-/// Lines of logs: how they begin, after what their number stands, and what they tell. The texts
-/// are those of `cluster_legacy.c` and `replication.c` from 8.0 to 9.1.
+/// Log lines as (prefix, text before the number, mark). The texts are from `cluster_legacy.c` and
+/// `replication.c`, 8.0 to 9.1.
 const LOG: [(&str, &str, &str); 16] = [
     ("Manual failover user request accepted", "", "accepted"),
     ("Forced failover user request accepted", "", "accepted"),
@@ -42,7 +41,7 @@ const LOG: [(&str, &str, &str); 16] = [
     ("Successful partial resynchronization", "", "continued"),
 ];
 
-/// What logs must tell, or there is nothing to compare with.
+/// Returns the marks without which a recording cannot be compared.
 fn needed(how: ClusterFailover) -> &'static [&'static str] {
     match how {
         ClusterFailover::Agreed => &["a paused", "b won", "a demoted"],
@@ -50,12 +49,12 @@ fn needed(how: ClusterFailover) -> &'static [&'static str] {
     }
 }
 
-/// Whether a recording is of a cluster.
+/// Returns whether the operator sends `CLUSTER FAILOVER` in the recording.
 pub(crate) fn is_cluster(recording: &[Line]) -> bool {
     failover(recording).is_some()
 }
 
-/// The command that starts the failover: when it is sent, to whom, and how it is to go.
+/// Returns the time, target and mode of the operator's `CLUSTER FAILOVER`.
 fn failover(recording: &[Line]) -> Option<(Millis, &str, ClusterFailover)> {
     recording.iter().find_map(|line| {
         let Event::Tx { node, cmd } = &line.event else {
@@ -71,11 +70,11 @@ fn failover(recording: &[Line]) -> Option<(Millis, &str, ClusterFailover)> {
     })
 }
 
-/// What a recording tells.
+/// Reads a manual failover from a recording.
 ///
 /// # Errors
-/// If it is of another script than that with the nodes A, C, D and B, a replica of A that is sent
-/// `CLUSTER FAILOVER`; or if its logs do not tell of the failover.
+/// Fails unless the recording has primaries A, C and D and a replica B of A that receives `CLUSTER
+/// FAILOVER`, and its logs mention the failover.
 pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
     let Some((start, target, how)) = failover(recording) else {
         let expected = "the operator's CLUSTER FAILOVER";
@@ -133,10 +132,10 @@ pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
     Ok(run)
 }
 
-/// How much earlier than the command was sent a server's clock may put what follows from it.
+/// Time by which a log timestamp may precede the command that caused the line.
 const BEFORE: Millis = 10.0;
 
-/// How long before its end a recorder tells its clients to stop, at most.
+/// The recorder stops its clients at most this long before the end.
 const STOPPING: Millis = 100.0;
 
 fn end(recording: &[Line]) -> Millis {
@@ -144,7 +143,7 @@ fn end(recording: &[Line]) -> Millis {
     end.map_or(Millis::INFINITY, |line| line.t)
 }
 
-/// Whether a command has no answer because its client was stopped before one could come.
+/// Returns whether a command has no reply only because its client was stopped.
 fn is_cut_short(line: &Line, end: Millis) -> bool {
     let Event::Op { last, lat, .. } = &line.event else {
         return false;
@@ -152,7 +151,7 @@ fn is_cut_short(line: &Line, end: Millis) -> bool {
     last.is_null() && line.t > end - STOPPING && *lat < STOPPING
 }
 
-/// Which run a recording is of.
+/// Returns the recording's version, script and run number.
 pub(super) fn name(recording: &[Line]) -> String {
     match recording.first().map(|line| &line.event) {
         Some(Event::Meta {
@@ -162,7 +161,7 @@ pub(super) fn name(recording: &[Line]) -> String {
     }
 }
 
-/// The nodes, and where clients reach them.
+/// Returns each node with the port on which clients reach it.
 fn ports(recording: &[Line]) -> Vec<(&str, u16)> {
     let told = recording.iter().filter_map(|line| {
         let Event::Start { node, port, .. } = &line.event else {
@@ -183,7 +182,7 @@ fn mark(at: Millis, who: &str, text: &str) -> Option<Mark> {
     })
 }
 
-/// The number that stands behind these words, the last time that they are there.
+/// Returns the number after the last occurrence of `before`.
 fn number(text: &str, before: &str) -> Option<u64> {
     if before.is_empty() {
         return None;
@@ -193,7 +192,7 @@ fn number(text: &str, before: &str) -> Option<u64> {
     digits.parse().ok()
 }
 
-/// Adds a command; what is odd about it otherwise.
+/// Adds the command of an `op` line. The error describes the part that is not supported.
 fn command(run: &mut Run, ports: &[(&str, u16)], event: &Event) -> Result<(), String> {
     let Event::Op {
         cmd,

@@ -1,71 +1,71 @@
-//! What a manual failover of a cluster showed, recorded or modelled: the same facts of both, so
-//! that they can be compared.
+//! The facts of a manual cluster failover, in one form for recordings and model runs.
 
 use rebound_sim::valkey::ClusterFailover;
 
-/// Milliseconds since `CLUSTER FAILOVER` was sent.
+/// A time or duration in milliseconds.
 pub type Millis = f64;
 
-/// One run.
+/// One run of a manual cluster failover. Times count from `CLUSTER FAILOVER` unless stated
+/// otherwise.
 #[derive(Clone, Debug)]
 pub struct Run {
-    /// Which.
+    /// The name of the run in reports.
     pub name: String,
-    /// How the replica was told to take over.
+    /// The mode of `CLUSTER FAILOVER`.
     pub how: ClusterFailover,
-    /// When the command was sent, in milliseconds since the run's start.
+    /// The time of the command since the start of the run.
     pub start: Millis,
     /// The reply to `CLUSTER FAILOVER`.
     pub reply: String,
-    /// The words of a redirect, but for its address.
+    /// The text of a redirect, without its address.
     pub redirect: String,
-    /// Commands with no, one, two, three or more redirects.
+    /// The numbers of commands with zero, one, two, and three or more redirects.
     pub redirects: [u64; 4],
-    /// What happened at the servers.
+    /// The events at the servers.
     pub marks: Vec<Mark>,
-    /// Commands around the failover.
+    /// The client commands around the failover.
     pub ops: Vec<Op>,
-    /// How precisely marks and requests can be distinguished.
+    /// The smallest gap at which a mark and a request can be ordered.
     pub blur: Millis,
-    /// By how much a server's clock may be off.
+    /// The error of a server's timestamps.
     pub clock: Millis,
 }
 
-/// Something that happened at a server.
+/// An event at a server during a manual failover.
 #[derive(Clone, Debug)]
 pub struct Mark {
-    /// When.
+    /// The time of the event.
     pub at: Millis,
-    /// The node and what happened, such as `b won`.
+    /// The node and the event, such as `b won`.
     pub what: String,
     /// An epoch, an offset or a delay.
     pub number: Option<u64>,
 }
 
-/// One command of a client.
+/// A client command with every reply on its route.
 #[derive(Clone, Debug)]
 pub struct Op {
     /// `SET` or `GET`.
     pub command: &'static str,
-    /// When.
+    /// The time at which it was first sent.
     pub sent: Millis,
-    /// What was answered to it, up to the last answer.
+    /// The replies in order, ending with the final one.
     pub steps: Vec<Step>,
 }
 
-/// One answer on a command's way.
+/// One reply on a command's route.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// By whom.
+    /// The node that replied.
     pub node: char,
     /// `moved a`, `ok`, `value`, or an error's code.
     pub answer: String,
-    /// When.
+    /// The time of the reply.
     pub at: Millis,
 }
 
 impl Op {
-    /// The nodes that it went to.
+    /// Returns the nodes that the command visited, such as `a>b`.
     pub fn path(&self) -> String {
         let nodes: Vec<String> = self.steps.iter().map(|s| s.node.to_string()).collect();
         nodes.join(">")
@@ -73,30 +73,30 @@ impl Op {
 }
 
 impl Run {
-    /// When something first happened, if it did.
+    /// Returns the time of the first mark called `what`.
     pub fn at(&self, what: &str) -> Option<Millis> {
         let mark = self.marks.iter().find(|mark| mark.what == what);
         mark.map(|mark| mark.at)
     }
 
-    /// How long after one thing another happened, if both did.
+    /// Returns the time from `first` to `then`, if both occurred.
     pub fn between(&self, first: &str, then: &str) -> Option<Millis> {
         Some(self.at(then)? - self.at(first)?)
     }
 
-    /// The numbers of all marks of a kind.
+    /// Returns the numbers of all marks called `what`.
     pub fn numbers(&self, what: &str) -> Vec<u64> {
         let marks = self.marks.iter().filter(|mark| mark.what == what);
         marks.filter_map(|mark| mark.number).collect()
     }
 
-    /// What each node answered to which command in which phase of the failover, as lines. A request
-    /// that was in progress when a phase changed is left out.
+    /// Returns each reply, keyed by failover phase, command and node. Requests that span a phase
+    /// change are skipped.
     pub fn answers(&self) -> Vec<(String, String)> {
         let (Some(won), Some(demoted)) = (self.at("b won"), self.at("a demoted")) else {
             return Vec::new();
         };
-        // Only who is asked for its agreement pauses.
+        // The primary pauses writes only in a coordinated failover.
         let paused = match self.how {
             ClusterFailover::Agreed => self.at("a paused"),
             ClusterFailover::Force | ClusterFailover::Takeover => Some(won),
@@ -137,7 +137,7 @@ impl Run {
         answers
     }
 
-    /// Writes that `a` held until it was a replica.
+    /// Returns the writes that `a` held until it became a replica.
     pub fn held(&self) -> impl Iterator<Item = &Op> {
         let demoted = self.at("a demoted").unwrap_or(Millis::INFINITY);
         self.ops.iter().filter(move |op| {
@@ -146,13 +146,13 @@ impl Run {
         })
     }
 
-    /// The longest that such a command took.
+    /// Returns the longest latency of a held write.
     pub(crate) fn longest_hold(&self) -> Millis {
         let took = |op: &Op| op.steps.last().map_or(0.0, |step| step.at) - op.sent;
         self.held().map(took).fold(0.0, f64::max)
     }
 }
 
-/// How long after the old primary the others may learn of the new one: Linux may keep a packet
-/// of the bus back until the one before is acknowledged, up to 40 ms later.
+/// Time by which other nodes may learn of the new primary later than the old primary does. Linux
+/// may delay a bus packet until the previous one is acknowledged, which takes up to 40 ms.
 const NEWS: Millis = 50.0;

@@ -1,5 +1,5 @@
-//! From the recording of any cluster to a scenario: its nodes and slots, what was done to them and
-//! when, and clients that ask as the recorded ones did.
+//! Conversion of any cluster recording to a scenario with the same topology, actions and client
+//! load.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,52 +10,52 @@ use crate::error::RecordingError;
 use crate::recording::{Event, Line};
 use rebound_sim::scenario::quoted;
 
-/// What a recording's script comes to.
+/// The script of a cluster recording.
 pub struct Script {
-    /// When the first thing is done, in milliseconds since the recording's start.
+    /// The time of the first action, in milliseconds since the start of the recording.
     pub begins: Millis,
-    /// What cannot be carried out or is not known: the line, and why.
+    /// The time and description of each line that is unknown or cannot be reproduced.
     pub left_out: Vec<(Millis, String)>,
-    /// Whether nothing is left out that matters to the cluster.
+    /// False if a skipped line affects the cluster.
     pub is_whole: bool,
     nodes: Vec<Value>,
     timeline: Vec<(Millis, Value)>,
-    /// How much longer the bus takes to a node, or to all.
+    /// Extra bus latency towards one node or towards all.
     delays: Vec<(String, Millis)>,
     clients: Vec<Value>,
     config: Value,
     /// `cluster-node-timeout`.
     timeout: Millis,
-    /// From the first thing to the end.
+    /// The time from the first action to the end.
     lasts: Millis,
 }
 
-/// What a message takes on one machine.
+/// Latency of loopback.
 const LATENCY: Millis = 0.05;
-/// How long a recorded node took to save `nodes.conf`, at most.
+/// The longest time that a recorded node took to save `nodes.conf`.
 const SAVING: Millis = 40.0;
-/// How long the model's cluster is up when the first thing is done to it, at least.
+/// Minimum uptime of the model's cluster at the first action.
 const UP: Millis = 3_000.0;
-/// A recorded client that begins elsewhere each time stands for so many that ask once, at most.
+/// Limit on the one-shot clients that stand in for one recorded client.
 const ARRIVALS: usize = 200;
-/// Who thinks less than this asks so much that one is enough.
+/// A client with a shorter think time sends so much that one model client is enough.
 const BUSY: Millis = 5.0;
-/// How soon the recorder closes the connections of a server that it has killed.
+/// Time within which the recorder closes the connections of a server that it has killed.
 const SOON: Millis = 50.0;
-/// What a server needs to start, if its recording does not show it.
+/// A server's startup time, if the recording does not show it.
 const BOOT: Millis = 25.0;
 
-/// Whether a recording says what its cluster looks like.
+/// Returns whether a recording describes its cluster's topology in `node` lines.
 pub fn describes_itself(recording: &[Line]) -> bool {
     let mut lines = recording.iter();
     lines.any(|line| matches!(line.event, Event::Node { .. }))
 }
 
 impl Script {
-    /// Reads it.
+    /// Reads the script of a recording.
     ///
     /// # Errors
-    /// If nothing is done to the cluster, or it has no primary.
+    /// Fails if the recording has no action on the cluster.
     pub fn of(recording: &[Line]) -> Result<Script, RecordingError> {
         let paired = recording.iter().find(|line| line.event == Event::Paired);
         let paired = paired.map_or(0.0, |line| line.t);
@@ -175,7 +175,7 @@ impl Script {
                 self.holds(at, from, &recording[place..]);
             }
             Event::PxRelease { from: Some(_), .. } => {}
-            // Whoever is behind the proxy is dead.
+            // These follow from the crash of the server behind the proxy.
             Event::PxCut { .. } | Event::PxRefuse if is_consequence(&recording[..place]) => {}
             Event::PxHold { .. }
             | Event::PxRelease { .. }
@@ -190,8 +190,8 @@ impl Script {
         }
     }
 
-    /// A node's end of the bus holds, from the first of these lines on, all that passes on the
-    /// connections that another opens to it.
+    /// Adds a clog for the `px_hold` in `lines[0]`, by which a bus proxy holds both directions of
+    /// the connections that `from` opens.
     fn holds(&mut self, at: Millis, from: &str, lines: &[Line]) {
         let Some(to) = lines[0].who.strip_prefix("bus") else {
             let what = format!("what the proxy {} does", quoted(&lines[0].who));
@@ -215,14 +215,14 @@ impl Script {
         self.timeline.push((at, what));
     }
 
-    /// `matters` if the cluster would have been another one with it.
+    /// Records a skipped line. `matters` means that the line affects the cluster.
     fn leaves_out(&mut self, line: &Line, what: String, matters: bool) {
         self.left_out.push((line.t, what));
         self.is_whole &= !matters;
     }
 
-    /// Servers are configured as what they do shows: one that takes the cluster for healthy while
-    /// slots are not served does not require full coverage.
+    /// Infers the servers' configuration from their behaviour. For example, a node that reports
+    /// `cluster_state:ok` while slots have failed does not require full coverage.
     fn configure(&mut self, recording: &[Line]) {
         let mut known: BTreeMap<&str, BTreeMap<&str, &Value>> = BTreeMap::new();
         let mut partly = false;
@@ -256,21 +256,20 @@ impl Script {
         });
     }
 
-    /// When the first thing is done in a run, in milliseconds: nodes ping each other in turn, so
-    /// it matters when it comes. Each run has another time, spread evenly over half the node
-    /// time-out and more.
+    /// Returns the time of the first action in a model run. Nodes ping each other in turn, so this
+    /// time matters. It differs between runs, spread evenly over at least one node timeout.
     pub(crate) fn start(&self, run: u64) -> Millis {
         let part = (run * 618 % 1_000) as Millis / 1e3;
         UP.max(self.timeout) + part * self.timeout.max(1_000.0)
     }
 
-    /// Whether packets of the bus went through proxies, which delayed them.
+    /// Returns whether bus packets went through delaying proxies.
     pub(crate) fn is_proxied(&self) -> bool {
         !self.delays.is_empty()
     }
 
-    /// The bus of a run. In every other one packets are late, those to one node or to all: before
-    /// any leaves, the recorded nodes had to save `nodes.conf`.
+    /// Returns the bus paths of a run. Every other run delays the packets to one node or to all,
+    /// because real nodes save `nodes.conf` before they send.
     fn paths(&self, run: u64) -> Vec<Value> {
         let mut paths = Vec::new();
         let mut slowest: Millis = 0.0;
@@ -293,7 +292,7 @@ impl Script {
         paths
     }
 
-    /// The scenario of a run.
+    /// Returns the scenario of a run as JSON.
     pub(crate) fn scenario(&self, run: u64) -> String {
         let start = self.start(run);
         let end = time(start + self.lasts);
@@ -324,7 +323,7 @@ fn time(millis: Millis) -> String {
     format!("{}us", (millis * 1e3).round().max(0.0))
 }
 
-/// Whether a server was killed a moment before.
+/// Returns whether a server was killed just before.
 fn is_consequence(before: &[Line]) -> bool {
     let now = before.last().map_or(0.0, |line| line.t);
     let lately = before.iter().rev().take_while(|line| line.t > now - SOON);
@@ -336,7 +335,7 @@ fn is_failover(command: &str) -> bool {
     command.starts_with("CLUSTER FAILOVER")
 }
 
-/// Whether a line says that something is done to a server.
+/// Returns whether a line is an action on a server.
 fn is_done(line: &Line) -> bool {
     if let Event::Tx { cmd, .. } = &line.event {
         return line.who == "admin" && is_failover(cmd);
@@ -344,8 +343,9 @@ fn is_done(line: &Line) -> bool {
     matches!(line.event, Event::Signal { .. })
 }
 
-/// Clients as the recorded ones: those that stay where they were served, and those that begin every
-/// command at the same node, of which each command is a client of its own here.
+/// Returns client groups that imitate the recorded clients. A client that stays where it was served
+/// becomes a closed-loop group. A client that sends every command to the same node first becomes
+/// one one-shot client for each command.
 fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
     struct Client<'a> {
         readonly: bool,
@@ -385,7 +385,7 @@ fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
         client.thought.push(t0 - client.last);
         client.last = t0 + lat;
     }
-    // Who has failed somewhere goes on anywhere.
+    // After a failure, a recorded client continues at any node.
     let nodes = recording.iter().filter_map(|line| {
         let Event::Node { node, .. } = &line.event else {
             return None;
@@ -428,7 +428,7 @@ fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
             let think = think.unwrap_or(20.0).max(0.5);
             json!({
                 "name": name,
-                // Each has one key, so that all slots are asked for whichever fail.
+                // Each client has one key, so several are needed to cover whichever slots fail.
                 "count": if think < BUSY { 1 } else { 6 },
                 "start": first,
                 "policy": {"preset": "warm-cluster", "command_timeout": "1s"},
@@ -443,7 +443,7 @@ fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
     groups.chain([anywhere]).collect()
 }
 
-/// The library of a client that asks once, follows redirects, and does not try again.
+/// Returns the policy of a client that follows redirects and never retries.
 fn once() -> Value {
     json!({
         "preset": "valkey-cli-cluster",

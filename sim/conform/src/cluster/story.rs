@@ -1,112 +1,110 @@
-//! What a run of a cluster shows, real or modelled, in the same words, so that runs can be held
-//! against each other: which node came to know or did what, and when, and what clients had of it.
+//! The history of a cluster run: the events at each node and their effect on clients, in one form
+//! for real and modelled runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::run::Millis;
 use rebound_sim::valkey::{ElectionReset, VoteRefusal};
 
-/// Each node's view of the others is polled in turn: it is known so late at most, on a machine that
-/// has other work.
+/// Longest delay, on a busy machine, until a poll shows a change in a node's view of the others.
 pub(super) const POLL: Millis = 250.0;
 
-/// What a server does in one turn it logs within this.
+/// A server logs the events of one event loop iteration within this time.
 const AT_A_TIME: Millis = 2.0;
 
-/// One run of a cluster, from the first thing that is done to it.
+/// The history of one cluster run. Times count from the first action on the cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Story {
-    /// Which run.
+    /// The name of the run in reports.
     pub name: String,
-    /// By how much the machine was late at most; nothing for the model.
+    /// The machine's largest lag. Zero for the model.
     pub late: Millis,
-    /// When clients issue nothing any more.
+    /// The time at which clients stop issuing commands.
     pub end: Millis,
-    /// Each node, and whose replica it is at the start.
+    /// Each node, with its initial primary if it is a replica.
     pub nodes: BTreeMap<String, Option<String>>,
-    /// What happened at the nodes, in order of time.
+    /// The events at the nodes, in time order.
     pub milestones: Vec<Milestone>,
-    /// What the operator was answered to `CLUSTER FAILOVER`, and by which node.
+    /// Each reply to `CLUSTER FAILOVER`, as (node, reply).
     pub replies: Vec<(String, String)>,
-    /// What clients were answered: by which node, and in which words, such as `MOVED`.
+    /// The kinds of reply that clients received, as (node, description such as `SET: MOVED`).
     pub words: BTreeSet<(String, String)>,
-    /// The most redirects that a command met in a row.
+    /// The longest redirect chain of any command.
     pub redirects: u32,
-    /// For the slots that a node has at the start: the longest that none of them took a write.
+    /// For each initial primary, the longest time without a successful write to its slots.
     pub outages: BTreeMap<String, Millis>,
 }
 
-/// Something that happened at a node.
+/// An event at a cluster node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Milestone {
-    /// When, in milliseconds since the first thing that was done.
+    /// Milliseconds since the first action.
     pub at: Millis,
-    /// At which node.
+    /// The node's name.
     pub node: String,
-    /// What.
+    /// The event.
     pub what: What,
 }
 
-/// What can happen at a node of a cluster. Nodes are called by their names.
+/// The kinds of event at a cluster node. A `String` field names another node.
 #[derive(Clone, Debug, PartialEq)]
 pub enum What {
-    /// It takes another for possibly failing, or for failed if that comes first.
+    /// The node marks a peer `PFAIL`, or `FAIL` if that comes first.
     Suspects(String),
-    /// It takes another for failed.
+    /// The node marks a peer `FAIL`.
     Fails(String),
-    /// It takes another that it suspected for healthy.
+    /// The node clears a peer's `PFAIL` or `FAIL` flag.
     TakesBack(String),
-    /// It takes the cluster for down.
+    /// The node's `cluster_state` becomes `fail`.
     Down,
-    /// It takes the cluster for healthy.
+    /// The node's `cluster_state` becomes `ok`.
     Up,
-    /// It will ask for votes.
+    /// The replica schedules an election.
     Plans {
-        /// In how long.
+        /// The time until the election starts.
         delay: Millis,
-        /// How many replicas of its primary go first.
+        /// The replica's rank among the replicas of its primary.
         rank: u64,
-        /// How many failed primaries there are whose replicas go first; a server before 8.1 says
-        /// nothing of them.
+        /// The rank of its primary among the failed primaries. Servers before 8.1 do not log it.
         primaries: u64,
     },
-    /// It will do so earlier or later than planned.
+    /// The replica reschedules its election.
     Moves,
-    /// It asks for votes under this epoch.
+    /// The replica requests votes for this epoch.
     Asks(u64),
-    /// It votes for another under this epoch.
+    /// The primary votes for a replica in this epoch.
     Votes(String, u64),
-    /// It refuses another its vote.
+    /// The primary denies a replica its vote.
     Refuses(String, VoteRefusal),
-    /// It is elected under this epoch.
+    /// The replica wins the election of this epoch.
     Wins(u64),
-    /// It gives itself an epoch without a vote.
+    /// The node takes this config epoch without a vote.
     TakesEpoch(u64),
-    /// It gives up an election, to hold another.
+    /// The replica abandons an election in order to start another.
     GivesUp(ElectionReset),
-    /// Its time to be elected is up.
+    /// The replica's election times out.
     Expires,
-    /// It is told to take over, and will.
+    /// The replica accepts `CLUSTER FAILOVER`.
     Accepts,
-    /// It pauses writes, since its replica is to take over.
+    /// The primary pauses writes for a replica's manual failover.
     Pauses(String),
-    /// A manual failover has taken too long.
+    /// A manual failover times out.
     TimesOut,
-    /// It becomes a primary.
+    /// The node becomes a primary.
     Promoted,
-    /// It becomes a replica.
+    /// The node becomes a replica.
     Demoted,
-    /// Its new primary goes on where it is.
+    /// The node resyncs partially with its new primary.
     GoesOn,
-    /// Its new primary sends it everything.
+    /// The node starts a full resync with its new primary.
     StartsOver,
-    /// It learns that another has slots which were somebody else's.
+    /// The node learns that a peer has taken over slots.
     Learns(String),
 }
 
 impl Milestone {
-    /// What it is, without when and how long. The epoch of an election counts among those of the
-    /// run: a cluster may have had any before.
+    /// Describes the milestone without its times. An election is numbered by its position in
+    /// `epochs`, because a real cluster may start at any epoch.
     fn key(&self, epochs: &BTreeSet<u64>) -> String {
         let node = &self.node;
         let nth = |epoch: &u64| epochs.iter().position(|e| e == epoch).unwrap_or(0) + 1;
@@ -138,7 +136,7 @@ impl Milestone {
         }
     }
 
-    /// Whether servers log it. The rest is seen by polls, which are some time apart.
+    /// Returns whether servers log this milestone. The others are seen only by periodic polls.
     pub(super) fn is_logged(&self) -> bool {
         !matches!(
             self.what,
@@ -146,7 +144,7 @@ impl Milestone {
         )
     }
 
-    /// Whether it is a step of a node's own on its way to become a primary or a replica.
+    /// Returns whether the milestone is a step in the node's own promotion or demotion.
     pub(super) fn is_of_takeover(&self) -> bool {
         match self.what {
             What::Plans { .. }
@@ -176,8 +174,8 @@ impl Milestone {
 }
 
 impl Story {
-    /// Sorts what was noted down from several sources, and drops of what a node suspects or learns
-    /// all that it knew already.
+    /// Sorts the milestones, which come from several sources, and drops those that repeat a state
+    /// which the node already had.
     pub(super) fn put_in_order(&mut self) {
         self.milestones.sort_by(|a, b| a.at.total_cmp(&b.at));
         let end = self.end;
@@ -195,7 +193,7 @@ impl Story {
             match &milestone.what {
                 What::Suspects(peer) => {
                     let place = (by, peer.clone());
-                    // A poll may be answered before what the log has said already.
+                    // A poll's reply may be older than a log line that was already read.
                     let since = trusted.get(&place).map(|trusted| milestone.at - trusted);
                     since.is_none_or(|since| since > POLL) && suspected.insert(place)
                 }
@@ -212,12 +210,13 @@ impl Story {
                     let before = owners.insert((by, shard.clone()), owner.clone());
                     before.unwrap_or(shard) != *owner
                 }
-                // Said again after each other reason why it cannot.
+                // The server logs this again after each other reason why it cannot fail over.
                 What::Expires => {
                     let before = last.insert(by, milestone.what.clone());
                     before != Some(What::Expires)
                 }
-                // 8.0 says so of elections that are won, too, and does nothing (until PR 1711).
+                // 8.0 also logs this for an election that was won, and does nothing (until PR
+                // 1711).
                 What::GivesUp(ElectionReset::EpochTaken) => {
                     !matches!(last.get(&by), Some(What::Wins(_)))
                 }
@@ -225,7 +224,7 @@ impl Story {
                     last.insert(by, milestone.what.clone());
                     true
                 }
-                // Two reasons at a time are two lines of a log, and one move.
+                // Two simultaneous reasons yield two log lines for one rescheduling.
                 What::Moves => {
                     let before = moved.insert(by, milestone.at);
                     before.is_none_or(|before| milestone.at - before > AT_A_TIME)
@@ -246,15 +245,15 @@ impl Story {
                     replicas.remove(&by);
                     true
                 }
-                // A replica that is started again says so, too, and twice.
+                // A restarted replica logs this too, twice.
                 What::Demoted => replicas.insert(by),
             }
         });
     }
 
-    /// Whether a milestone is by chance of the network alone: whether the primary that is to be
-    /// replaced votes itself. Linux may keep the request back until that primary knows better, and
-    /// no majority needs it.
+    /// Returns whether a milestone depends only on network timing: the vote of the primary that is
+    /// being replaced. Linux may delay the request until that primary knows the result, and no
+    /// majority needs its vote.
     fn is_by_chance(&self, milestone: &Milestone) -> bool {
         match &milestone.what {
             What::Votes(to, _) | What::Refuses(to, _) => {
@@ -283,7 +282,7 @@ impl Story {
         }
     }
 
-    /// The milestones by what they are, each the first time, the second and so on.
+    /// Returns the milestones with their descriptions. Repeated descriptions are numbered.
     pub(super) fn keyed(&self) -> Vec<(String, &Milestone)> {
         let epochs = self.epochs();
         let mut times: BTreeMap<String, u32> = BTreeMap::new();
@@ -301,7 +300,7 @@ impl Story {
         keyed.collect()
     }
 
-    /// The epochs under which votes were asked for.
+    /// Returns the epochs in which votes were requested.
     fn epochs(&self) -> BTreeSet<u64> {
         let asked = self.milestones.iter().filter_map(|milestone| {
             if let What::Asks(epoch) = milestone.what {
@@ -313,7 +312,7 @@ impl Story {
         asked.collect()
     }
 
-    /// Who has which node's slots at the end, as each node sees it.
+    /// Describes each node's final view of the slots that changed owner.
     pub(super) fn owners(&self) -> BTreeSet<String> {
         let mut owners: BTreeMap<(&str, &str), &str> = BTreeMap::new();
         for milestone in &self.milestones {
@@ -327,7 +326,7 @@ impl Story {
         told.collect()
     }
 
-    /// The primaries that have taken slots over or kept them, by their epochs at the end.
+    /// Lists the nodes that took a new config epoch, ordered by their final epoch.
     pub(super) fn winners(&self) -> String {
         let mut epochs: BTreeMap<&str, u64> = BTreeMap::new();
         for milestone in &self.milestones {
@@ -341,7 +340,7 @@ impl Story {
     }
 }
 
-/// The primary at the start in whose shard a node is.
+/// Returns the initial primary of the node's shard.
 pub(super) fn shard<'a>(nodes: &'a BTreeMap<String, Option<String>>, node: &'a str) -> &'a str {
     match nodes.get(node) {
         Some(Some(primary)) => primary,

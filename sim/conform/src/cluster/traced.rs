@@ -1,4 +1,4 @@
-//! What a run of the model tells of its cluster, in the terms of a recording.
+//! Extraction of a cluster history from the trace of a model run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use rebound_sim::valkey::{
     Note as NodeNote, Reply, Resync, Role,
 };
 
-/// Keeps what tells of a cluster, and lets the network's own records go.
+/// A sink that keeps all trace records except the network's.
 #[derive(Default)]
 pub struct Kept(Vec<Record>);
 
@@ -27,17 +27,16 @@ impl Sink for Kept {
 }
 
 impl Kept {
-    /// What was kept, in order of time.
+    /// Returns the records in time order.
     pub fn records(&self) -> &[Record] {
         &self.0
     }
 }
 
-/// With a longer time between them, two redirects of a command are not in a row: something failed,
-/// and the client has waited.
+/// Longest gap between two redirects of one chain. A longer gap means that an attempt failed and
+/// the client backed off.
 const IN_A_ROW: Millis = 15.0;
 
-/// A command that has not ended.
 #[derive(Copy, Clone)]
 struct Open {
     write: bool,
@@ -46,16 +45,16 @@ struct Open {
     row: u32,
 }
 
-/// What is known of the nodes at some time of a run.
+/// The state of the nodes at the current position in the trace.
 #[derive(Default)]
 struct Known {
     roles: BTreeMap<NodeId, Role>,
-    /// Who has joined another shard, and has not asked for its data yet.
+    /// Nodes that have joined another shard and have not sent `PSYNC` yet.
     joined: BTreeSet<NodeId>,
 }
 
 impl Story {
-    /// What a run of a plan tells from `since` on.
+    /// Builds the history of a model run of `plan` from `since` on.
     pub(crate) fn modelled<'a>(
         name: String,
         plan: &Plan,
@@ -152,8 +151,8 @@ impl Story {
         story
     }
 
-    /// Logs tell of a demotion only where the node keeps its history to go on from it, and one that
-    /// has joined another shard has not.
+    /// Removes the node's last demotion. A real server logs a demotion only if it keeps its
+    /// replication ID for a partial resync, and a node that joins another shard does not.
     fn forget_demotion(&mut self, node: &str) {
         let demoted = |m: &Milestone| m.node == node && m.what == What::Demoted;
         if let Some(last) = self.milestones.iter().rposition(demoted) {
@@ -161,7 +160,7 @@ impl Story {
         }
     }
 
-    /// What a server's note comes to, if that is a milestone of the server.
+    /// Handles a server's trace event, and returns the milestone if it is one of that server.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of notes and replies a few tell of the cluster"
@@ -243,7 +242,7 @@ impl Story {
     }
 }
 
-/// What a client is told; nothing if it has to wait.
+/// Describes the reply to a client, or returns `None` if the command is postponed.
 fn said(verdict: GateVerdict) -> Option<&'static str> {
     match verdict {
         GateVerdict::Passed => Some("served"),
@@ -266,7 +265,7 @@ fn cluster(node: NodeId, event: ClusterEvent, called: &impl Fn(NodeId) -> String
         },
         ClusterEvent::CannotFailOver { why } => match why {
             rebound_sim::valkey::CannotFailOver::Expired => What::Expires,
-            // No recording of any script has such a replica.
+            // No recording has such a replica.
             rebound_sim::valkey::CannotFailOver::DataTooOld => return None,
         },
         ClusterEvent::ElectionPlanned {
@@ -292,11 +291,11 @@ fn cluster(node: NodeId, event: ClusterEvent, called: &impl Fn(NodeId) -> String
         },
         ClusterEvent::EpochTaken { epoch, .. } => What::TakesEpoch(epoch),
         ClusterEvent::SlotsMoved { to, .. } => What::Learns(called(to)),
-        // What a recording shows of it is whose replica the node is.
+        // A recording shows this only as a change of the node's primary.
         ClusterEvent::ShardJoined { .. } => return None,
-        // And of these, whom it lists.
+        // A recording shows these only as a change in `CLUSTER NODES`.
         ClusterEvent::NodeMet { .. } | ClusterEvent::NodeForgotten { .. } => return None,
-        // No recording has one.
+        // No recording has a slot migration.
         ClusterEvent::SlotMigration { .. } => return None,
     })
 }

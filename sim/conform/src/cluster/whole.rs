@@ -1,4 +1,4 @@
-//! A recording of any cluster and any script, held against the model.
+//! Comparison of cluster recordings that have any topology and script.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,19 +16,19 @@ use rebound_engine::Time;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::{Runner, scenario};
 
-/// Runs of the model that a recording is compared with.
+/// The initial number of model runs.
 const RUNS: u64 = 20;
-/// How many there are at most, twice as many each time, while something differs: what the model does
-/// once in a hundred runs, real servers may do as well.
+/// The number of model runs doubles up to this limit while a difference remains, because real
+/// servers may show a behaviour that the model has in one run of a hundred.
 const MOST: u64 = 160;
 
-/// Runs of the model that several recordings are compared with.
+/// The total number of model runs that several recordings are compared with.
 const TOGETHER: u64 = 60;
 
-/// Compares a recording that says what its cluster looks like.
+/// Compares a recording that has `node` lines with the model.
 ///
 /// # Errors
-/// If its script makes no scenario.
+/// Fails if its script cannot be converted to a scenario.
 pub(crate) fn observe_any(
     recording: &[Line],
     behaviour: &'static Behaviour,
@@ -51,11 +51,11 @@ pub(crate) fn observe_any(
     Ok(observed)
 }
 
-/// Compares several recordings of the same script and version as one: how long replicas wait, and how
-/// often what happens only sometimes does. Nothing if one of them cannot be carried out.
+/// Compares the distributions of election delays and event frequencies over several recordings of
+/// one script and version. Returns nothing if a script cannot be reproduced.
 ///
 /// # Errors
-/// If a script makes no scenario.
+/// Fails if a script cannot be converted to a scenario.
 pub fn together(
     recordings: &[Vec<Line>],
     behaviour: &'static Behaviour,
@@ -77,7 +77,7 @@ pub fn together(
     Ok(distributions(&recorded, &model))
 }
 
-/// Runs of a recording's script: those with these numbers.
+/// Runs a script in the model once for each number in `runs`.
 fn modelled(
     script: &Script,
     behaviour: &'static Behaviour,
@@ -99,10 +99,10 @@ fn modelled(
     runs.map(run).collect()
 }
 
-/// Both sides of a recording, for who wants to see them.
+/// Returns the history of a recording and those of `runs` model runs of its script.
 ///
 /// # Errors
-/// If a script makes no scenario.
+/// Fails if the script cannot be converted to a scenario.
 pub fn stories(
     recording: &[Line],
     behaviour: &'static Behaviour,
@@ -113,13 +113,13 @@ pub fn stories(
     Ok((story, modelled(&script, behaviour, 0..runs)?))
 }
 
-/// What a recording tells, and lines of its logs that nobody understands.
+/// Returns the history of a recording and the log lines that could not be parsed.
 fn told(recording: &[Line], script: &Script) -> (Story, Vec<(f64, String)>) {
     let name = name(recording);
     Story::recorded(name, recording, script.begins, str::to_lowercase)
 }
 
-/// A row for each kind of thing that could not be carried out or understood, with its places.
+/// Returns one row, with times, for each kind of line that was skipped or could not be parsed.
 fn not_compared(script: &Script, unread: Vec<(f64, String)>) -> Vec<Observation> {
     let unread = unread.into_iter();
     let unread = unread.map(|(at, what)| (at, format!("the log's line {what}")));

@@ -1,5 +1,5 @@
-//! Which commands stay: all that took long, went back and forth or were in progress when something
-//! changed, and of the others some of every kind in every interval.
+//! Selection of the client commands to keep: all that were slow, bounced or overlapped a change,
+//! and one of each kind in each interval.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -9,20 +9,20 @@ use serde_json::Value;
 use super::Stretches;
 use crate::recording::{Event, Line};
 
-/// A command that takes longer than this has waited for something.
+/// A slower command has waited for something.
 const LONG_MS: f64 = 20.0;
 
-/// How much earlier than a cluster's failover commands stay.
+/// All commands are kept from this long before a cluster failover.
 const BEFORE_MS: f64 = 20.0;
 
-/// And how much later.
+/// All commands are kept until this long after a cluster failover.
 const AFTER_MS: f64 = 70.0;
 
-/// What makes two commands the same to whoever looks at them: a group of clients, a word, the
-/// nodes that were asked, what went wrong there, and the reply.
+/// The key under which commands count as repetitions: client group, command name with first node,
+/// redirecting nodes with errors, and final reply.
 type Kind = (String, String, Vec<String>, String);
 
-/// The places of commands that stay.
+/// Returns the line indices of the commands to keep.
 pub fn chosen(recording: &[Line]) -> BTreeSet<usize> {
     let changes = super::changes(recording);
     let mut chosen = BTreeSet::new();
@@ -51,14 +51,14 @@ pub fn chosen(recording: &[Line]) -> BTreeSet<usize> {
             .or_insert((index, 1));
     }
     chosen.extend(first.values());
-    // Who arrives, asks once and goes is one of many; who stays, has begun somewhere.
+    // One-shot clients are interchangeable, but a long-lived client's first node matters.
     let staying = clients.values().filter(|(_, commands)| *commands > 1);
     chosen.extend(staying.map(|(first, _)| first));
     chosen
 }
 
-/// The failover of a cluster, from before it is asked for to when all have the news of it. It is
-/// compared by phases that only logs tell, some of them of a few milliseconds.
+/// Returns the time range of a cluster failover, from before the request until all nodes know the
+/// result. Its phases appear only in logs, and some last only a few milliseconds.
 fn clusters_failover(recording: &[Line]) -> Option<Range<f64>> {
     let start = recording.iter().find(
         |line| matches!(&line.event, Event::Tx { cmd, .. } if cmd.starts_with("CLUSTER FAILOVER")),
@@ -94,12 +94,12 @@ fn kind(line: &Line) -> Kind {
     )
 }
 
-/// Clients that do the same differ only in the digits at the end of their names.
+/// Returns a client's group: its name without the trailing digits.
 fn group(who: &str) -> &str {
     who.trim_end_matches(|c: char| c.is_ascii_digit())
 }
 
-/// A reply without its value.
+/// Describes a reply without its value.
 fn reply(last: &Value) -> String {
     match last.as_str() {
         Some("$-1") => "nil".to_owned(),

@@ -1,12 +1,12 @@
-//! Which lines of servers, proxies and the script stay.
+//! Selection of the server, proxy and script lines to keep.
 
 use std::collections::BTreeMap;
 
 use super::Stretches;
 use crate::recording::{Event, Line, Way};
 
-/// Beginnings of lines of logs that tell of snapshots on their way from disk to disk, or of a
-/// server that starts: the model's have neither files nor modules.
+/// Prefixes of log lines about RDB files and server startup. The model's servers have neither files
+/// nor modules.
 const OF_NO_INTEREST: [&str; 14] = [
     "Background RDB transfer",
     "Cleaning slot migration log",
@@ -24,13 +24,12 @@ const OF_NO_INTEREST: [&str; 14] = [
     "Waiting for end of BGSAVE",
 ];
 
-/// Whether a line stays whatever the others say. Commands and what repeats itself do not: of
-/// those some are chosen. Until the script begins, logs tell how servers start and a replica is
-/// first filled.
+/// Returns whether a line is kept unconditionally. Commands and repetitive lines are sampled
+/// instead. Logs before the script starts describe only startup and the initial sync.
 pub(crate) fn stays(line: &Line, before_the_script: bool) -> bool {
     match &line.event {
         Event::Info { d } => !d.is_empty(),
-        // By its id a Sentinel is called later.
+        // Later log lines name a Sentinel by this ID.
         Event::Log { line } if before_the_script => line.starts_with("Sentinel ID"),
         Event::Log { line } => !OF_NO_INTEREST.iter().any(|start| line.starts_with(start)),
         Event::Px { dir, data, .. } | Event::PxFwd { dir, data, .. } => !is_stream(*dir, data),
@@ -81,14 +80,14 @@ pub(crate) fn stays(line: &Line, before_the_script: bool) -> bool {
     }
 }
 
-/// Whether bytes are writes on their way to a replica: commands from a primary, but neither its
-/// `PING` nor its `GETACK`.
+/// Returns whether `data` is replicated writes: commands from a primary other than `PING` and
+/// `REPLCONF GETACK`.
 fn is_stream(dir: Way, data: &str) -> bool {
     let has = |word: &str| data.to_ascii_uppercase().contains(word);
     dir == Way::S2c && data.starts_with('*') && !has("PING") && !has("GETACK")
 }
 
-/// Of what repeats itself, the first of its kind in each stretch.
+/// Returns the index of the first repetitive line of each kind in each interval.
 pub(crate) fn first_of_repeated(recording: &[Line]) -> Vec<usize> {
     let stretches = Stretches::of(&super::changes(recording));
     let mut first = BTreeMap::new();
@@ -101,7 +100,7 @@ pub(crate) fn first_of_repeated(recording: &[Line]) -> Vec<usize> {
     first.into_values().collect()
 }
 
-/// What a line repeats, if it is one of those that do.
+/// Returns the key under which a line counts as a repetition, if it is of a repetitive kind.
 fn repeated(event: &Event) -> Option<String> {
     if let Event::Fallback { err, frm, to } = event {
         Some(format!("{frm} {to} {err}"))
@@ -114,7 +113,7 @@ fn repeated(event: &Event) -> Option<String> {
     }
 }
 
-/// Whether a line reports a change at a server, or a step of the script.
+/// Returns whether a line reports a server state change or a script step.
 pub(crate) fn is_change(line: &Line) -> bool {
     const STATE: [&str; 3] = ["role", "master_failover_state", "master_link_status"];
     const MILESTONES: [&str; 5] = [
@@ -146,7 +145,7 @@ pub(crate) fn is_change(line: &Line) -> bool {
         )
 }
 
-/// How an event is called in a recording.
+/// Returns the event's `ev` tag.
 pub fn name(event: &Event) -> String {
     let fields = serde_json::to_value(event).unwrap_or_default();
     fields["ev"].as_str().unwrap_or_default().to_owned()

@@ -1,4 +1,4 @@
-//! Whole commands: how often each was redirected and where, its last reply, and whether it waited.
+//! Comparison of client commands: their redirects, final reply and waiting time.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -9,13 +9,13 @@ use crate::clients::{Op, Redirect};
 use crate::replay::OpReplies;
 use rebound_engine::{Duration, Time};
 
-/// From here on a recorded command waited for the server, beyond all lateness of the recorder.
+/// A recorded latency above this, plus the recorder's lag, means that the server held the command.
 const WAITED: Duration = Duration::millis(60);
 
-/// The commands that no run of the model has done like the recording yet.
+/// The commands that no replay has reproduced yet.
 pub(super) struct Open {
     open: Vec<usize>,
-    /// What the first run made of them.
+    /// The result of each in the first replay, for the report.
     first: BTreeMap<usize, String>,
 }
 
@@ -33,7 +33,7 @@ impl Open {
         self.open.is_empty()
     }
 
-    /// Strikes out what this run does like the recording.
+    /// Removes the commands that `run` reproduces.
     pub(super) fn close(&mut self, sides: &Sides<'_>, run: &Run) {
         let ops = &sides.plan.clients.ops;
         let mut open = std::mem::take(&mut self.open);
@@ -45,7 +45,7 @@ impl Open {
         self.open = open;
     }
 
-    /// Client group by client group: those whose names differ only in a number.
+    /// Returns one observation for each group of clients whose names differ only in a number.
     pub(super) fn observations(self, sides: &Sides<'_>) -> Vec<Observation> {
         let mut groups: BTreeMap<&str, Tally> = BTreeMap::new();
         let mut unasked: BTreeMap<&str, (u32, &str)> = BTreeMap::new();
@@ -91,7 +91,7 @@ fn agrees(sides: &Sides<'_>, run: &Run, op: &Op, model: &OpReplies) -> bool {
         return op.last == "no reply";
     };
     if op.last == "no reply" {
-        // The recorder left it alone; the reply came later.
+        // The recorder stopped waiting, so the model's reply must come after that.
         let left = run.time_map.modelled(op.ended);
         return *at + sides.lag() >= left && same_way(&op.redirects, &model.redirects, true);
     }
@@ -104,14 +104,14 @@ fn agrees(sides: &Sides<'_>, run: &Run, op: &Op, model: &OpReplies) -> bool {
         && waits_agree(sides, run, op, model.sent, *at)
 }
 
-/// The same reply; where commands have been left out that may have set a key, whether it has a
-/// value is not known.
+/// Compares final replies. If compaction dropped commands that may have set a key, a value also
+/// matches nil.
 fn same_reply(sides: &Sides<'_>, model: &str, recorded: &str) -> bool {
     let read = |reply| matches!(reply, "a value" | "$-1");
     model == recorded || sides.thinned && read(model) && read(recorded)
 }
 
-/// The same redirects; of a bounce as far as both are known.
+/// Compares redirect chains. For a `bounce`, only the part that both sides have counts.
 fn same_way(recorded: &[Redirect], model: &[Redirect], bounce: bool) -> bool {
     let same = |(a, b): (&Redirect, &Redirect)| (a.by, &a.text) == (b.by, &b.text);
     (bounce || recorded.len() == model.len()) && recorded.iter().zip(model).all(same)
@@ -119,12 +119,12 @@ fn same_way(recorded: &[Redirect], model: &[Redirect], bounce: bool) -> bool {
 
 fn waits_agree(sides: &Sides<'_>, run: &Run, op: &Op, sent: Time, answered: Time) -> bool {
     if op.redirects.len() as u64 != u64::from(op.count) || op.failures > 0 {
-        // When it was sent last is not recorded.
+        // The time of the last attempt was not recorded.
         return true;
     }
     let mut loading = sides.plan.evidence.loading.iter();
     if loading.any(|(node, from, to)| *node == op.by && op.issued < *to && *from < op.ended) {
-        // How long the machine took to load is no rule of the servers.
+        // Loading time depends on the machine and is no rule of the server.
         return true;
     }
     let (recorded, model) = (op.waited(), answered.since(sent));
@@ -141,7 +141,8 @@ fn waits_agree(sides: &Sides<'_>, run: &Run, op: &Op, sent: Time, answered: Time
     reply_came_in_phase(sides, run, op.ended, answered)
 }
 
-/// Whether a reply came between the same milestones in both. The recorder may have read it late.
+/// Returns whether a reply came between the same milestones on both sides, allowing for the
+/// recorder to have read it late.
 pub(super) fn reply_came_in_phase(
     sides: &Sides<'_>,
     run: &Run,

@@ -1,5 +1,5 @@
-//! What servers are at the end: their roles and links, and how their replication ids and offsets
-//! stand to one another.
+//! Comparison of the servers' final state: roles, links, and the equalities among their replication
+//! IDs and offsets.
 
 use super::{Run, Sides, Tally, operator, states};
 use crate::agreement::Observation;
@@ -8,16 +8,16 @@ use crate::script::Act;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, ReplId};
 
-/// Offsets are compared where no client's command came so shortly before they were asked.
+/// Offsets are compared only if no client command was active this shortly before they were read.
 const AT_REST: Duration = Duration::millis(100);
 
-/// What a recording knows of a server at its end.
+/// A server's replication IDs at the end of a recording.
 #[derive(Default)]
 struct Known {
     replid: String,
-    /// None if the recorder did not keep it.
+    /// `None` if the recorder did not keep it.
     replid2: Option<String>,
-    /// The replication id that the server had first.
+    /// The server's initial replication ID.
     first: String,
 }
 
@@ -41,7 +41,7 @@ fn known(sides: &Sides<'_>, name: &str) -> Known {
     known
 }
 
-/// Which of the ids that are known by now an id is: they are numbered as they are met.
+/// Names an ID by its order of first appearance, adding it to `ids` if it is new.
 fn which<Id: PartialEq + Clone>(ids: &mut Vec<Id>, id: &Id) -> String {
     let place = ids.iter().position(|other| other == id);
     let place = place.unwrap_or_else(|| {
@@ -70,7 +70,7 @@ pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
         };
         let ending = &played.endings[usize::from(n)];
         let Some(modelled) = ending.state else {
-            // A dead process says nothing; that it died is the script's doing.
+            // A dead process reports nothing, and the script itself killed it.
             continue;
         };
         let about = format!("{}: ", member.name);
@@ -103,8 +103,8 @@ pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
     vec![tally.observation()]
 }
 
-/// Whether the offsets were equal of which two servers told the operator by `ROLE`, one after the
-/// other, when no client wrote: a poll shows an offset only when something else changes.
+/// Compares whether two servers report equal offsets to consecutive `ROLE` commands while no client
+/// writes. Polls are no use here, because they record an offset only when another field changes.
 fn offsets(sides: &Sides<'_>, run: &Run, tally: &mut Tally) {
     let steps = &sides.plan.script.steps;
     let asked = steps.iter().enumerate().filter_map(|(place, step)| {
@@ -134,7 +134,7 @@ fn offsets(sides: &Sides<'_>, run: &Run, tally: &mut Tally) {
     }
 }
 
-/// The offset that a server reported with `ROLE`.
+/// Returns the offset in the reply to the `ROLE` command on `line`.
 fn said(sides: &Sides<'_>, line: usize) -> Option<String> {
     let (_, reply) = operator::reply_after(sides.recording, line)?;
     let place = match reply.get(0)?.as_str()? {

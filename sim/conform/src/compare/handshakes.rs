@@ -1,8 +1,8 @@
-//! What servers say to each other before the stream flows, connection by connection, and how
-//! often they dial.
+//! Comparison of replication handshakes, connection by connection, and of the number of connection
+//! attempts.
 //!
-//! The model says `REPLCONF listening-port` and `REPLCONF ip-address` in one: the recorded
-//! `ip-address` and its reply are left out. The text of `REPLCONF version` is the server's own.
+//! The model sends `REPLCONF listening-port` and `REPLCONF ip-address` as one command, so the
+//! recorded `ip-address` and its reply are skipped. The argument of `REPLCONF version` is ignored.
 
 use std::collections::BTreeMap;
 
@@ -45,13 +45,13 @@ pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
     observations
 }
 
-/// Compares connection by connection; of several alike one after the other only the first, since
-/// how many there are is a matter of time.
+/// Compares handshakes in order. Consecutive equal ones count once, because their number depends on
+/// timing.
 fn talks(recorded: &[(Time, Talk)], model: &[(Time, Talk)], tally: &mut Tally) {
     let distinct = |talks: &[(Time, Talk)]| {
         let mut talks: Vec<(Time, Talk)> = talks.to_vec();
         talks.dedup_by(|a, b| a.1 == b.1);
-        // One that was never made tells nothing.
+        // A connection without a command carries no information.
         talks.retain(|(_, talk)| !talk.said.is_empty());
         talks
     };
@@ -72,7 +72,8 @@ fn talks(recorded: &[(Time, Talk)], model: &[(Time, Talk)], tally: &mut Tally) {
     }
 }
 
-/// Dials that met nobody, by the log of who dialled: a proxy that does not listen sees none.
+/// Counts refused connection attempts in the log of `from`. A proxy that is not listening cannot
+/// record them.
 fn refusals(sides: &Sides<'_>, from: NodeId, to: NodeId) -> usize {
     let name = sides.plan.members.name(from);
     let port = sides.plan.members.nodes().find(|(id, _)| *id == to);
@@ -92,7 +93,7 @@ fn refusals(sides: &Sides<'_>, from: NodeId, to: NodeId) -> usize {
     count
 }
 
-/// Dials that ended as soon as a proxy had accepted them.
+/// Counts the connections that a proxy reset as soon as it had accepted them.
 fn rejected(sides: &Sides<'_>, from: NodeId, to: NodeId) -> usize {
     let members = &sides.plan.members;
     let rejected = sides.recording.iter().filter(|line| {
@@ -144,7 +145,7 @@ fn modelled(sides: &Sides<'_>, run: &Run, from: NodeId, to: NodeId) -> (Vec<(Tim
     (links.into_values().collect(), dials)
 }
 
-/// A command of the handshake, as [`talk`] writes it; none of the stream's.
+/// Formats a handshake command as a recorded one is formatted. Returns `None` for `REPLCONF ACK`.
 fn request(command: Command, sides: &Sides<'_>) -> Option<String> {
     let name = |addr| {
         let node = sides.plan.words.addresses.node(addr);

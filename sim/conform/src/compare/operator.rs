@@ -1,4 +1,4 @@
-//! The operator's replies, and whether what the script waited for came.
+//! Comparison of the operator's replies and of the conditions that the script waited for.
 
 use super::{Run, Sides, Tally, not_compared};
 use crate::agreement::Observation;
@@ -8,7 +8,7 @@ use crate::script::{Act, What, instant};
 use rebound_engine::Time;
 use serde_json::Value;
 
-/// What the operator was answered after the line at `place`.
+/// Returns the reply to the operator's command on the line at `place`.
 pub(super) fn reply_after(recording: &[Line], place: usize) -> Option<(Time, &Value)> {
     let after = recording[place + 1..].iter();
     let mut after = after.filter(|line| line.who == "admin");

@@ -1,11 +1,9 @@
-//! The milestones that logs tell, server by server in their order, and how long the phases of a
-//! failover last.
+//! Comparison of each server's logged milestones and of the durations of failover phases.
 //!
-//! A phase lasts as long in the model as in the recording, within what the recordings' own spread
-//! gives: the hand-over took 1 to 17 ms where nothing hindered it, 28 once, so that a phase may
-//! differ by [`SPREAD`], by a tenth of its length and by the recorder's lateness. Waiting for a
-//! replica takes up to a second and as long as its acknowledgement takes; where the recording does
-//! not show when the replica acknowledges of itself, anything up to [`SECOND`] is right.
+//! The tolerance comes from the spread of the recordings: an unhindered hand-over took 1 to 17 ms,
+//! and once 28. A phase may therefore differ by [`SPREAD`], plus a tenth of its length, plus the
+//! recorder's lag. `waiting-for-sync` lasts until the replica's next periodic ACK arrives. If the
+//! recording does not show those ACKs, any duration up to [`SECOND`] matches.
 
 use super::{Run, Sides, Tally, not_compared};
 use crate::agreement::Observation;
@@ -13,10 +11,10 @@ use crate::milestones::{Mark, Milestone};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
-/// By how much a phase may differ in addition to a tenth of its length.
+/// Tolerance for a phase's duration, in addition to a tenth of its length.
 const SPREAD: Duration = Duration::millis(30);
 
-/// How long a replica takes at most between two acknowledgements: 941 to 1073 ms were seen.
+/// Upper bound on the interval between a replica's ACKs. The recordings have 941 to 1073 ms.
 const SECOND: Duration = Duration::millis(1_100);
 
 pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
@@ -60,14 +58,13 @@ fn order(sides: &Sides<'_>, run: &Run, node: NodeId, tally: &mut Tally) {
     }
 }
 
-/// A phase of a failover: when it began, and how long it lasted.
 struct Phase {
     name: &'static str,
     from: Time,
     length: Duration,
 }
 
-/// The phases of a server's failovers, in order.
+/// Returns the phases of a server's failovers, in order.
 fn phases(all: &[Milestone], node: NodeId) -> Vec<Phase> {
     let mut phases = Vec::new();
     let mut since: Option<Milestone> = None;
@@ -81,7 +78,7 @@ fn phases(all: &[Milestone], node: NodeId) -> Vec<Phase> {
             };
             let (from, length) = (from.at, milestone.at.since(from.at));
             phases.push(Phase { name, from, length });
-            // The rest of it, from when another became a primary.
+            // Both nodes are replicas from the start of the phase until the target is promoted.
             let promoted = all.iter().find(|m| {
                 m.node != node && m.what == Mark::Promoted && (from..=milestone.at).contains(&m.at)
             });
@@ -107,7 +104,7 @@ fn durations(sides: &Sides<'_>, run: &Run, tally: &mut Tally) {
         let model = phases(&run.played.milestones, node);
         for (one, other) in recorded.iter().zip(&model) {
             if one.name != other.name {
-                // The order differs, which is said elsewhere.
+                // `compare_order` reports this difference.
                 break;
             }
             tally.compared += 1;
@@ -127,7 +124,7 @@ fn durations(sides: &Sides<'_>, run: &Run, tally: &mut Tally) {
     }
 }
 
-/// Whether the recording shows when replicas acknowledge of themselves.
+/// Returns whether the recording shows the periodic ACKs of all replicas.
 fn acknowledges(sides: &Sides<'_>) -> bool {
     let replicas = sides.plan.evidence.clocks.iter().skip(1);
     replicas.into_iter().all(|clock| clock.tick.is_some())

@@ -1,5 +1,5 @@
-//! Single connections: every reply, and in which phase it came; messages to subscribers in their
-//! order; and whether the server closed the connection.
+//! Comparison of probe connections: each reply and its phase, the order of Pub/Sub messages, and
+//! whether the server closed the connection.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,8 @@ use crate::clients::Probe;
 use crate::replay::ProbeReplies;
 use rebound_engine::Time;
 
-/// Facts of connections that no run of the model has done like the recording yet: a place among
-/// what was heard, or one behind the last for how the connection ended.
+/// The facts that no replay has reproduced yet, as (probe, index of the reply). The index after the
+/// last reply stands for the way the connection ended.
 pub(super) struct Open {
     open: Vec<(usize, usize)>,
     first: BTreeMap<(usize, usize), String>,
@@ -34,7 +34,7 @@ impl Open {
         self.open.is_empty()
     }
 
-    /// Strikes out what this run does like the recording.
+    /// Removes the facts that `run` reproduces.
     pub(super) fn close(&mut self, sides: &Sides<'_>, run: &Run) {
         let mut open = std::mem::take(&mut self.open);
         open.retain(|(place, fact)| {
@@ -49,7 +49,7 @@ impl Open {
         self.open = open;
     }
 
-    /// Connection by connection; those that say nothing are left out.
+    /// Returns one observation for each probe, and one for each part of it that was skipped.
     pub(super) fn observations(self, sides: &Sides<'_>) -> Vec<Observation> {
         let mut observations = Vec::new();
         for (place, probe) in sides.plan.clients.probes.iter().enumerate() {
@@ -77,8 +77,8 @@ impl Open {
     }
 }
 
-/// The `fact`th of what a connection heard, answers and messages counted each by themselves: how
-/// these are mixed is chance.
+/// Returns the model's item for the probe's item at index `fact`. Replies and Pub/Sub messages are
+/// counted separately, because their interleaving is arbitrary.
 fn counterpart<'t>(
     probe: &Probe,
     model: &'t ProbeReplies,

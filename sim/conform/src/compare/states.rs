@@ -1,6 +1,7 @@
-//! What servers say of themselves, in order: role, failover state, link. The recording polled:
-//! what it shows must be in the model in this order, and what lasts in the model must be in the
-//! recording.
+//! Comparison of each server's sequence of role, failover state and link state.
+//!
+//! The recorder polled, so the recorded states must be a subsequence of the model's, and must
+//! include every state that lasts long in the model.
 
 use super::{Run, Sides, Tally};
 use crate::agreement::Observation;
@@ -10,11 +11,10 @@ use crate::script::instant;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverState, Role};
 
-/// A state that lasts longer than this, and than the recorder's lateness, cannot escape a poll
-/// every five milliseconds.
+/// A poll every 5 ms cannot miss a state that lasts longer than this plus the recorder's lag.
 const SEEN: Duration = Duration::millis(40);
 
-/// The states that a recording shows of a server, and since when.
+/// Returns the recorded states of a server, each with its start time.
 pub(super) fn recorded(recording: &[Line], name: &str) -> Vec<(Time, NodeState)> {
     let mut role = Role::Primary;
     let mut failover = FailoverState::NoFailover;
@@ -58,7 +58,7 @@ pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
             let mut tally = Tally::of(format!("{}: role, failover state and link", member.name));
             let recorded = recorded(sides.recording, &member.name);
             let all = &run.played.states[usize::from(node.0)];
-            // The recording polls from when the servers are paired.
+            // The recorder starts polling only after the initial sync.
             let begin = recorded.first().map_or(Time::ZERO, |(at, _)| *at);
             let begin = run.time_map.modelled(begin);
             let from = all.iter().rposition(|(at, _)| *at <= begin).unwrap_or(0);
@@ -95,7 +95,7 @@ fn compare(
         let seen = matched.contains(&Some(place)) || {
             let seen = |other: &usize| matched.contains(&Some(*other)) && model[*other].1 == *state;
             let unseen = |other: &usize| !lasting(*other);
-            // One state, if what came in between was too short to be seen.
+            // Equal states look like one if the states between them are too short to be seen.
             let before = (0..place).rev().find(|other| !unseen(other));
             let after = (place + 1..model.len()).find(|other| !unseen(other));
             before.as_ref().is_some_and(seen) || after.as_ref().is_some_and(seen)
@@ -108,8 +108,8 @@ fn compare(
     tally.compared += recorded.len() as u32;
 }
 
-/// For each recorded state its place in the model: the longest common order, in which a lasting
-/// state of the model is worth no less than a recorded one.
+/// Returns each recorded state's index in `model`, by a longest common subsequence in which the
+/// model's lasting states weigh double.
 fn align(
     recorded: &[(Time, NodeState)],
     model: &[(Time, NodeState)],

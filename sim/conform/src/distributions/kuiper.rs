@@ -1,12 +1,12 @@
-//! Kuiper's test: whether two samples can have been drawn from the same distribution.
+//! Kuiper's two-sample test of whether samples come from the same distribution.
 //!
-//! Its statistic is how far the distribution function of one sample rises above the other's, plus
-//! how far it falls below. That of Kolmogorov and Smirnov is the larger of the two: if all values of
-//! one sample lie in the middle of the other's range, it is one half, which takes some twenty
-//! values to be improbable. Kuiper's is one, which takes five. Just that is the difference between
-//! a phase of fixed length and one that is drawn.
+//! Its statistic is the largest amount by which one empirical distribution function exceeds the
+//! other, plus the largest amount by which it falls below. Kolmogorov-Smirnov takes only the larger
+//! of the two. If one sample lies entirely in the middle of the other's range, that statistic is
+//! one half and needs about twenty values to be significant, while Kuiper's is one and needs five.
+//! This is the case that separates a phase of fixed length from one of random length.
 
-/// A value that was measured on a machine that has other work: what it may be in truth.
+/// A value measured on a busy machine, with bounds on the true value.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Blurred {
     pub least: u64,
@@ -14,15 +14,16 @@ pub(super) struct Blurred {
     pub most: u64,
 }
 
-/// With a larger statistic, in units of its spread, the probability is less than what is lost in
-/// rounding (about 10⁻¹²).
+/// Cap on the statistic, in units of its spread. Beyond it the p-value (about 10⁻¹²) is lost in
+/// rounding.
 const BEYOND: f64 = 4.0;
 
-/// How probable it is that samples of these sizes, drawn from the same distribution, differ as much
-/// as these do, or more. `real` is taken for what it may be that is most like `model`.
+/// Returns the p-value: the probability that samples of these sizes from one distribution differ at
+/// least this much. Each `real` value is taken, within its bounds, to be as close to `model` as
+/// possible.
 ///
-/// The probability is exact, given which values are equal: it is that of all orders in which the
-/// values of both samples can be dealt out to them.
+/// The result is exact given the ties: it counts all assignments of the pooled values to the two
+/// samples.
 pub(super) fn probability(real: &[Blurred], model: &[u64]) -> f64 {
     let mut pooled: Vec<u64> = real.iter().map(|value| value.measured).collect();
     pooled.extend(model);
@@ -45,14 +46,14 @@ pub(super) fn probability(real: &[Blurred], model: &[u64]) -> f64 {
     let mut less = 0.0;
     let mut high = 0;
     while high < differ {
-        // Those that rise to `high` exactly.
+        // Add the assignments whose largest difference is exactly `high`.
         less += dealt.between(high - differ, high) - dealt.between(high - differ, high - step);
         high += step;
     }
     (1.0 - less).clamp(0.0, 1.0)
 }
 
-/// Kuiper's statistic, multiplied by the sizes of both samples.
+/// Returns Kuiper's statistic, multiplied by the sizes of both samples.
 pub(super) fn statistic(real: &[Blurred], model: &[u64]) -> i64 {
     let sorted = |mut values: Vec<u64>| {
         values.sort_unstable();
@@ -80,20 +81,21 @@ fn gcd(one: i64, other: i64) -> i64 {
     }
 }
 
-/// The values of two samples in one row, dealt out to them by chance.
+/// The sorted values of both samples, to be assigned to the samples at random.
 struct Dealt {
     real: i64,
     model: i64,
-    /// Whether the next value in the row is another: only there the distribution functions differ.
+    /// For each value, whether the next one differs. The distribution functions are compared only
+    /// there.
     ends: Vec<bool>,
 }
 
 impl Dealt {
-    /// How probable it is that the difference of the distribution functions, multiplied by both
-    /// sizes, is always more than `low` and `high` at most.
+    /// Returns the probability that the difference of the distribution functions, multiplied by
+    /// both sizes, always stays above `low` and at most `high`.
     fn between(&self, low: i64, high: i64) -> f64 {
         let (k, n) = (self.real, self.model);
-        // By how many of the real values have been dealt.
+        // Indexed by the number of values assigned to the real sample so far.
         let mut chances = vec![0.0; k as usize + 1];
         chances[0] = 1.0;
         for (dealt, ends) in (0..).zip(&self.ends) {

@@ -1,4 +1,4 @@
-//! What a run gives to measure and to count.
+//! The durations and counts that are measured in each run.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -9,50 +9,49 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
-/// Polls miss what is short, and then see the state before it and the one after it as one. So what is
-/// shorter than this is taken for the state before it, in the model's runs too. As a phase of about
-/// this length is seen in some runs only, there are two such limits, and what differs must differ
-/// with each.
+/// Thresholds below which a state is merged into the state before it. Polls miss short states and
+/// then see their neighbours as one, so the model's runs are treated alike. A phase near a
+/// threshold is seen only in some runs; there are two thresholds, and a difference must show with
+/// both.
 pub(super) const BRIEF: [Duration; 2] = [Duration::millis(10), Duration::millis(50)];
 
-/// Something that each run has one value of.
+/// A quantity that has one value in each run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Measure {
-    /// How long a node is something, the first time, the second and so on.
+    /// The time that a node spends in a state on its nth visit.
     Phase(NodeId, String, u32),
-    /// How often a node begins to shake hands with another.
+    /// The number of handshakes that one node starts with another.
     Tries(NodeId, NodeId),
-    /// How often something happens to the clients of a group.
+    /// A count over the clients of a group.
     Clients(usize, Counted),
 }
 
-/// What is counted of clients.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Counted {
-    /// Redirects that they follow, of each command three at most: how fast a command is sent to and
-    /// fro is the machine's.
+    /// Redirects followed, at most three for each command, because the speed of a bounce depends on
+    /// the machine.
     Redirects,
-    /// Commands that fail.
+    /// Failed commands.
     Errors,
 }
 
-/// The length of a phase that does not end, or not before the load does.
+/// The duration of a phase that lasts until the end of the load.
 pub(super) const TO_THE_END: u64 = u64::MAX;
 
-/// The values of a run: nanoseconds, or how many; what is absent is zero.
+/// The values of a run, in nanoseconds or as counts. An absent value is zero.
 pub(super) type Values = BTreeMap<Measure, u64>;
 
-/// What was measured of a run.
+/// The phase durations and event counts of one run.
 #[derive(Clone, Debug)]
 pub struct Measured {
-    /// With each limit of [`BRIEF`].
+    /// One set for each threshold in [`BRIEF`].
     pub(super) values: [Values; BRIEF.len()],
-    /// By how much lengths may be off.
+    /// The error of the durations.
     pub(super) late: Duration,
 }
 
 impl Measured {
-    /// Of a run that is over, on a machine that was late by this much at most.
+    /// Measures a finished run on a machine whose largest lag was `late`.
     pub(crate) fn of(plan: &Plan, seen: &Seen, late: Duration) -> Measured {
         let mut counts = Values::new();
         for (from, to, _) in seen.exchanges.keys() {
@@ -91,15 +90,15 @@ impl Measured {
     }
 }
 
-/// What a node is one after the other, and for how long, without what is brief. Every run lasts at
-/// least as long as `all`, and some longer.
+/// Returns a node's states with their durations, merging those shorter than `brief`. Only `all`
+/// counts, because some runs last longer than others.
 pub(super) fn phases(
     states: &[(Time, String)],
     all: Range<Time>,
     brief: Duration,
 ) -> Vec<(&str, u64)> {
     let mut phases: Vec<(&str, u64)> = Vec::new();
-    // What a node is at first, it was before the run began.
+    // The node was in its first state before the run started.
     let mut since = all.start;
     for (place, (_, state)) in states.iter().enumerate() {
         let next = states.get(place + 1).map_or(all.end, |(at, _)| *at);

@@ -1,9 +1,8 @@
-//! Several runs of real servers, taken together: whether what they measure and count is distributed
-//! as in the model's runs.
+//! Comparison of the distributions of durations and counts over several live runs with the model's.
 //!
-//! A single run can only be held against the whole of what the model shows. If a phase lasts 640 ms
-//! each time, and in the model anything from none to a thousand, each run by itself is one that the
-//! model could have made; ten of them are not.
+//! A single run can only be checked against the model's range. If a phase always lasts 640 ms on
+//! real servers and 0 to 1,000 ms in the model, each real run is plausible alone, but ten of them
+//! are not.
 
 mod kuiper;
 mod measured;
@@ -25,21 +24,20 @@ use rebound_sim::world::Runner;
 
 pub use measured::Measured;
 
-/// How probable it is at most that something differs by chance alone, in all that is compared of a
-/// scenario on a server.
+/// The family-wise significance level for all comparisons of one scenario on one server.
 const LEVEL: f64 = 0.001;
-/// With fewer runs, not even values of one point against a wide range are that improbable.
+/// With fewer runs, even a constant against a wide range is not significant.
 const FEWEST: usize = 5;
-/// How many runs of the model there are at least; as many for each real run.
+/// Minimum number of model runs. It is rounded up to a multiple of the number of real runs.
 const SEEDS: usize = 400;
 
-/// What a length may be off, besides what the machine was late: polls are 5 ms apart, and a process
-/// takes longer than nothing to do what it does.
+/// Error of a duration in addition to the machine's lag. Polls are 5 ms apart, and real processing
+/// takes time.
 const JITTER: Duration = Duration::millis(20);
-/// A count may be off by this part of it: faster clients do more in the same time.
+/// A count may be off by one part in this many, because faster clients do more in the same time.
 const PART: u64 = 3;
 
-/// Compares runs of real servers with the model's of the same plan.
+/// Compares live runs of `plan` with the model's runs of it.
 pub fn compare(
     plan: &Arc<Plan>,
     behaviour: &'static Behaviour,
@@ -62,8 +60,7 @@ pub fn compare(
     observe(plan, real, &model)
 }
 
-/// How probable it is that two samples of one distribution differ as much as these, or more. Each
-/// value of the first may be off by `blur`.
+/// Returns the p-value of Kuiper's test. Each `real` value may be off by `blur`.
 pub(crate) fn differ_by_chance(real: &[f64], model: &[f64], blur: f64) -> f64 {
     let whole = |value: f64| (value.max(0.0) * 1e3).round() as u64;
     let real = real.iter().map(|value| Blurred {
@@ -75,7 +72,7 @@ pub(crate) fn differ_by_chance(real: &[f64], model: &[f64], blur: f64) -> f64 {
     probability(&real.collect::<Vec<_>>(), &model)
 }
 
-/// The one row that says why they are not compared.
+/// Returns the single row which reports that the distributions were not compared.
 pub fn not_compared(why: String) -> Vec<Observation> {
     vec![Observation {
         what: "lengths of phases, and counts".to_owned(),
@@ -84,12 +81,12 @@ pub fn not_compared(why: String) -> Vec<Observation> {
     }]
 }
 
-/// Something that was compared.
+/// The samples and the test result of one metric.
 struct Compared<'a> {
     measure: &'a Measure,
     real: Vec<u64>,
     model: Vec<u64>,
-    /// How probable it is that they differ this much by chance; none if all values are the same.
+    /// The p-value, or `None` if all values are equal within their error.
     probability: Option<f64>,
 }
 
@@ -111,8 +108,8 @@ fn observe(plan: &Plan, real: &[Measured], model: &[Measured]) -> Vec<Observatio
     .collect()
 }
 
-/// The probability up to which something differs, by Holm's method: that one of these is found to
-/// differ though none does has the probability [`LEVEL`] at most.
+/// Returns the largest significant p-value by Holm's method, which keeps the probability of any
+/// false difference at most [`LEVEL`].
 fn holm(mut probabilities: Vec<f64>) -> f64 {
     probabilities.sort_by(f64::total_cmp);
     let left = (1..=probabilities.len()).rev();
@@ -122,7 +119,7 @@ fn holm(mut probabilities: Vec<f64>) -> f64 {
 }
 
 impl Measure {
-    /// What a value of real servers may be in truth, if they and who looked on were this late.
+    /// Returns the bounds on a real measurement, given the lag of the servers and the driver.
     fn blurred(&self, measured: u64, late: Duration) -> Blurred {
         let by = match self {
             Measure::Phase(..) if measured == TO_THE_END => 0,
@@ -136,7 +133,8 @@ impl Measure {
         }
     }
 
-    /// Compares it with each limit of brief phases; the least difference counts.
+    /// Tests the metric with each threshold for brief phases, and returns the less significant
+    /// result.
     fn compare(&self, real: &[Measured], model: &[Measured]) -> Compared<'_> {
         let latest = real.iter().map(|run| run.late).max().unwrap_or_default();
         let [one, other] = [0, 1].map(|brief| {

@@ -1,4 +1,4 @@
-//! What was compared, and how it differs, in words.
+//! Descriptions of metrics and of their differences.
 
 use super::Compared;
 use super::measured::{Counted, Measure, TO_THE_END};
@@ -6,7 +6,7 @@ use crate::Difference;
 use rebound_sim::scenario::Plan;
 
 impl Measure {
-    /// What it is compared with in one row of a table.
+    /// Returns the title of the table row that the metric belongs to.
     pub(super) fn row(&self, plan: &Plan) -> String {
         match self {
             Measure::Phase(node, ..) => {
@@ -23,7 +23,7 @@ impl Measure {
         }
     }
 
-    /// What it is in its row.
+    /// Returns the metric's name within its row.
     fn name(&self) -> String {
         match self {
             Measure::Phase(_, state, 1) => state.clone(),
@@ -36,7 +36,7 @@ impl Measure {
 }
 
 impl Compared<'_> {
-    /// Both distributions, and how probable it is that chance made them this different.
+    /// Describes both distributions and the p-value.
     pub(super) fn difference(&self) -> Difference {
         let by_chance = match self.probability {
             Some(probability) if probability >= LEAST => format!("p = {}", rounded(probability)),
@@ -51,17 +51,18 @@ impl Compared<'_> {
     }
 }
 
-/// What is less probable is not told apart.
+/// Smaller p-values are reported only as below this.
 const LEAST: f64 = 0.000_001;
 
-/// With one digit that counts.
+/// Formats a probability with one significant digit.
 fn rounded(probability: f64) -> String {
     let digits = (-probability.log10()).ceil().max(1.0);
     format!("{probability:.0$}", digits as usize)
 }
 
 impl Measure {
-    /// Values of it: the range of the usual ones, and how many are none.
+    /// Describes a sample: its range and median, and the runs in which a phase is absent or never
+    /// ends.
     fn told(&self, values: &[u64]) -> String {
         let Measure::Phase(..) = self else {
             return range(values.to_vec(), 1, "");

@@ -1,4 +1,4 @@
-//! A server's clock: when its `serverCron` runs, as what it says to its primary shows.
+//! Inference of a server's `serverCron` phase and drift from its messages to its primary.
 
 use super::{GETACK, Stop, openers, seen_by_proxy};
 use crate::members::Members;
@@ -7,24 +7,24 @@ use crate::script::instant;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, Persistence};
 
-/// What is known of a server.
+/// The inferred timing of one server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Clock {
-    /// An instant at which it acknowledged of itself, as replicas do every second
-    /// (`replicationCron`), or dialled again in a failover, as it may every 100 ms.
+    /// A time at which its cron ran: a periodic ACK (`replicationCron`, every second), or a
+    /// reconnection during a failover (at most every 100 ms).
     pub tick: Option<Time>,
-    /// By how much more than 100 ms its cron's runs are apart, as its acknowledgements show, of
-    /// which every tenth run sends one.
+    /// The excess of the cron period over 100 ms, measured from the ACKs that every tenth run
+    /// sends.
     pub late: Duration,
-    /// How long it took from a snapshot's announcement to having loaded it.
+    /// The time from `+FULLRESYNC` until the snapshot was loaded.
     pub load: Duration,
-    /// What a later process found on its disk.
+    /// The data that the server found on disk after a restart.
     pub persistence: Persistence,
 }
 
 const ACK: &str = "REPLCONF\r\n$3\r\nACK";
 
-/// How long ten runs of a cron take if each comes this late.
+/// Returns the duration of ten cron runs that are each `late`.
 pub(crate) fn second(late: Duration) -> Duration {
     Duration(Duration::secs(1).0 + 10 * late.0)
 }
@@ -71,7 +71,7 @@ pub(super) fn clock(
             }
         }
     }
-    // Another process has another cron.
+    // A restarted process has another cron phase.
     let died = died(recording, members, of);
     ticks.retain(|at| *at < died);
     dials.retain(|at| *at < died);
@@ -92,7 +92,7 @@ pub(super) fn clock(
         .flat_map(|(primary, _)| asked_times(recording, members, primary))
         .collect();
     let tick = tick.map(|tick| clear_of(tick, late, &asked, &ticks));
-    // The second dial of a failover is the first that its clock decides.
+    // A failover's second connection attempt is the first that the cron times.
     let mut again = dials.iter().filter(|at| **at > turn).skip(1);
     let again = again.next().copied();
     Clock {
@@ -106,7 +106,7 @@ pub(super) fn clock(
     }
 }
 
-/// When a server's first process was killed.
+/// Returns the time at which the server's first process was killed.
 fn died(recording: &[Line], members: &Members, of: NodeId) -> Time {
     let killed = recording.iter().find(|line| {
         matches!(&line.event, Event::Signal { node, sig }
@@ -128,11 +128,11 @@ fn persistence(recording: &[Line], members: &Members, of: NodeId) -> Persistence
     }
 }
 
-/// Real crons came up to 1.2 ms late each; more than this is the recorder's lateness.
+/// Real crons ran up to 1.2 ms late each. More than this is the recorder's own lag.
 const LATEST: Duration = Duration::millis(2);
 
-/// By how much more than 100 ms a cron's runs are apart that acknowledged at these times, every
-/// tenth time; none if that was not often enough to tell. A stopped process has no runs.
+/// Estimates the excess of the cron period over 100 ms from the periodic ACKs before any stop.
+/// Returns zero if they span less than two seconds.
 fn lateness(ticks: &[Time], stop: Option<&Stop>) -> Duration {
     let second = Duration::secs(1).0;
     let until = stop.map_or(Time::NEVER, |stop| stop.from);
@@ -149,19 +149,19 @@ fn lateness(ticks: &[Time], stop: Option<&Stop>) -> Duration {
     Duration(length.saturating_sub(seconds * second) / (seconds * 10)).min(LATEST)
 }
 
-/// When a clock ticked that acknowledged at `tick` after a stop. A stopped process misses ticks
-/// of its clock, and counts those that it has had: when it goes on, the next comes at once, and
-/// every tenth acknowledges.
+/// Extrapolates an ACK time before a stop from the ACK at `tick` after it. A stopped process misses
+/// cron runs and counts only those that it has had. On resuming it runs the cron at once, and every
+/// tenth run sends an ACK.
 fn before_stop(tick: Time, stop: &Stop) -> Time {
     let tenth = Duration::millis(100).0;
     let since = (tick.since(stop.to).0 + tenth / 2) / tenth;
-    // The last before the stop was so many tenths after one that acknowledged.
+    // The last run before the stop came this many runs after one that sent an ACK.
     let after = 9 - since % 10;
     let last = stop.from.0.saturating_sub(tenth / 2);
     Time(last.saturating_sub(after * tenth))
 }
 
-/// The instant nearest to `tick` that is a whole number of 100 ms from `again`.
+/// Returns the time nearest to `tick` that is a multiple of 100 ms away from `again`.
 fn in_step(tick: Time, again: Time) -> Time {
     let period = Duration::millis(100).0;
     let off = (tick.0 + period - again.0 % period) % period;
@@ -178,9 +178,9 @@ fn asked_times(recording: &[Line], members: &Members, of: NodeId) -> Vec<Time> {
     asked.map(|s| s.at).collect()
 }
 
-/// A clock's second is a little longer than one, by how much is not known exactly: counted back from
-/// a later tick it may seem to tick just after its server was asked for an acknowledgement, when it
-/// had ticked just before. What it would acknowledge then makes a difference.
+/// Moves `tick` so that no extrapolated ACK falls just after a `GETACK` unless one was recorded
+/// there. The drift is not known exactly, so counting back from a later tick can put an ACK just
+/// after the request when it really came just before, and it would then acknowledge another offset.
 fn clear_of(tick: Time, late: Duration, asked: &[Time], ticks: &[Time]) -> Time {
     let (second, near) = (second(late).0, Duration::millis(30).0);
     for at in asked.iter().filter(|at| **at < tick) {
@@ -230,8 +230,8 @@ mod tests {
             from: ms(450),
             to: ms(1300),
         };
-        // Ticks at 1300, 1400, …, of which that at 1800 acknowledges, the sixth after the stop: so
-        // the last before it, taken to be at 400, was the fourth after one that did.
+        // The cron runs at 1300, 1400, …, and the sixth run after the stop, at 1800, sends an ACK.
+        // So the last run before the stop, taken to be at 400, was the fourth after an ACK.
         assert_eq!(before_stop(ms(1801), &stop), ms(0));
         assert_eq!(before_stop(ms(2201), &stop), ms(400));
     }

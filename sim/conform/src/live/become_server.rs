@@ -1,18 +1,18 @@
-//! The moment between two programs: this program, started again as a child of itself, asks the
-//! kernel to end it when the first one ends, however that comes, and then becomes a server.
+//! Exec trampoline: a child copy of this program sets the parent-death signal, then execs the
+//! server binary. The server thus dies with Rebound, however Rebound ends.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-/// The first argument by which the program knows that it is to become a server.
+/// The first argument that selects the trampoline.
 const WORD: &str = "--become-server";
 
-/// A command that becomes a server with these arguments and dies with this program.
+/// Returns a command that runs `server` through the trampoline.
 ///
 /// # Errors
-/// If this program cannot find itself.
+/// Fails if the path of the current executable is unknown.
 pub fn command(server: &Path, arguments: &[OsString]) -> std::io::Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
     command.arg(WORD).arg(std::process::id().to_string());
@@ -20,11 +20,11 @@ pub fn command(server: &Path, arguments: &[OsString]) -> std::io::Result<Command
     Ok(command)
 }
 
-/// Becomes a server if that is what the program was started for; comes back only if not, or with
-/// an exit code if it cannot. What goes wrong is said by `complain`.
+/// Execs the server if this process was started as the trampoline. Returns `None` if it was not,
+/// and an exit code if the exec fails. Errors are reported through `complain`.
 ///
-/// A program that drives servers calls this before anything else: servers are started by way of
-/// the program itself.
+/// A program that starts real servers must call this first in `main`, because [`command`] runs the
+/// program's own executable.
 pub fn if_asked(complain: impl Fn(&str)) -> Option<u8> {
     let mut arguments = std::env::args_os().skip(1);
     if arguments.next()? != WORD {
@@ -40,7 +40,7 @@ pub fn if_asked(complain: impl Fn(&str)) -> Option<u8> {
                 "cannot make a server end with this program: {error}"
             ));
         }
-        // It may have ended before.
+        // The parent may have died before the signal was set.
         if getppid().is_none_or(|now| now.as_raw_nonzero().get() != parent) {
             return Some(70);
         }

@@ -1,4 +1,4 @@
-//! A server's binary: whether it is one, which version, and which behaviour of the model that is.
+//! Identification of a server binary: its version, and the model's behaviour for that version.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -9,28 +9,26 @@ use rebound_sim::valkey::Behaviour;
 use super::error::LiveError;
 use super::orphans;
 
-/// A server's binary.
+/// A Valkey or Redis server binary.
 #[derive(Clone, Debug)]
 pub struct Binary {
-    /// Where it is.
+    /// The canonical path.
     pub path: PathBuf,
-    /// What it says of itself, such as `Valkey server v=9.1.2 …`.
+    /// The output of `--version`, such as `Valkey server v=9.1.2 …`.
     pub version: String,
-    /// The version's number alone.
+    /// The version number alone.
     pub label: String,
-    /// What it is compared with.
+    /// The behaviour of the model that the binary is compared with.
     pub behaviour: &'static Behaviour,
 }
 
-/// How long a binary may take to say its version.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Binary {
-    /// Looks at a binary.
+    /// Runs the binary with `--version` and selects its behaviour, unless one is `forced`.
     ///
     /// # Errors
-    /// If it cannot be run, is no server, or no behaviour is known for its version and none is
-    /// forced.
+    /// Fails if the binary cannot be run, is not a server, or has a version without a behaviour.
     pub fn find(path: &Path, forced: Option<&'static Behaviour>) -> Result<Binary, LiveError> {
         let shown = path.display();
         let data = std::fs::metadata(path)
@@ -39,7 +37,7 @@ impl Binary {
             let message = format!("server {shown}: is not a file; expected a valkey-server binary");
             return Err(LiveError::new(message));
         }
-        // A relative path without a slash would be looked for elsewhere.
+        // A relative path without a slash would be looked up in `PATH`.
         let path = std::fs::canonicalize(path)
             .map_err(|error| LiveError::new(format!("server {shown}: {error}")))?;
         let said =
@@ -75,7 +73,8 @@ impl Binary {
         })
     }
 
-    /// Whether it is this release or a later one, whatever it is compared with.
+    /// Returns whether the binary's own version is at least `major.minor`, whatever behaviour is
+    /// forced.
     pub(super) fn is_at_least(&self, major: u32, minor: u32) -> bool {
         let mut parts = self.label.split('.').map_while(|part| part.parse().ok());
         let own: (u32, u32) = (parts.next().unwrap_or(0), parts.next().unwrap_or(0));
@@ -83,7 +82,7 @@ impl Binary {
     }
 }
 
-/// What a binary prints for `--version`.
+/// Returns the binary's output for `--version`.
 fn version(path: &Path) -> Result<String, String> {
     let spool = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
     let out = spool.reopen().map_err(|error| error.to_string())?;
@@ -107,7 +106,7 @@ fn version(path: &Path) -> Result<String, String> {
         }
     };
     if !ended {
-        // It may have ended a moment ago.
+        // It may have exited in the meantime.
         let _ = child.kill();
         let _ = child.wait();
     }

@@ -1,5 +1,4 @@
-//! Connections that a proxy carries without understanding them: those of the cluster bus, and those
-//! of Sentinels.
+//! A TCP proxy that forwards bytes without parsing them, for the cluster bus and for Sentinels.
 
 use std::cell::RefCell;
 use std::net::{IpAddr, Ipv4Addr};
@@ -16,24 +15,24 @@ use super::server::Server;
 use super::stage::Stage;
 use crate::recording::{Event as LineEvent, Way};
 
-/// A connection.
+/// The parameters of one proxied connection.
 pub(super) struct Link {
-    /// Its number at this proxy.
+    /// The connection's number at this proxy.
     pub number: u32,
-    /// The hosts of its ends.
+    /// The connecting host and the accepting host.
     pub ends: (HostId, HostId),
-    /// How the proxy is called in recordings, if they tell of it.
+    /// The proxy's name in the recording, or `None` if it is not recorded.
     pub who: Option<String>,
-    /// Where the process behind the proxy listens.
+    /// The port of the process behind the proxy.
     pub port: u16,
 }
 
-/// Lets others come through a proxy, for as long as the run lasts. `link_from` makes the link of
-/// who dials from an address, or closes the connection if it has none.
+/// Accepts connections until the run ends. `link_from` maps a peer address to its connection's
+/// parameters, or to `None` to close the connection.
 ///
-/// While the process behind the proxy is dead they are refused, as its own port would do: a node
-/// whose connection fails only later counts the time since its last answer otherwise
-/// (`clusterLinkConnectHandler`).
+/// While the process behind the proxy is dead, connections are refused, as its own port would do.
+/// This matters because a node whose connection fails only after it was established counts the time
+/// since the last reply differently (`clusterLinkConnectHandler`).
 pub(super) async fn serve(
     stage: &Rc<Stage>,
     (whose, server): (&str, &RefCell<Server>),
@@ -55,7 +54,7 @@ pub(super) async fn serve(
     }
 }
 
-/// Carries both ways until one end closes.
+/// Forwards both directions until one end closes.
 pub(super) async fn carry(stage: Rc<Stage>, link: Link, near: TcpStream) {
     let held = stage.paths.open(link.ends.0, link.ends.1);
     let road = stage.road(link.ends);
@@ -75,7 +74,7 @@ pub(super) async fn carry(stage: Rc<Stage>, link: Link, near: TcpStream) {
         Err(error) => {
             let err = error.to_string();
             say(LineEvent::PxTargetError { link: number, err });
-            // It is started, and does not listen yet.
+            // The process has started but is not listening yet.
             let _ = near.set_zero_linger();
             return;
         }

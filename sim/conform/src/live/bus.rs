@@ -1,5 +1,4 @@
-//! The proxy in front of a node's end of the cluster bus. Who dials is known by the address that the
-//! connection comes from.
+//! The proxy in front of a node's cluster bus port. It identifies the peer by its source address.
 
 use std::rc::Rc;
 
@@ -11,12 +10,12 @@ use super::proxy::dialler;
 use super::stage::{Stage, letter};
 use crate::recording::Event as LineEvent;
 
-/// How a node's end of the bus is called in recordings.
+/// Returns the name of a node's bus proxy in recordings.
 pub(super) fn bus_of(node: NodeId) -> String {
     format!("bus{}", letter(node))
 }
 
-/// Lets the other nodes come through this proxy, for as long as the run lasts.
+/// Accepts bus connections from the other nodes until the run ends.
 pub(super) async fn serve(stage: Rc<Stage>, node: NodeId, door: Door) {
     let Some(ports) = stage.node(node).ports.bus else {
         return;

@@ -1,8 +1,8 @@
-//! Carries bytes from one end to the other: later, if the path is slow; not yet, if it is held; at
-//! the next retransmission, if it is cut.
+//! Relay of bytes along an emulated path: delayed if it is slow, held if it is clogged, and
+//! delivered with the next retransmission if it is cut.
 //!
-//! The kernels of real servers talk to this machine's, over paths that nothing is wrong with. So
-//! what TCP does on a path that is long, held or cut is done here, as the model's network does it.
+//! The real connections run over a healthy loopback, so this module emulates TCP's behaviour on a
+//! faulty path, by the same rules as the model's network.
 
 use std::time::Duration;
 
@@ -15,59 +15,53 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::paths::{Paths, duration};
 
-/// Bytes on their way, with what the carrier knows of them.
+/// Bytes in flight, with an annotation of type `T`.
 pub struct Parcel<T> {
-    /// When they were sent.
     sent: Instant,
-    /// How long they take.
     delay: Duration,
-    /// Whether the path was cut when they were sent.
+    /// True if the path was cut at the time of sending.
     lost: bool,
-    /// The bytes; none is the connection's end.
+    /// Empty for the end of the connection.
     pub bytes: Vec<u8>,
-    /// What is known of them.
     pub note: T,
 }
 
-/// The way between two hosts, of connections that the first opens to the second.
+/// The emulated path of the connections that one host opens to another.
 #[derive(Copy, Clone)]
 pub struct Road<'a> {
-    /// Who has usual delays and TCP's timers.
+    /// The source of the base latencies and of TCP's timers.
     pub plan: &'a Plan,
-    /// What is wrong at the moment.
     pub paths: &'a Paths,
-    /// Who opens, and who accepts.
+    /// The connecting host and the accepting host.
     pub ends: (HostId, HostId),
 }
 
-/// One direction of it.
+/// One direction of a [`Road`].
 #[derive(Copy, Clone)]
 pub struct Lane<'a> {
-    /// Both directions.
     pub road: Road<'a>,
-    /// Which way.
     pub way: Direction,
 }
 
-/// A duration of the clock as one of the model.
+/// Converts a wall-clock duration to a model duration.
 fn span(time: Duration) -> Span {
     Span(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
 }
 
 impl<'a> Road<'a> {
-    /// From who opens connections, and back.
+    /// Returns the forward and the backward direction.
     pub fn lanes(self) -> [Lane<'a>; 2] {
         Direction::BOTH.map(|way| Lane { road: self, way })
     }
 
-    /// Comes back when something that is sent now has been answered.
+    /// Waits for one round trip.
     pub(crate) async fn round_trip(&self) {
         for lane in self.lanes() {
             lane.pass().await;
         }
     }
 
-    /// Comes back when a connection attempt that begins now has succeeded.
+    /// Waits until a TCP handshake that starts now would succeed.
     pub(crate) async fn shake_hands(&self) {
         let began = Instant::now();
         let lanes = self.lanes();
@@ -78,7 +72,7 @@ impl<'a> Road<'a> {
             let tcp = &self.plan.network.tcp;
             match tcp.syn_retransmission_after(span(began.elapsed())) {
                 Some(again) => sleep_until(began + duration(again)).await,
-                // Who connects gives up before anything is sent again.
+                // The connecting side gives up before the next SYN.
                 None => std::future::pending().await,
             }
         }
@@ -91,7 +85,7 @@ impl Lane<'_> {
         self.road.paths.cut(self.road.ends, self.way)
     }
 
-    /// Something is sent now.
+    /// Stamps `bytes` with the current time and the current state of the path.
     pub fn send<T>(&self, bytes: Vec<u8>, note: T) -> Parcel<T> {
         let Road { plan, paths, ends } = self.road;
         Parcel {
@@ -103,8 +97,8 @@ impl Lane<'_> {
         }
     }
 
-    /// Waits until a parcel arrives. Whether it was held up. What was sent before `resumed`, when
-    /// a retransmission got through, comes with that.
+    /// Waits until a chunk arrives, and returns whether it was delayed. `resumed` is the time of
+    /// the last successful retransmission, which also carries every chunk sent before it.
     async fn arrival<T>(&self, parcel: &Parcel<T>, resumed: &mut Option<Instant>) -> bool {
         let Road { plan, paths, ends } = self.road;
         let mut late = false;
@@ -134,16 +128,15 @@ impl Lane<'_> {
         late
     }
 
-    /// Comes back when something that is sent now has arrived.
+    /// Waits for one one-way trip.
     pub async fn pass(&self) {
         let parcel = self.send(Vec::new(), ());
         self.arrival(&parcel, &mut None).await;
     }
 }
 
-/// Reads one end until it closes, and sends what it says on its way, and then its end. `note`
-/// looks at the bytes as they come; they go on when it comes back. `first` are bytes that were
-/// read before.
+/// Reads `from` until it closes, and queues each chunk, followed by an empty one. `note` annotates
+/// each chunk and may delay it. `first` holds bytes that were already read.
 pub async fn collect<T: Default>(
     lane: Lane<'_>,
     (first, from): (Vec<u8>, &TcpStream),
@@ -165,11 +158,11 @@ pub async fn collect<T: Default>(
             return;
         }
     }
-    // Who received it may have gone as well.
+    // The receiver may be gone too.
     let _ = to.send(lane.send(Vec::new(), T::default()));
 }
 
-/// Takes parcels out at the other end, each at its time, until the connection's end arrives.
+/// Passes each queued chunk to `arrived` at its arrival time, until the connection ends.
 pub async fn hand_over<T>(
     lane: Lane<'_>,
     mut from: UnboundedReceiver<Parcel<T>>,
@@ -184,7 +177,7 @@ pub async fn hand_over<T>(
     }
 }
 
-/// Reads what is there, once something is; nothing at the end.
+/// Waits for data and reads it. Returns zero at the end of the stream.
 pub async fn read(from: &TcpStream, buffer: &mut [u8]) -> std::io::Result<usize> {
     loop {
         from.readable().await?;
@@ -195,7 +188,6 @@ pub async fn read(from: &TcpStream, buffer: &mut [u8]) -> std::io::Result<usize>
     }
 }
 
-/// Writes all of it.
 pub async fn write_all(to: &TcpStream, mut bytes: &[u8]) -> std::io::Result<()> {
     while !bytes.is_empty() {
         to.writable().await?;
@@ -217,8 +209,7 @@ mod tests {
     const SCENARIO: &str =
         r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
 
-    /// Milliseconds of a clock that nobody waits for, from when `what` begins with this fault in
-    /// force until it comes back; the fault is over after `lasts`.
+    /// Returns the virtual milliseconds that `what` takes under a fault that ends after `lasts`.
     async fn takes(fault: PathFault, lasts: u64, what: impl AsyncFnOnce(Road<'_>)) -> u128 {
         let plan = parse(SCENARIO, "two.json").expect("a scenario");
         let paths = Paths::default();
@@ -269,7 +260,7 @@ mod tests {
             }
             hand_over(lane, receiver, async |_, _| Ok(())).await;
         };
-        // Each alone would come at a time of its own, up to 300 ms later.
+        // Retransmitted separately, the chunks would arrive up to 300 ms later.
         assert_eq!(takes(cut, 500, three).await, 800);
     }
 

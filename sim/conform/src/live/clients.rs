@@ -1,5 +1,5 @@
-//! The model's own clients, driven over real connections: their requests become RESP, and what
-//! comes back becomes their inputs.
+//! The model's clients on real connections. Their requests are encoded as RESP, and the replies are
+//! decoded into their inputs.
 
 use rebound_sim::scenario::AS_DRIVEN;
 use std::cell::RefCell;
@@ -28,18 +28,17 @@ use super::ops::Ops;
 use super::stage::Stage;
 use rebound_host::resp::encode;
 
-/// One of a client's connections.
 struct Wire {
     number: u32,
-    /// Who is at its other end; none for a Sentinel.
+    /// The node at the other end, or `None` for a Sentinel.
     to: Option<NodeId>,
     out: UnboundedSender<Vec<u8>>,
     task: AbortHandle,
-    /// Requests that have no reply yet, oldest first.
+    /// Requests without a reply yet, oldest first.
     open: std::collections::VecDeque<Request>,
 }
 
-/// A client and what connects it with the world.
+/// A model client with its connections and random streams.
 struct Port {
     client: Client,
     group: usize,
@@ -47,7 +46,7 @@ struct Port {
     streams: ClientStreams,
 }
 
-/// What all clients share.
+/// The mutable state of all clients.
 struct Shared {
     ports: Vec<Port>,
     chooser: Chooser,
@@ -59,7 +58,7 @@ struct Shared {
     open: u64,
 }
 
-/// All clients of a run.
+/// All clients of a live run.
 pub struct Clients {
     stage: Rc<Stage>,
     specs: Vec<ClientSpec>,
@@ -67,7 +66,7 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// The clients of the stage's plan. Chance is that of the model's run with this seed.
+    /// Creates the plan's clients. They make the random choices of the model's run with this seed.
     pub fn new(stage: Rc<Stage>, seed: u64) -> Rc<Clients> {
         let plan = stage.plan.clone();
         let specs = client_specs(&plan, ClientGuard::AsLibrary);
@@ -104,7 +103,7 @@ impl Clients {
         })
     }
 
-    /// Lets each client begin at its time.
+    /// Schedules each client's arrival.
     pub fn begin(self: &Rc<Clients>) {
         let count = self.shared.borrow().ports.len() as u32;
         for number in 0..count {
@@ -118,7 +117,7 @@ impl Clients {
         }
     }
 
-    /// No new work is to be begun.
+    /// Tells every client to issue no new commands.
     pub fn drain(self: &Rc<Clients>) {
         let count = self.shared.borrow().ports.len() as u32;
         for number in 0..count {
@@ -126,18 +125,18 @@ impl Clients {
         }
     }
 
-    /// Commands that have been issued and have no end.
+    /// Returns the number of commands that were issued and have not ended.
     pub fn open_commands(&self) -> u64 {
         self.shared.borrow().open
     }
 
-    /// What each node has kept of what clients have written.
+    /// Reads which of the clients' writes each node still has.
     pub async fn kept(&self) -> Vec<Kept> {
         let written = std::mem::take(&mut self.shared.borrow_mut().written);
         written.read(&self.stage).await
     }
 
-    /// What a client's oldest command waits for, if it has not ended, and the same in words.
+    /// Returns what a client's oldest open command waits for, and a description of that.
     pub fn waits(&self, client: ClientId) -> (Option<Waits>, String) {
         let shared = self.shared.borrow();
         let oldest = shared.ports[client.0 as usize].client.oldest_open();
@@ -156,8 +155,8 @@ impl Clients {
         });
     }
 
-    /// Hands a client an input and does what it wants done. `last` is the real reply that the
-    /// input is about.
+    /// Passes an input to a client and applies its effects. `last` is the real reply that the input
+    /// was decoded from.
     pub fn input(self: &Rc<Clients>, id: ClientId, input: Input, last: Option<&Resp>) {
         let now = self.stage.now();
         let mut effects = Vec::new();
@@ -215,7 +214,7 @@ impl Clients {
 
     fn dial(self: &Rc<Clients>, id: ClientId, slot: ConnSlot, addr: Addr) {
         let Some(listener) = self.stage.listener(addr) else {
-            // As in the model: a name that does not resolve is told at once, after this.
+            // As in the model, an unresolvable name fails at once, but after the current input.
             let clients = self.clone();
             tokio::task::spawn_local(async move {
                 let failed = Input::ConnectFailed(slot, ConnectFailure::TimedOut);
@@ -269,7 +268,7 @@ impl Clients {
                 }
                 shared.written.sent(self.stage.now(), asked.command);
                 wire.open.push_back(asked);
-                // The end of a connection is reported separately.
+                // A closed connection is reported separately.
                 let _ = wire.out.send(encode(&words));
             }
             Err(why) => {
@@ -286,14 +285,14 @@ impl Clients {
             .remove(&slot.0)
     }
 
-    /// Whether a connection is still the one in its slot.
+    /// Returns whether the connection still occupies its slot.
     fn is_current(&self, (id, slot, number): Place) -> bool {
         let shared = self.shared.borrow();
         let wire = shared.ports[id.0 as usize].wires.get(&slot.0);
         wire.is_some_and(|wire| wire.number == number)
     }
 
-    /// A connection is over, or never came about.
+    /// Reports to the client that a connection has closed or failed.
     pub fn over(self: &Rc<Clients>, place: Place, input: Input) {
         if self.is_current(place) {
             self.forget(place.0, place.1);
@@ -301,14 +300,14 @@ impl Clients {
         }
     }
 
-    /// A connection is open.
+    /// Reports to the client that a connection is established.
     pub fn open(self: &Rc<Clients>, place: Place) {
         if self.is_current(place) {
             self.input(place.0, Input::Connected(place.1), None);
         }
     }
 
-    /// A reply has come on a connection.
+    /// Decodes a reply and passes it to the client.
     pub fn reply(self: &Rc<Clients>, place: Place, reply: &Resp) {
         if !self.is_current(place) {
             return;
@@ -326,7 +325,7 @@ impl Clients {
         };
         let asked = match (asked, pushed) {
             (Some(asked), _) => asked,
-            // The mark that the model's servers put on what nobody asked for.
+            // The model's servers put this tag on pushed messages.
             (None, true) => Request {
                 tag: Tag::PUSHED,
                 command: Command::Ping,
@@ -350,14 +349,14 @@ impl Clients {
         };
         match known {
             Ok(known) => self.input(id, Input::Reply(slot, asked.tag, known), Some(reply)),
-            // Sentinels have more events than the model's.
+            // Real Sentinels publish more kinds of event than the model's.
             Err(_) if pushed && to.is_none() => {}
             Err(unknown) => {
                 self.unknown(
                     id,
                     format!("{} is answered {}", asked.command.kind().name(), unknown.0),
                 );
-                // It must get some answer, or it waits forever.
+                // The client needs some reply, or it would wait forever.
                 self.input(id, Input::Reply(slot, asked.tag, Reply::Nil), Some(reply));
             }
         }
@@ -370,10 +369,10 @@ impl Clients {
     }
 }
 
-/// Whose connection, in which slot, and its number.
+/// Identifies a connection. The number tells apart successive connections in one slot.
 pub type Place = (ClientId, ConnSlot, u32);
 
-/// A connection's id in records.
+/// Returns a connection's ID in trace records.
 pub(crate) fn conn_id(number: u32) -> ConnId {
     ConnId {
         index: number,

@@ -14,8 +14,7 @@ use super::clients::{Clients, Place, conn_id};
 use super::stage::Stage;
 use rebound_host::resp::Decoder;
 
-/// Connects to a host, behind which a process listens at this port, sends what the client says, and
-/// tells it what comes.
+/// Runs a client's connection along its emulated path to the process at `port` on host `to`.
 pub async fn connect(
     clients: Rc<Clients>,
     stage: Rc<Stage>,
@@ -46,7 +45,7 @@ pub async fn connect(
         clients.over(place, Input::ConnectFailed(slot, why));
         return;
     };
-    // A segment is sent when it is there.
+    // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = stream.set_nodelay(true);
     let held = stage.paths.open(ends.0, ends.1);
     let event = Event::Net(NetNote::Connected {
@@ -81,13 +80,13 @@ pub async fn connect(
         biased;
         () = held.reset.notified() => Closing::Reset,
         _ = listen => Closing::Fin,
-        // Nobody says anything more: the client has given the connection up, or it is broken.
+        // The client has dropped the connection, or a write has failed.
         _ = talk => Closing::Reset,
     };
     drop(held);
     if how == Closing::Reset {
         let _ = stream.set_zero_linger();
-        // Each end hears of it in its time.
+        // The reset reaches each end after that direction's latency.
         let server = async {
             forward.pass().await;
             drop(stream);
@@ -102,7 +101,7 @@ pub async fn connect(
     }
 }
 
-/// Tells the client each reply that is there as a whole.
+/// Passes each complete reply to the client.
 fn hear(clients: &Rc<Clients>, stage: &Stage, place: Place, decoder: &mut Decoder) {
     loop {
         match decoder.next_frame() {

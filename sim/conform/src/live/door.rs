@@ -1,5 +1,4 @@
-//! A proxy's port: open, or shut so that whoever dials is refused. Meanwhile the system gives it to
-//! nobody else.
+//! A proxy's listening port, which can refuse connections while it stays reserved.
 
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -11,10 +10,9 @@ use super::error::LiveError;
 use super::paths::Paths;
 use super::server::free_port;
 
-/// How many connections the kernel accepts before we do.
+/// The length of the kernel's accept queue.
 const BACKLOG: u32 = 1024;
 
-/// A port.
 pub(super) struct Door {
     port: u16,
     state: State,
@@ -22,21 +20,21 @@ pub(super) struct Door {
 
 enum State {
     Open(TcpListener),
-    /// The socket listens to nobody, but nobody else can have its port.
+    /// The socket is bound but not listening, so connections are refused and the port stays ours.
     Shut(TcpSocket),
-    /// Between the others.
+    /// The socket is being replaced.
     Nowhere,
 }
 
-/// For how long a port that nobody should have is asked for again. A process that is being started
-/// has copies of all our sockets until it becomes another program, those that we have just closed too.
+/// Time for which binding a port that should be free is retried. A forked child holds copies of all
+/// our sockets until it execs, including those that we have just closed.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 fn shut(port: u16) -> std::io::Result<TcpSocket> {
     let until = Instant::now() + PATIENCE;
     loop {
         let socket = TcpSocket::new_v4()?;
-        // What is left of earlier connections keeps no port from us.
+        // Sockets in `TIME_WAIT` must not block the port.
         socket.set_reuseaddr(true)?;
         match socket.bind(SocketAddr::from((Ipv4Addr::LOCALHOST, port))) {
             Err(error) if error.kind() == ErrorKind::AddrInUse && Instant::now() < until => {
@@ -48,10 +46,10 @@ fn shut(port: u16) -> std::io::Result<TcpSocket> {
 }
 
 impl Door {
-    /// A free port, shut.
+    /// Reserves a free port, without listening yet.
     ///
     /// # Errors
-    /// If there is none.
+    /// Fails if no port is free.
     pub(super) fn new() -> Result<Door, LiveError> {
         let port = free_port()?;
         let taken = |error| LiveError::new(format!("port {port}: {error}"));
@@ -62,12 +60,10 @@ impl Door {
         })
     }
 
-    /// Which port.
     pub(super) fn port(&self) -> u16 {
         self.port
     }
 
-    /// Who listens, if it is open.
     fn listener(&self) -> Option<&TcpListener> {
         match &self.state {
             State::Open(listener) => Some(listener),
@@ -75,7 +71,7 @@ impl Door {
         }
     }
 
-    /// Waits for who comes in next; nobody does if something changes on the paths before.
+    /// Waits for the next connection. Returns `None` if the path faults change first.
     pub(super) async fn guest(&self, paths: &Paths) -> Option<(TcpStream, SocketAddr)> {
         let Some(listener) = self.listener() else {
             paths.change().await;
@@ -88,10 +84,10 @@ impl Door {
         }
     }
 
-    /// Opens it, or shuts it. Whether that changes anything.
+    /// Starts or stops listening, and returns whether that was a change.
     ///
     /// # Errors
-    /// If somebody else took the port in the moment in which it was nobody's.
+    /// Fails if another process took the port while it was briefly unbound.
     pub(super) fn set(&mut self, open: bool) -> std::io::Result<bool> {
         if open == self.listener().is_some() {
             return Ok(false);

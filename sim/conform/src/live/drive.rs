@@ -1,4 +1,4 @@
-//! One run of real servers, from their start to their end.
+//! One live run, from starting the servers to collecting the results.
 
 use std::cell::{Cell, RefCell};
 use std::net::Ipv4Addr;
@@ -36,51 +36,51 @@ use super::stage::{Known, Node, Stage, letter};
 use super::stagger::Stagger;
 use super::{bus, formation, pair, poll, proxy, views};
 
-/// What came of a run of real servers.
+/// The results of a run on real servers.
 pub struct LiveRun {
     /// The recording.
     pub lines: Vec<Recorded>,
-    /// What an onlooker sees.
+    /// The observable behaviour, for comparison with the model's.
     pub seen: Seen,
-    /// What the checks found.
+    /// The findings of the checks.
     pub judged: Judged,
-    /// Replies that the model has none for.
+    /// Replies that the model has no equivalent for.
     pub unknown: Vec<(Time, String)>,
-    /// Items of the timeline whose occasion did not come, by their places.
+    /// Indices of the timeline items whose trigger never fired.
     pub missed: Vec<usize>,
-    /// All that was noted down, as the model would have, in order of time.
+    /// The trace in the model's format, in time order.
     pub records: Vec<Record>,
-    /// The longest time by which clients, proxies and timeline were late.
+    /// The largest lag of the clients, the proxies and the timeline.
     late: rebound_engine::Duration,
 }
 
 impl LiveRun {
-    /// Whether the program was as punctual as the model's runs allow for.
+    /// Returns whether the driver's lag stayed within the jitter that the model's runs allow for.
     pub fn is_punctual(&self) -> bool {
         self.late <= UNPUNCTUAL
     }
 
-    /// What it tells of its Sentinels, if it has some.
+    /// Returns the run's Sentinel history, if the plan has Sentinels.
     pub fn sentinels(&self, plan: &Plan) -> Option<Story> {
         let _watching = plan.sentinel.as_ref()?;
         Some(crate::sentinels::driven(plan, &self.records, self.late))
     }
 
-    /// What can be compared if there are several runs of this plan.
+    /// Returns the measurements for comparing the distributions of several runs.
     pub fn measured(&self, plan: &Plan) -> Measured {
         Measured::of(plan, &self.seen, self.late)
     }
 }
 
-/// How often servers are restarted on other ports if theirs have been taken.
+/// Limit on attempts if the servers' ports turn out to be taken.
 const TRIES: u32 = 5;
 
-/// Runs a plan on servers of this binary. `seed` is that of the clients' chance; `n` is the run's
-/// number in its recording; servers have `patience` to start and to synchronize.
+/// Runs `plan` on servers of `binary`. `seed` determines the clients' random choices, `n` is the
+/// run number in the recording, and `patience` is the time that the servers have to start and sync.
 ///
 /// # Errors
-/// If the servers do not start, end by themselves or hang, or say what is no RESP; with their
-/// last words.
+/// Fails if a server does not start, exits unexpectedly, hangs or sends invalid RESP. The message
+/// includes the end of the servers' logs.
 pub fn drive(
     plan: &Arc<Plan>,
     binary: &Binary,
@@ -118,13 +118,14 @@ pub fn drive(
     }
 }
 
-/// Why a run ends early.
+/// The reason that an attempt at a live run ended early.
 pub(super) enum Trouble {
-    /// Somebody else listens where a server was to.
+    /// Another process listens on a server's port.
     PortTaken(String),
-    /// Servers did not answer or synchronize in time. One in some hundred does not on a busy machine.
+    /// The servers did not respond or sync in time, as happens once in a few hundred runs on a busy
+    /// machine.
     Unready(String),
-    /// The script had begun.
+    /// The failure came after the timeline had started.
     Underway(String),
     Other(String),
 }
@@ -142,7 +143,7 @@ async fn attempt(
     n: u32,
     patience: Duration,
 ) -> Result<LiveRun, Trouble> {
-    // Dropped last: servers write to it to their end.
+    // Declared first so that it is dropped last: the servers write to it until they die.
     let folder = Folder::new()?;
     let origin = Instant::now();
     let (due, mut dues) = unbounded_channel();
@@ -216,7 +217,7 @@ async fn attempt(
     finish(&stage, &clients, lateness.most()).await
 }
 
-/// The nodes, whose servers do not run yet, and what their operators are to do.
+/// Prepares the nodes without starting them, and returns each one's queue of operator commands.
 fn nodes(
     plan: &Plan,
     binary: &Binary,
@@ -255,10 +256,10 @@ fn nodes(
     Ok((nodes, orders))
 }
 
-/// The proxies of a node: in front of its own port, and of its end of the cluster bus.
+/// The listeners of a node's replication proxy and bus proxy.
 type Doors = (Door, Option<Door>);
 
-/// Ports for all nodes and their proxies.
+/// Allocates the ports of all nodes and their proxies.
 fn doors(plan: &Plan, binary: &Binary) -> Result<(Vec<Ports>, Vec<Doors>), Trouble> {
     let none = |error: std::io::Error| Trouble::Other(format!("no port for a proxy: {error}"));
     let ambiguous = plan.nodes.len() > 2
@@ -291,7 +292,7 @@ fn doors(plan: &Plan, binary: &Binary) -> Result<(Vec<Ports>, Vec<Doors>), Troub
     Ok((ports, doors))
 }
 
-/// Ports for all Sentinels and their proxies. They dial from addresses of their own.
+/// Allocates the ports of all Sentinels and their proxies. Each connects from its own address.
 fn doors_of_sentinels(plan: &Plan) -> Result<(Vec<Ports>, Vec<Door>), Trouble> {
     let count = plan.sentinel.as_ref().map_or(0, |sentinel| sentinel.count);
     let (mut ports, mut doors) = (Vec::new(), Vec::new());
@@ -308,8 +309,8 @@ fn doors_of_sentinels(plan: &Plan) -> Result<(Vec<Ports>, Vec<Door>), Trouble> {
     Ok((ports, doors))
 }
 
-/// Whether a node is told to replicate itself. Otherwise, of two nodes, it is the other one that
-/// connects to a node.
+/// Returns whether a node is told to replicate itself. Otherwise, with two nodes, a connection to
+/// one must come from the other.
 fn a_node_follows_itself(plan: &Plan) -> bool {
     plan.timeline.iter().any(|item| {
         let Action::Operator(node, commands) = &item.action else {
@@ -336,7 +337,7 @@ fn start(stage: &Stage, node: NodeId) -> Result<(), Trouble> {
     Ok(())
 }
 
-/// Lets the run's phases pass.
+/// Runs until the faults have healed and the load has drained, or a server dies.
 async fn phases(stage: &Rc<Stage>, script: &Script, clients: &Rc<Clients>) {
     let limits = stage.plan.limits;
     let until = |at: Time| tokio::time::sleep_until(stage.instant(at).into());
@@ -353,7 +354,7 @@ async fn phases(stage: &Rc<Stage>, script: &Script, clients: &Rc<Clients>) {
         script.heal();
     };
     let alive = async {
-        // A server that ends without being killed is no run.
+        // A server that exits without being killed or shut down invalidates the run.
         loop {
             let ran = stage.now();
             tokio::time::sleep(Duration::from_millis(5)).await;
@@ -390,7 +391,7 @@ async fn finish(
         return Err(Trouble::Underway(format!("{why}; {}", words.join("\n"))));
     }
     let until = stage.now();
-    // Reading the keys takes time that is no part of the run.
+    // Take the observations first, because reading the keys is not part of the run.
     let mut seen = stage.seen.borrow().clone();
     stage.line(
         "lab",

@@ -1,12 +1,12 @@
-//! Why servers could not be driven.
+//! The errors of a live run.
 
 use std::fmt;
 
-/// Why servers could not be driven: a message for a person, which names the server.
+/// A failure to run a scenario on real servers. The message names the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LiveError {
     pub(super) message: String,
-    /// Whether the script had begun: a server that is no good does not get as far.
+    /// True if the timeline had started. An unusable server binary fails before that.
     pub underway: bool,
 }
 

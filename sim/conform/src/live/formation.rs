@@ -1,6 +1,8 @@
-//! How a real cluster begins: each node finds a `nodes.conf` that says what all of them would agree
-//! on if `valkey-cli --cluster create` had just formed it. So nobody has to meet anybody, and ids
-//! and epochs are those of the model's cluster (`Cluster::form`).
+//! The initial configuration of a real cluster.
+//!
+//! Each node starts from a `nodes.conf` with the state that `valkey-cli --cluster create` would
+//! have produced. No `CLUSTER MEET` is needed, and node IDs and epochs equal those of the model
+//! (`Cluster::form`).
 
 use rebound_engine::Duration;
 use rebound_host::config_files;
@@ -17,8 +19,8 @@ fn millis(span: Duration) -> u64 {
     span.as_nanos() / 1_000_000
 }
 
-/// The `nodes.conf` that a node finds when it is started first (`clusterSaveConfig`,
-/// `clusterGenNodeDescription`, 8.0.1, cluster_legacy.c). `with_shards`: shards have ids.
+/// Returns a node's initial `nodes.conf` (`clusterSaveConfig`, `clusterGenNodeDescription`, 8.0.1,
+/// cluster_legacy.c). `with_shards` adds shard IDs.
 pub(super) fn nodes_conf(
     plan: &Plan,
     cluster: &ClusterPlan,
@@ -33,7 +35,7 @@ pub(super) fn nodes_conf(
     })
 }
 
-/// Writes down what each node of a cluster is, if there is one.
+/// Records the cluster's topology, if the plan has a cluster.
 pub(super) fn say(stage: &Stage) {
     let plan = &stage.plan;
     let Some(cluster) = &plan.cluster else { return };
@@ -44,7 +46,7 @@ pub(super) fn say(stage: &Stage) {
     let node_timeout = longest.max().unwrap_or(0) as u32;
     stage.line("lab", LineEvent::Config { node_timeout });
     for node in stage.ids() {
-        // How it came about is no part of the run.
+        // Discard the log so far: startup is not part of the run.
         stage.node(node).server.borrow_mut().new_log_lines();
         let root = plan.root_of(node);
         let slots = &cluster.slots[usize::from(node.0)];
@@ -59,12 +61,12 @@ pub(super) fn say(stage: &Stage) {
     }
 }
 
-/// Nodes are started up to a second apart, and a busy machine may need longer. Nobody is to be taken
-/// for failed meanwhile.
+/// Minimum node timeout during startup. Nodes start up to a second apart, or more on a busy
+/// machine, and none may be marked as failing meanwhile.
 const UNDISTURBED: Duration = Duration::secs(5);
 
-/// How long the cluster is left alone once it has its own node time-out, if that is short: until
-/// each node has heard of each within half of it, as it goes on.
+/// Returns the time to wait after a short node timeout has been restored, so that every node has
+/// heard from every other within half of it, as in the steady state.
 pub(super) fn calm(plan: &Plan) -> std::time::Duration {
     let timeouts = plan
         .nodes
@@ -77,20 +79,20 @@ pub(super) fn calm(plan: &Plan) -> std::time::Duration {
     }
 }
 
-/// The arguments by which a node's first process bears with late ones. The configured time-out is set
-/// when the cluster is whole.
+/// Returns the arguments that give a node's first process a long node timeout. The configured
+/// timeout is set once the cluster is complete.
 pub(super) fn patience(config: &Config) -> Vec<String> {
     let timeout = millis(config.cluster_node_timeout.max(UNDISTURBED));
     vec!["--cluster-node-timeout".to_owned(), timeout.to_string()]
 }
 
-/// The command that ends this patience.
+/// Returns the command that restores the configured node timeout.
 pub(super) fn own_timeout(config: &Config) -> String {
     let timeout = millis(config.cluster_node_timeout);
     format!("CONFIG SET cluster-node-timeout {timeout}")
 }
 
-/// What a node's configuration file says of its cluster.
+/// Returns the cluster directives of a node's configuration file.
 pub(super) fn directives(
     config: &Config,
     ports: Ports,
@@ -103,11 +105,11 @@ pub(super) fn directives(
         "cluster-announce-ip 127.0.0.1".to_owned(),
         format!("cluster-announce-port {}", ports.proxy),
         format!("cluster-announce-bus-port {}", bus.proxy),
-        // What nodes say of failures and votes.
+        // Failure reports and votes are logged only at this level.
         "loglevel verbose".to_owned(),
     ];
     if binary.is_at_least(7, 0) {
-        // By default it is the server's own port and 10000, which may be taken, or too large.
+        // The default is the server's port plus 10000, which may be taken or out of range.
         lines.push(format!("cluster-port {}", bus.own));
     }
     lines.extend(config_files::cluster_settings(
@@ -139,7 +141,7 @@ mod tests {
         nodes_conf(&plan, &cluster, &ports, NodeId(me), with_shards)
     }
 
-    /// Primaries have the first epochs, and ids and shards are in the order of the scenario.
+    /// Primaries have the lowest epochs, and node and shard IDs follow the scenario's order.
     #[test]
     fn a_node_finds_all_of_its_cluster() {
         let zeros = "0".repeat(38);
@@ -162,7 +164,7 @@ mod tests {
         assert_eq!(written(1, true).lines().collect::<Vec<_>>(), expected);
     }
 
-    /// 7.0 has no shard ids, and takes what follows the address for a host's name.
+    /// 7.0 has no shard IDs, and would parse one as a hostname.
     #[test]
     fn an_old_server_finds_no_shards() {
         let text = written(0, false);

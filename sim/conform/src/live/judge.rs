@@ -1,4 +1,4 @@
-//! What a run of real servers says about a run of the model.
+//! Verdicts on the model's findings, based on a live run.
 
 use std::collections::BTreeMap;
 
@@ -11,32 +11,32 @@ use serde::Serialize;
 use super::drive::LiveRun;
 use super::error::LiveError;
 
-/// What real servers say to a finding of the model.
+/// The verdict of real servers on a finding of the model.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
-    /// They do it too.
+    /// The real servers have the finding too.
     Confirmed,
-    /// They do not.
+    /// The real servers do not have the finding.
     Refuted,
-    /// It cannot be seen from outside.
+    /// The finding cannot be observed from outside the servers.
     CannotBeJudged,
 }
 
-/// A check's findings in a run of the model, and what real servers say.
+/// One check's findings in a model run, with the verdict of real servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct FindingJudged {
     /// The check.
     pub check: CheckId,
-    /// What real servers say.
+    /// The verdict of the real servers.
     pub verdict: Verdict,
-    /// The model's first finding, and how many there are.
+    /// The number of findings in the model, and the first of them.
     pub model: String,
-    /// What was seen of the real servers instead, or why nothing can be.
+    /// The result on the real servers, or the reason that it cannot be observed.
     pub seen: String,
 }
 
-/// Judges each check that has findings in the model's run.
+/// Returns a verdict for each check that has findings in the model's run.
 pub fn findings(model: &RunReport, judged: &Judged) -> Vec<FindingJudged> {
     let mut found = Vec::new();
     let totals: &BTreeMap<String, u64> = &model.findings_total;
@@ -70,7 +70,7 @@ fn verdict(check: CheckId, judged: &Judged) -> (Verdict, String) {
             let first = first.map_or("", |found| found.why.as_str());
             (Verdict::Confirmed, format!("{total}, the first: {first}"))
         }
-        // Later writes to the same keys may hide it.
+        // Later writes to the same keys can hide a lost write.
         None if check == CheckId::LostWrite => (
             Verdict::CannotBeJudged,
             "no key shows that its last write is lost".to_owned(),
@@ -79,8 +79,7 @@ fn verdict(check: CheckId, judged: &Judged) -> (Verdict, String) {
     }
 }
 
-/// What is no comparison of two runs, but must hold of the real one: that it says nothing that
-/// the model has no words for, and that the whole script was carried out.
+/// Checks that the model has an equivalent for every reply of the real servers.
 pub fn sound(run: &LiveRun) -> Vec<Observation> {
     let unknown = run.unknown.iter().map(|(at, what)| Difference {
         at_ms: at.0 as f64 / 1e6,
@@ -94,7 +93,8 @@ pub fn sound(run: &LiveRun) -> Vec<Observation> {
     )]
 }
 
-/// A server that ends by itself, or hangs, does what none of the model does.
+/// Returns the difference for a run that a server's exit or hang has ended. The model's servers do
+/// neither.
 pub fn no_end(error: &LiveError) -> Observation {
     let difference = Difference {
         at_ms: 0.0,

@@ -1,7 +1,7 @@
-//! Lost writes: what clients were promised, against what the servers' keys hold at the end.
+//! Detection of lost writes by comparing acknowledged writes with the keys' final values.
 //!
-//! A key shows its last value only. A `SET` is lost for certain if its key has no value, or one that
-//! was served before the `SET` was sent: in a history with both, it would have been overwritten.
+//! A key shows only its last value. A `SET` is certainly lost if its key is missing, or holds a
+//! value that was acknowledged before the `SET` was sent, which the `SET` would have overwritten.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,36 +16,35 @@ use super::line::Line;
 use super::stage::Stage;
 use crate::answer::{Resp, write_of};
 
-/// How long a server may take to say what its keys hold.
+/// Timeout for reading all keys of one server.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// A `SET` of a client.
 #[derive(Copy, Clone, Debug)]
 struct Set {
     key: u32,
     sent: Time,
-    /// A repetition may be carried out long after the reply.
+    /// True if it was sent again. The retry may be executed long after the reply.
     repeated: bool,
 }
 
-/// What clients have written.
+/// The clients' writes in a live run.
 #[derive(Debug, Default)]
 pub struct Written {
     sets: BTreeMap<WriteId, Set>,
-    /// When writes were served that were.
+    /// The acknowledgement time of each successful write.
     served: BTreeMap<WriteId, Time>,
-    /// Keys that clients change otherwise.
+    /// Keys that commands other than `SET` modify.
     changed: BTreeSet<u32>,
 }
 
-/// What a node's keys hold, as far as it says so.
+/// The values that a node returned for its keys.
 type Values = BTreeMap<u32, Resp>;
 
-/// What a node has at the end: its writes, whether it is a primary, and whether it runs.
+/// A node's final writes, whether it is a primary, and whether it is running.
 pub type Kept = (Data, bool, bool);
 
 impl Written {
-    /// A client sends a command.
+    /// Records a command that a client sends.
     pub fn sent(&mut self, at: Time, command: Command) {
         if let Command::Set(key, write) = command {
             let set = Set {
@@ -65,14 +64,14 @@ impl Written {
         }
     }
 
-    /// A command with these writes was served.
+    /// Records the acknowledgement of a command with these writes.
     pub fn served(&mut self, at: Time, writes: WriteRange) {
         let first = writes.first.0;
         let all = first..first + u32::from(writes.count);
         self.served.extend(all.map(|write| (WriteId(write), at)));
     }
 
-    /// Whether a node with this value has lost a write to its key for certain.
+    /// Returns whether a node whose key holds `value` has certainly lost `set`.
     fn is_lost(&self, set: Set, value: &Resp) -> bool {
         match value {
             Resp::Nil => true,
@@ -82,14 +81,14 @@ impl Written {
                 let served = known.and(self.served.get(&last));
                 served.is_some_and(|served| *served < set.sent)
             }
-            // Another node of the cluster has the key, if anybody has.
+            // The key is on another cluster node, if it exists at all.
             Resp::Error(text) if text.starts_with("MOVED ") => true,
-            // Another error says nothing of the key.
+            // Any other reply says nothing about the key.
             Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Array(_) => false,
         }
     }
 
-    /// The writes that a node with these values may have, and surely those that it has.
+    /// Returns the acknowledged writes that a node with these values has not certainly lost.
     fn kept(&self, values: &Values) -> Data {
         let mut data = Data::default();
         for write in self.served.keys() {
@@ -100,14 +99,14 @@ impl Written {
                 value.is_some_and(|value| self.is_lost(*set, value))
             });
             if !lost {
-                // One key for all: only which writes there were is looked at.
+                // The key does not matter: the checks look only at the set of writes.
                 let _ = data.apply(ReplOp::Set(0, *write));
             }
         }
         data
     }
 
-    /// Reads all keys that clients have set, and says what each node has kept.
+    /// Reads every key that clients have set, and returns each node's final state.
     pub async fn read(&self, stage: &Stage) -> Vec<Kept> {
         let keys: BTreeSet<u32> = if operator_removes(&stage.plan) {
             BTreeSet::new()
@@ -119,7 +118,7 @@ impl Written {
             let runs = stage.node(node).server.borrow_mut().runs();
             let asked = tokio::time::timeout(PATIENCE, values(stage, node, &keys));
             let values = if runs {
-                // Who does not answer has lost nothing for certain.
+                // No loss can be proved for a node that does not respond.
                 asked.await.ok().and_then(Result::ok).unwrap_or_default()
             } else {
                 Values::new()
@@ -135,7 +134,7 @@ async fn values(stage: &Stage, node: NodeId, keys: &BTreeSet<u32>) -> std::io::R
     let mut line = Line::open(stage.node(node).ports.own).await?;
     let cluster = stage.plan.cluster.as_ref();
     if cluster.is_some() {
-        // Or a replica would send us on.
+        // Otherwise a replica would redirect the reads.
         line.say("READONLY").await?;
     }
     let asked: Vec<Vec<String>> = keys
@@ -150,7 +149,7 @@ async fn values(stage: &Stage, node: NodeId, keys: &BTreeSet<u32>) -> std::io::R
     Ok(values)
 }
 
-/// Whether the operator removes keys, so that a missing one says nothing.
+/// Returns whether the operator deletes keys, so that a missing key proves nothing.
 fn operator_removes(plan: &Plan) -> bool {
     let removing = [
         CommandKind::Del,
@@ -169,7 +168,7 @@ mod tests {
         Time(ms * 1_000_000)
     }
 
-    /// Two writes to a key one after the other, and a third that overlaps with the second.
+    /// Returns two sequential writes to one key, and a third that overlaps the second.
     fn written() -> Written {
         let mut written = Written::default();
         for (write, sent, served) in [(1, 10, 20), (2, 30, 50), (3, 40, 60)] {
@@ -183,7 +182,7 @@ mod tests {
         written
     }
 
-    /// The writes that a node has kept whose key holds this.
+    /// Returns the writes that survive on a node whose key holds `value`.
     fn kept(written: &Written, value: Resp) -> Vec<u32> {
         let data = written.kept(&Values::from([(7, value)]));
         (1..=3).filter(|write| data.has(WriteId(*write))).collect()
@@ -202,7 +201,7 @@ mod tests {
             kept(&written, Resp::Error("LOADING …".to_owned())),
             [1, 2, 3]
         );
-        // Sent again, it may have come after the others.
+        // After a retry, the first write may have been executed last.
         written.sent(at(25), Command::Set(7, WriteId(1)));
         assert_eq!(kept(&written, value("1")), [1, 2, 3]);
         written.sent(at(5), Command::Del(7, WriteId(9)));

@@ -1,18 +1,18 @@
-//! How late the program itself was: what it did too late is the machine's fault, and no server's.
+//! Measurement of the driver's scheduling lag, which must not be blamed on the servers.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-/// Between two looks at the clock.
+/// The sampling interval.
 const PERIOD: Duration = Duration::from_millis(5);
 
-/// The longest time by which the program was late.
+/// The largest lag of the driver's event loop so far.
 #[derive(Debug, Default)]
 pub(crate) struct Lateness(Cell<Duration>);
 
 impl Lateness {
-    /// Looks at the clock for as long as this is polled. Whatever keeps this task from its turn, a
-    /// busy machine or another task, keeps clients and proxies from theirs.
+    /// Samples the lag until the future is dropped. Anything that delays this task, whether a busy
+    /// machine or another task, delays the clients and proxies too.
     pub(crate) async fn measure(&self) {
         loop {
             let due = Instant::now() + PERIOD;

@@ -1,4 +1,4 @@
-//! A connection of the comparison's own to a server: commands out, replies in.
+//! A direct connection from the driver to a server, for polls and operator commands.
 
 use std::net::Ipv4Addr;
 
@@ -8,17 +8,13 @@ use tokio::net::TcpStream;
 use super::carry::{read, write_all};
 use rebound_host::resp::{Decoder, encode};
 
-/// A connection to a server.
 pub struct Line {
     stream: TcpStream,
     decoder: Decoder,
 }
 
 impl Line {
-    /// Connects.
-    ///
-    /// # Errors
-    /// If nobody listens there.
+    /// Connects to `port` on loopback.
     pub async fn open(port: u16) -> std::io::Result<Line> {
         let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
         stream.set_nodelay(true)?;
@@ -28,19 +24,16 @@ impl Line {
         })
     }
 
-    /// Sends commands, all at once, without waiting for replies.
-    ///
-    /// # Errors
-    /// If the connection has ended.
+    /// Sends commands as one pipeline, without waiting for replies.
     pub(crate) async fn send(&self, commands: &[Vec<String>]) -> std::io::Result<()> {
         let bytes: Vec<u8> = commands.iter().flat_map(|words| encode(words)).collect();
         write_all(&self.stream, &bytes).await
     }
 
-    /// Waits for the next reply. Nothing is lost if the caller stops waiting.
+    /// Waits for the next reply. This is cancellation safe.
     ///
     /// # Errors
-    /// If the connection ends, or what comes is no reply.
+    /// Fails if the connection closes or the data is not valid RESP.
     pub(crate) async fn hear(&mut self) -> std::io::Result<Resp> {
         let mut buffer = [0; 16 * 1024];
         loop {
@@ -58,10 +51,7 @@ impl Line {
         }
     }
 
-    /// Asks something, its words separated by spaces, and waits for the answer.
-    ///
-    /// # Errors
-    /// As [`Line::hear`].
+    /// Sends one command, whose words are separated by spaces, and waits for the reply.
     pub async fn say(&mut self, text: &str) -> std::io::Result<Resp> {
         let words: Vec<String> = text.split(' ').map(str::to_owned).collect();
         self.send(&[words]).await?;
@@ -78,7 +68,7 @@ mod tests {
     use super::*;
     use tokio::net::TcpListener;
 
-    /// A server that answers nothing before it has been asked as much as it is to answer.
+    /// The server replies only after it has received all three commands.
     #[tokio::test]
     async fn commands_are_sent_without_waiting() {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;

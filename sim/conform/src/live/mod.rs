@@ -1,7 +1,7 @@
-//! Real servers at work: their processes, the proxies between them, the connections of the
-//! model's own clients to them, and the script of a scenario carried out on them.
+//! Live runs: a scenario's timeline and the model's own clients, run against real server processes
+//! with fault-injecting proxies between them.
 //!
-//! This is the one module of the crate that reads the machine's clock.
+//! This is the only module of the crate that reads the wall clock.
 
 #![allow(
     clippy::disallowed_types,

@@ -1,5 +1,5 @@
-//! The operator of a node: one connection, on which commands are sent as they fall due, whether
-//! earlier ones have been answered or not. So does the model's operator.
+//! A node's operator. Like the model's operator, it has one connection and sends each command when
+//! it is due, without waiting for earlier replies.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -20,41 +20,40 @@ use super::line::Line;
 use super::script::Script;
 use super::stage::letter;
 
-/// Between two attempts to connect to a server that has just been started.
+/// The interval between attempts to connect to a server that has just started.
 const AGAIN: Duration = Duration::from_millis(5);
 
-/// Commands that an operator is to send.
+/// Commands that an operator sends as one pipeline.
 pub struct Order {
-    /// In their order.
     pub commands: Vec<Command>,
-    /// Dropped when the last of them has been answered, or cannot be any more.
+    /// Dropped when the last command has its reply, or can no longer get one.
     pub answered: oneshot::Sender<()>,
 }
 
-/// A command that has no reply yet.
+/// An operator's command that has no reply yet.
 struct Asked {
     command: Command,
-    /// When it was sent.
+    /// The time of sending.
     at: Time,
-    /// What is carried out when it is: itself, a transaction's commands, or nothing.
+    /// The commands that it executes: itself, a transaction's commands for `EXEC`, or none.
     runs: Vec<Command>,
-    /// With the last command of an [`Order`].
+    /// Set on the last command of an [`Order`].
     answered: Option<oneshot::Sender<()>>,
 }
 
-/// What a connection has queued since its `MULTI`; none outside of a transaction.
+/// The commands queued since `MULTI`, or `None` outside a transaction.
 #[derive(Debug, Default)]
 struct Transaction(Option<Vec<Command>>);
 
 impl Transaction {
-    /// A command is sent: what it carries out unless it is answered by an error.
+    /// Tracks a sent command, and returns the commands that it executes unless it fails.
     fn send(&mut self, command: Command) -> Vec<Command> {
         match (command, &mut self.0) {
             (Command::Multi, queued @ None) => {
                 *queued = Some(Vec::new());
                 Vec::new()
             }
-            // Refused at once, and not queued.
+            // These are rejected at once and not queued.
             (Command::Multi | Command::Watch(_), Some(_)) => Vec::new(),
             (Command::Exec, queued) => queued.take().unwrap_or_default(),
             (Command::Discard | Command::Reset, queued) => {
@@ -70,7 +69,7 @@ impl Transaction {
     }
 }
 
-/// The commands that a reply says have been carried out.
+/// Returns the commands that `reply` shows to have succeeded.
 fn carried_out<'a>(asked: &'a Asked, reply: &Resp) -> Vec<&'a Command> {
     let succeeded = |reply: &Resp| matches!(reply, Resp::Simple(text) if text.starts_with("OK"));
     match (asked.command, reply) {
@@ -93,7 +92,7 @@ struct Operator {
     transaction: Transaction,
 }
 
-/// Runs an operator's commands on a node, for as long as the run lasts.
+/// Runs a node's operator until the run ends.
 pub async fn work(script: Rc<Script>, node: NodeId, mut orders: UnboundedReceiver<Order>) {
     let mut operator = Operator {
         script,
@@ -104,7 +103,7 @@ pub async fn work(script: Rc<Script>, node: NodeId, mut orders: UnboundedReceive
     };
     loop {
         tokio::select! {
-            // A connection that has ended is noticed before anything is said on it.
+            // Notice a closed connection before sending on it.
             biased;
             reply = hear(&mut operator.line) => operator.heard(reply),
             order = orders.recv() => match order {
@@ -115,7 +114,7 @@ pub async fn work(script: Rc<Script>, node: NodeId, mut orders: UnboundedReceive
     }
 }
 
-/// Waits for a reply; forever without a connection.
+/// Waits for a reply, or forever if there is no connection.
 async fn hear(line: &mut Option<Line>) -> std::io::Result<Resp> {
     match line {
         Some(line) => line.hear().await,
@@ -129,7 +128,7 @@ impl Operator {
         let stage = &script.stage;
         let Order { commands, answered } = order;
         if !self.connected().await {
-            // As in the model: a server that does not run gets nothing.
+            // As in the model, commands for a dead server are dropped.
             return;
         }
         let mut said = Vec::new();
@@ -161,7 +160,7 @@ impl Operator {
             let runs = self.transaction.send(command);
             let hands_over = |command: &Command| matches!(command, Command::Failover { .. });
             if runs.iter().any(hands_over) {
-                // It may dial its target before its reply is read.
+                // The server may connect to its target before its reply is read.
                 stage.node(self.node).ordered.set(true);
             }
             if matches!(command, Command::Shutdown(_)) {
@@ -179,8 +178,8 @@ impl Operator {
         }
     }
 
-    /// Whether there is a connection, opened if there was none; there is none if the server does not
-    /// run. One that has just been started is waited for.
+    /// Connects if necessary, waiting for a server that is still starting. Returns false if the
+    /// server is not running.
     async fn connected(&mut self) -> bool {
         let stage = self.script.stage.clone();
         let node = stage.node(self.node);
@@ -223,7 +222,7 @@ impl Operator {
             self.closed();
             return;
         };
-        // What comes unasked is a message to a subscriber.
+        // Pub/Sub messages are not replies.
         let pushed = matches!(&reply, Resp::Array(items) if items.len() == 3
             && items.first().and_then(Resp::text).as_deref() == Some("message"));
         if pushed {
@@ -235,7 +234,7 @@ impl Operator {
         }
     }
 
-    /// What a reply says of the node, nobody knows sooner.
+    /// Updates the node's known state from a reply, which shows a change earlier than any poll.
     fn learn(&self, asked: &Asked, reply: &Resp) {
         let (script, node) = (&self.script, self.node);
         for command in carried_out(asked, reply) {
@@ -299,7 +298,7 @@ mod tests {
         Resp::Simple("OK".to_owned())
     }
 
-    /// What each reply says has been carried out, by kind.
+    /// Returns, for each reply, the kinds of the commands that it shows to have succeeded.
     fn done(talk: &[(Command, Resp)]) -> Vec<Vec<CommandKind>> {
         let mut transaction = Transaction::default();
         let each = talk.iter().map(|(command, reply)| {

@@ -1,4 +1,4 @@
-//! Whole commands of clients, as recordings have them: put together from what the clients trace.
+//! Assembly of a recording's `op` lines from the clients' trace events.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,22 +15,21 @@ use serde_json::Value;
 
 use super::stage::{Stage, letter};
 
-/// How a command was sent first.
+/// A command as it was first sent.
 struct Sent {
     cmd: String,
     to: NodeId,
-    /// The redirects that it has met.
+    /// The redirects that it has received.
     via: Vec<RedirectKind>,
 }
 
-/// The commands that have no end yet.
+/// The client commands that have not ended yet.
 pub(crate) struct Ops {
     run: Run,
     sent: BTreeMap<(ClientId, u32), Sent>,
 }
 
 impl Ops {
-    /// Of a run of this plan that has not begun.
     pub fn new(plan: &Arc<Plan>) -> Ops {
         Ops {
             run: Run::new(plan, plan.behaviour),
@@ -38,9 +37,9 @@ impl Ops {
         }
     }
 
-    /// A client sends something: if it has just issued a command, that one.
+    /// Records a request. The first one after a command is issued is that command.
     pub fn sent(&mut self, id: ClientId, to: NodeId, words: &[String]) {
-        // What a library sends on its own is not the command.
+        // Skip the setup and topology commands that a library sends by itself.
         let own = matches!(
             words.first().map(String::as_str),
             Some("CLIENT" | "READONLY" | "ROLE" | "ASKING" | "CLUSTER")
@@ -57,7 +56,7 @@ impl Ops {
         }
     }
 
-    /// A client traces something.
+    /// Handles a client's trace event, and writes an `op` line if a command ends.
     pub fn note(
         &mut self,
         stage: &Stage,

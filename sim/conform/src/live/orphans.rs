@@ -1,5 +1,5 @@
-//! Nothing is left behind: every server's process and folder is known here from its first moment
-//! to its last, and a signal that ends the program ends them first.
+//! Cleanup of server processes and directories. Each is registered for its whole lifetime, so that
+//! a terminating signal can remove them all first.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -10,7 +10,6 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::error::LiveError;
 
-/// What must not be left behind.
 #[derive(Debug, Default)]
 struct Ours {
     processes: Vec<Pid>,
@@ -26,43 +25,39 @@ fn ours() -> MutexGuard<'static, Ours> {
     OURS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Starts a process. Report its end with [`ended`].
-///
-/// # Errors
-/// As [`Command::spawn`].
+/// Starts and registers a process. The caller must report its end with [`ended`].
 pub fn spawn(command: &mut Command) -> std::io::Result<Child> {
-    // Under the lock, so that no signal finds a process that nobody knows.
+    // Spawn under the lock, so that the signal handler never misses a process.
     let mut ours = ours();
     let child = command.spawn()?;
     ours.processes.push(pid(&child));
     Ok(child)
 }
 
-/// A child's process id.
 pub fn pid(child: &Child) -> Pid {
     Pid::from_child(child)
 }
 
-/// A process has ended and has been waited for: its number may be another's from here on.
+/// Unregisters a process that has been reaped, because its ID may be reused.
 pub fn ended(process: Pid) {
     ours().processes.retain(|known| *known != process);
 }
 
-/// A folder of servers.
+/// A temporary directory for the servers of one run.
 #[derive(Debug)]
 pub struct Folder {
     folder: Option<tempfile::TempDir>,
-    /// Locked for as long as the program lives.
+    /// Locked while the directory is in use.
     _in_use: Option<File>,
 }
 
-/// How folders of servers begin.
+/// The name prefix of these directories.
 const PREFIX: &str = "rebound-conform-";
 
-/// The file in each of them that its program keeps locked.
+/// The name of the lock file in each directory.
 const IN_USE: &str = "in-use";
 
-/// Removes folders whose programs were killed: the system has unlocked their files.
+/// Removes the directories of killed programs, whose locks the kernel has released.
 fn remove_abandoned() {
     let entries = std::fs::read_dir(std::env::temp_dir())
         .into_iter()
@@ -73,18 +68,14 @@ fn remove_abandoned() {
         }
         let in_use = File::open(entry.path().join(IN_USE));
         if in_use.is_ok_and(|file| file.try_lock().is_ok()) {
-            // What cannot be removed is another user's.
+            // A directory that cannot be removed belongs to another user.
             let _ = std::fs::remove_dir_all(entry.path());
         }
     }
 }
 
 impl Folder {
-    /// A new folder among the system's temporary ones. The first one removes what killed programs
-    /// have left there.
-    ///
-    /// # Errors
-    /// If none can be made.
+    /// Creates a temporary directory. The first call also removes abandoned ones.
     pub fn new() -> Result<Folder, LiveError> {
         static FIRST: Once = Once::new();
         FIRST.call_once(remove_abandoned);
@@ -94,7 +85,7 @@ impl Folder {
             LiveError::new(format!("cannot make a folder for the servers: {error}"))
         })?;
         ours.folders.push(folder.path().to_owned());
-        // Where files cannot be locked, nobody removes them.
+        // Where locking is unsupported, the directory is never treated as abandoned.
         let in_use = File::create(folder.path().join(IN_USE)).ok();
         let in_use = in_use.filter(|file| file.lock().is_ok());
         Ok(Folder {
@@ -103,7 +94,6 @@ impl Folder {
         })
     }
 
-    /// Where it is.
     pub fn path(&self) -> PathBuf {
         self.folder
             .as_ref()
@@ -116,19 +106,18 @@ impl Drop for Folder {
     fn drop(&mut self) {
         if let Some(folder) = self.folder.take() {
             let path = folder.path().to_owned();
-            // What cannot be removed is the system's temporary folder's.
+            // Anything that cannot be removed is left to the system's cleanup.
             let _ = folder.close();
             ours().folders.retain(|known| *known != path);
         }
     }
 }
 
-/// From here on signals that end the program (SIGINT, SIGTERM, SIGHUP) end its servers first and
-/// remove their folders; the program's exit code is then 128 and the signal's number. `ending` is
-/// called when such a signal comes.
+/// Installs a handler for SIGINT, SIGTERM and SIGHUP that calls `ending`, kills all servers,
+/// removes their directories and exits with 128 plus the signal number.
 ///
 /// # Errors
-/// If the system does not allow it.
+/// Fails if the handler cannot be installed.
 pub fn end_servers_on_signals(ending: impl FnOnce() + Send + 'static) -> Result<(), LiveError> {
     let failed =
         |error: std::io::Error| LiveError::new(format!("cannot listen for signals: {error}"));
@@ -166,12 +155,12 @@ pub fn end_servers_on_signals(ending: impl FnOnce() + Send + 'static) -> Result<
             from.recv().await.unwrap_or(130)
         });
         ending();
-        // The lock is kept to the end, so that nothing new is started.
+        // Hold the lock until exit, so that no new process is started.
         let ours = ours();
         for process in &ours.processes {
             let _ = kill_process(*process, Signal::KILL);
         }
-        // A dying server may write to its folder for a moment still.
+        // A dying server may still write to its directory for a moment.
         for _ in 0..50 {
             let left = ours.folders.iter().filter(|folder| folder.exists());
             if left

@@ -1,4 +1,4 @@
-//! Before a run begins: all servers answer, and all replicas are synchronized.
+//! The startup of a live run, which waits until all servers respond and all replicas are in sync.
 
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use super::views;
 use crate::answer::Resp;
 use crate::recording::NodeSeen;
 
-/// Waits until all servers answer and all replicas are synchronized, and then for the `rest`.
+/// Waits until all servers respond and all replicas are in sync, then for `rest`.
 pub(super) async fn pair(
     stage: &Rc<Stage>,
     patience: Duration,
@@ -44,7 +44,7 @@ pub(super) async fn pair(
             let ready = ready(stage, node, &mut lines[index], &mut wanted[index]);
             let ready = tokio::time::timeout(step, ready).await;
             if ready.is_err() {
-                // A late answer is not to be taken for the next one's.
+                // Reconnect, so that a late reply is not taken for the next command's.
                 lines[index] = None;
             }
             if !matches!(ready, Ok(Some(true))) {
@@ -78,7 +78,7 @@ pub(super) async fn pair(
     Err(Trouble::Unready(why))
 }
 
-/// Whether a node answers, and is synchronized with its primary; none if it does not answer.
+/// Returns whether a node's replication is in sync, or `None` if the node does not respond.
 async fn ready(
     stage: &Stage,
     node: NodeId,
@@ -103,10 +103,10 @@ async fn ready(
     let replicas = plan.iter().filter(|other| other.replica_of == Some(node));
     let replicas = replicas.count();
     if replicas > 0 && field(&info, "master_repl_offset") == Some("0") {
-        // The model's nodes have written before; 9.1 would begin an empty stream with a PING of its
-        // own, perhaps in the middle of the run.
+        // The model's nodes start with a nonzero offset. With an empty stream, 9.1 would send a
+        // PING of its own, possibly in the middle of the run.
         let written = if in_cluster {
-            // There messages go by the bus.
+            // In a cluster, `PUBLISH` uses the bus and not the replication stream.
             "FLUSHALL"
         } else {
             "PUBLISH rebound begins"
@@ -117,8 +117,8 @@ async fn ready(
     acknowledged(&info, replicas, wanted)
 }
 
-/// Whether a node of a cluster takes it for healthy, is connected with all whom it knows, and sees
-/// each as what it is when the scenario begins; none if it does not answer.
+/// Returns whether a node considers the cluster healthy, is connected to every node that it should
+/// know, and sees each in its planned role. Returns `None` if it does not respond.
 async fn sees_all(stage: &Stage, node: NodeId, line: &mut Line) -> Option<bool> {
     let text = |reply| match reply {
         Resp::Bulk(bytes) => Some(String::from_utf8_lossy(&bytes).into_owned()),
@@ -140,7 +140,7 @@ async fn sees_all(stage: &Stage, node: NodeId, line: &mut Line) -> Option<bool> 
         let seen = seen.get(&letter(other));
         seen.is_some_and(|NodeSeen(flags, its, _, link, _)| {
             let mut flags = flags.split(',');
-            // What else a healthy node may have is `nofailover`.
+            // `nofailover` is the only other flag that a healthy node may have.
             let is_well = flags.next() == Some(role) && flags.all(|flag| flag == "nofailover");
             is_well && *its == primary && (link == "connected" || other == node)
         })
@@ -154,9 +154,9 @@ fn field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
         .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
 }
 
-/// Whether all replicas of who says this `INFO` are online, and have acknowledged what it had
-/// written when all were first seen so: `wanted`. What it has written by now may never be
-/// acknowledged, if each `PING` leaves just before the last one's acknowledgement comes.
+/// Returns whether all replicas in a primary's `INFO` are online and have acknowledged `wanted`,
+/// the primary's offset when they were first all online. The current offset is no use: it is never
+/// acknowledged if each `PING` leaves just before the previous ACK arrives.
 fn acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option<bool> {
     let written = field(info, "master_repl_offset")?.parse().ok()?;
     let offsets: Option<Vec<u64>> = (0..replicas)
@@ -172,8 +172,8 @@ fn acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option
     }))
 }
 
-/// What is set only when the replicas are synchronized: the scenario's delay of the next full
-/// resynchronization, and the data that a server has when it is started again.
+/// Applies the settings that had to wait for the initial sync: the scenario's
+/// `repl-diskless-sync-delay` and node timeout, and the snapshot that a restart will load.
 async fn settle(
     stage: &Rc<Stage>,
     lines: Vec<Option<Line>>,
@@ -202,8 +202,8 @@ async fn settle(
     Ok(())
 }
 
-/// Says something until it is answered with OK. While the snapshot of a resynchronization is
-/// written, a server takes no other; what else it answers is no OK.
+/// Sends a command and expects `OK`. Retries while the snapshot for a resync is being written,
+/// because a server writes only one at a time.
 async fn obeyed(line: &mut Line, text: &str, limit: Instant) -> Result<(), String> {
     loop {
         match line.say(text).await {
@@ -226,7 +226,7 @@ mod tests {
     use std::net::Ipv4Addr;
     use tokio::net::TcpListener;
 
-    /// What `obeyed` makes of a server that gives these replies, one after the other.
+    /// Runs `expect_ok` against a server that sends these replies in order.
     async fn answered(replies: &[&str]) -> Result<(), String> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;
         let listener = listener.expect("a port");
@@ -257,7 +257,7 @@ mod tests {
         assert!(other.is_err_and(|found| found.contains("unknown command")));
     }
 
-    /// A primary that is always one `PING` ahead of what has been acknowledged is synchronized.
+    /// Replicas count as in sync even if they always trail the primary by one `PING`.
     #[test]
     fn replicas_that_follow_are_synchronized() {
         let info = |state: &str, offset: u64, written: u64| {

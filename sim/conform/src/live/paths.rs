@@ -1,5 +1,4 @@
-//! What is wrong with the paths between real servers and clients at the moment: whoever carries
-//! bytes asks here.
+//! The network faults that are currently active between hosts. Every relay consults them.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -10,21 +9,19 @@ use rebound_net::{Direction, HostId};
 use rebound_sim::scenario::{PathFault, Plan};
 use tokio::sync::Notify;
 
-/// A fault of some paths that is in force.
 struct Fault {
     number: u64,
     paths: Vec<(HostId, HostId)>,
     what: PathFault,
 }
 
-/// A connection that carries bytes.
 struct Link {
     number: u64,
     ends: (HostId, HostId),
     reset: Rc<Notify>,
 }
 
-/// All paths.
+/// The active faults and the open connections of all paths.
 #[derive(Default)]
 pub struct Paths {
     faults: RefCell<Vec<Fault>>,
@@ -34,7 +31,7 @@ pub struct Paths {
     changed: Notify,
 }
 
-/// A connection's place among the links, for as long as it is open.
+/// Keeps a connection registered, so that it can be reset, until this is dropped.
 pub struct Held<'a> {
     paths: &'a Paths,
     number: u64,
@@ -51,7 +48,7 @@ impl Drop for Held<'_> {
     }
 }
 
-/// A duration of the model as one of the clock's.
+/// Converts a model duration to a wall-clock duration.
 pub(crate) fn duration(span: Duration) -> time::Duration {
     time::Duration::from_nanos(span.as_nanos())
 }
@@ -62,7 +59,7 @@ impl Paths {
         self.next.get()
     }
 
-    /// Something is wrong with some paths from here on. The number is for [`Paths::mend`].
+    /// Starts a fault on some paths, and returns its number for [`Paths::mend`].
     pub fn spoil(&self, paths: Vec<(HostId, HostId)>, what: PathFault) -> u64 {
         let number = self.number();
         self.faults.borrow_mut().push(Fault {
@@ -74,7 +71,6 @@ impl Paths {
         number
     }
 
-    /// It is over.
     pub(crate) fn mend(&self, number: u64) {
         self.faults
             .borrow_mut()
@@ -82,14 +78,14 @@ impl Paths {
         self.changed.notify_waiters();
     }
 
-    /// Everything is over.
+    /// Ends all faults.
     pub fn heal(&self) {
         self.faults.borrow_mut().clear();
         self.refusing.borrow_mut().clear();
         self.changed.notify_waiters();
     }
 
-    /// Nobody can connect to a host, or can again.
+    /// Starts or ends one refusal of connections to `host`. Refusals nest.
     pub fn refuse(&self, host: HostId, refuses: bool) {
         let mut refusing = self.refusing.borrow_mut();
         if refuses {
@@ -101,22 +97,21 @@ impl Paths {
         self.changed.notify_waiters();
     }
 
-    /// Whether nobody can connect to a host.
     pub(crate) fn refuses(&self, host: HostId) -> bool {
         self.refusing.borrow().contains(&host)
     }
 
-    /// A process has been killed or started: who looks after its ports hears of it.
+    /// Wakes the proxies after a process was killed or started.
     pub(crate) fn announce(&self) {
         self.changed.notify_waiters();
     }
 
-    /// Comes back when something has changed.
+    /// Waits for the next change of faults or processes.
     pub async fn change(&self) {
         self.changed.notified().await;
     }
 
-    /// Open connections on some paths are reset.
+    /// Resets the open connections on these paths.
     pub fn reset(&self, paths: &[(HostId, HostId)]) {
         for link in self.links.borrow().iter() {
             if paths.contains(&link.ends) {
@@ -125,7 +120,7 @@ impl Paths {
         }
     }
 
-    /// A connection is open from here on.
+    /// Registers an open connection.
     pub fn open(&self, from: HostId, to: HostId) -> Held<'_> {
         let number = self.number();
         let reset = Rc::new(Notify::new());
@@ -141,7 +136,7 @@ impl Paths {
         }
     }
 
-    /// Whether what arrives now is held until a clog is over.
+    /// Returns whether a clog holds arriving data.
     pub fn held(&self, ends: (HostId, HostId), way: Direction) -> bool {
         self.hit(ends, way, |fault| match fault {
             PathFault::Clog(only) => Some(only),
@@ -149,7 +144,7 @@ impl Paths {
         })
     }
 
-    /// Whether what is sent now is lost, so that TCP sends it again later.
+    /// Returns whether data sent now is lost, so that TCP retransmits it later.
     pub fn cut(&self, ends: (HostId, HostId), way: Direction) -> bool {
         self.hit(ends, way, |fault| match fault {
             PathFault::Cut(only) => Some(only),
@@ -157,7 +152,8 @@ impl Paths {
         })
     }
 
-    /// Whether a fault for which `hits` gives a direction, or both, is in force there.
+    /// Returns whether an active fault covers this direction. `hits` returns `None` to ignore a
+    /// fault, and otherwise its direction, or `Some(None)` for both.
     fn hit(
         &self,
         ends: (HostId, HostId),
@@ -170,12 +166,10 @@ impl Paths {
         })
     }
 
-    /// Comes back when no clog holds this direction.
     pub async fn clear(&self, ends: (HostId, HostId), way: Direction) {
         self.until(|| !self.held(ends, way)).await;
     }
 
-    /// Comes back when this direction is not cut.
     pub async fn whole(&self, ends: (HostId, HostId), way: Direction) {
         self.until(|| !self.cut(ends, way)).await;
     }
@@ -190,7 +184,7 @@ impl Paths {
         }
     }
 
-    /// How much longer than usual a direction takes now.
+    /// Returns the latency to add in this direction: the scenario's, plus any active spikes.
     pub fn delay(&self, plan: &Plan, ends: (HostId, HostId), way: Direction) -> time::Duration {
         let faults = self.faults.borrow();
         let spikes = faults.iter().filter_map(|fault| match fault.what {
@@ -204,8 +198,7 @@ impl Paths {
     }
 }
 
-/// The delay that the scenario gives a direction of a path. One that is drawn is left to the
-/// machine: all servers are on one.
+/// Returns the scenario's constant latency for a direction. A random latency is left to loopback.
 fn usual(plan: &Plan, from: HostId, to: HostId, way: Direction) -> time::Duration {
     let mut paths = plan.network.paths.iter().rev();
     let path = paths.find(|path| plan.selects(path.from, from) && plan.selects(path.to, to));

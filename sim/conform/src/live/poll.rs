@@ -1,4 +1,4 @@
-//! What a node is, asked every few milliseconds, and what its log says.
+//! Polling of each node's `INFO replication` and log.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -18,12 +18,11 @@ use super::script::Script;
 use super::stage::{Stage, letter};
 use super::views;
 
-/// Between two questions.
 const PERIOD: Duration = Duration::from_millis(5);
-/// How long a server may take to answer, apart from being stopped.
+/// A slower reply is recorded as a failed poll.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// The fields of `INFO replication` that a recording has.
+/// The fields of `INFO replication` that are recorded.
 const FIELDS: [&str; 11] = [
     "role",
     "master_failover_state",
@@ -38,7 +37,7 @@ const FIELDS: [&str; 11] = [
     "master_port",
 ];
 
-/// Asks a node what it is, for as long as the run lasts.
+/// Polls a node until the run ends.
 pub async fn watch(script: Rc<Script>, node: NodeId) {
     let stage = script.stage.clone();
     let mut line: Option<Line> = None;
@@ -77,7 +76,7 @@ pub async fn watch(script: Rc<Script>, node: NodeId) {
             }
         };
         if !stage.node(node).server.borrow_mut().runs() {
-            // Who answered has been killed since, and what it was is no news.
+            // The server was killed after it replied, so the reply is stale.
             continue;
         }
         let fields = fields(&text);
@@ -93,7 +92,7 @@ pub async fn watch(script: Rc<Script>, node: NodeId) {
         }
         if let Some(now) = belief(&fields) {
             if last != Some(now) {
-                // What was noted before came before.
+                // The change cannot precede the previous poll, change or `SIGCONT`.
                 let went_on = stage.node(node).went_on.get();
                 let between = (asked_before.max(noted).max(went_on), stage.now());
                 became(&stage, node, between, last, now);
@@ -107,7 +106,7 @@ pub async fn watch(script: Rc<Script>, node: NodeId) {
     }
 }
 
-/// Writes down what is new in a node's log, each line at the time at which the server wrote it.
+/// Records the new lines of a node's log, each at the time at which the server wrote it.
 fn note_log(stage: &Stage, node: NodeId) {
     let lines = stage.node(node).server.borrow_mut().new_log_lines();
     for (ago, text) in lines {
@@ -122,7 +121,8 @@ fn note_log(stage: &Stage, node: NodeId) {
     }
 }
 
-/// Asks once. A stopped server answers when it goes on.
+/// Sends `INFO replication` and waits without limit, because a stopped server replies when it
+/// resumes.
 async fn ask(script: &Script, node: NodeId, line: &mut Line) -> std::io::Result<Resp> {
     let mut answer = std::pin::pin!(line.say("INFO replication"));
     loop {
@@ -143,7 +143,7 @@ fn fields(text: &str) -> Map<String, Value> {
         .collect()
 }
 
-/// Writes down what has changed.
+/// Records the fields that have changed.
 fn note_fields(
     script: &Script,
     node: NodeId,
@@ -154,7 +154,7 @@ fn note_fields(
     for name in FIELDS {
         let value = now.get(name).cloned().unwrap_or(Value::Null);
         let before = known.get(name).cloned().unwrap_or(Value::Null);
-        // A replica's entry has its offset and lag, which always change.
+        // A replica's entry includes its offset and lag, which change all the time.
         let same = if name.starts_with("slave") {
             value.is_null() == before.is_null()
         } else {
@@ -200,7 +200,7 @@ fn belief(fields: &Map<String, Value>) -> Option<Belief> {
     })
 }
 
-/// The shard that a node has joined since it was last asked, if it has.
+/// Returns the shard that a node has joined since the last poll, if any.
 fn joined(stage: &Stage, node: NodeId, fields: &Map<String, Value>) -> Option<NodeId> {
     let port: u16 = fields.get("master_port")?.as_str()?.parse().ok()?;
     let primary = stage.nodes.iter().find(|node| node.ports.proxy == port)?;
@@ -208,9 +208,8 @@ fn joined(stage: &Stage, node: NodeId, fields: &Map<String, Value>) -> Option<No
     (stage.node(node).shard.replace(shard) != shard).then_some(shard)
 }
 
-/// A node was seen to be something else, which it became between the two times. A demotion is
-/// noted at the first, everything else at the second, so that no two primaries are seen that
-/// there have not been.
+/// Traces a state change that happened `between` two times. A demotion gets the earlier time and
+/// everything else the later one, so that the trace never shows two primaries that did not coexist.
 fn became(stage: &Stage, node: NodeId, between: (Time, Time), before: Option<Belief>, now: Belief) {
     stage.node(node).belief.set(now);
     let (first, at) = between;

@@ -1,5 +1,5 @@
-//! The end of blocking pops without a time-out. They would wait for ever; when the load ends, the
-//! model's servers answer them as if their time was up, and here `CLIENT UNBLOCK` does that.
+//! Release of `BLPOP` calls without a timeout when the load ends. The model's servers answer them
+//! as if they had timed out, and `CLIENT UNBLOCK` does the same on real servers.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use super::line::Line;
 use super::stage::Stage;
 use crate::answer::Resp;
 
-/// How long a server may take; one that is stopped does not answer.
+/// Timeout for each server, because a stopped one does not reply.
 const PATIENCE: Duration = Duration::from_millis(200);
 
-/// Lets every pop go that waits on a server without a time-out, if there are such pops at all.
+/// Unblocks every `BLPOP`, if the workload has any without a timeout.
 pub(crate) async fn end_pops(stage: &Stage) {
     let endless = |workload: &Workload| workload.mix.blpop > 0 && workload.blpop_timeout.0 == 0;
     if !stage
@@ -26,7 +26,7 @@ pub(crate) async fn end_pops(stage: &Stage) {
     }
     for node in stage.ids() {
         if stage.node(node).server.borrow_mut().runs() {
-            // Who does not answer now is asked again.
+            // The caller retries, so a server that does not reply now is asked again.
             let _ = tokio::time::timeout(PATIENCE, unblock(stage, node)).await;
         }
     }
@@ -43,7 +43,7 @@ async fn unblock(stage: &Stage, node: NodeId) -> std::io::Result<()> {
     Ok(())
 }
 
-/// The ids of the clients in `CLIENT LIST` that are blocked in a `BLPOP`.
+/// Returns the IDs of the clients in `CLIENT LIST` that are blocked in `BLPOP`.
 fn popping(clients: &str) -> impl Iterator<Item = &str> {
     clients.lines().filter_map(|client| {
         let field = |name: &str| {

@@ -1,5 +1,5 @@
-//! The proxy in front of a server, through which other servers come: it carries what they say,
-//! and knows what that is while they shake hands.
+//! The replication proxy in front of a server. It forwards other servers' connections and parses
+//! their handshakes, to observe them and to fire triggers.
 
 use std::cell::{Cell, RefCell};
 use std::net::{IpAddr, Ipv4Addr};
@@ -22,41 +22,41 @@ use super::sentinels;
 use super::stage::{Stage, letter};
 use rebound_host::resp::Decoder;
 
-/// What two servers say while they shake hands.
+/// A request or a reply in a replication handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Said {
     Asked(&'static str),
     Answered(String),
 }
 
-/// A connection between two servers, as far as its handshake goes.
+/// The handshake state of a proxied replication connection.
 struct Link {
     number: u32,
     from: NodeId,
     to: NodeId,
-    /// Whether it hands over: the node that dials was told to.
+    /// True if the connecting node is executing `FAILOVER`.
     hands_over: bool,
     asks: RefCell<Decoder>,
     answers: RefCell<Decoder>,
-    /// Whether `PSYNC … FAILOVER` has been sent on.
+    /// True once `PSYNC … FAILOVER` has been forwarded.
     asked_failover: Cell<bool>,
-    /// Whether what comes back is no handshake any more.
+    /// True once the handshake is over and the replication stream flows.
     streams: Cell<bool>,
-    /// What was waited for and came with the dialling itself.
+    /// The operator commands that the connection attempt itself has triggered.
     dialled: RefCell<Vec<Answered>>,
-    /// Notified when somebody died who was about to say what is at the proxy.
+    /// Notified if a triggered step kills the sender of the data that the proxy is holding.
     unsaid: Notify,
 }
 
-/// How long bytes wait for an operator's commands that are due before they go on. No longer, since
-/// some commands wait themselves.
+/// Longest time that data is held for triggered operator commands. It is limited because some
+/// commands block.
 const OPERATOR: Duration = Duration::from_millis(100);
 
-/// How much of what passes a recording shows.
+/// The number of bytes of each chunk that are recorded.
 const SHOWN: usize = 200;
 
 fn shown(bytes: &[u8]) -> String {
-    // As recordings have it: each byte a character.
+    // Recordings store each byte as one character.
     bytes
         .iter()
         .take(SHOWN)
@@ -64,7 +64,7 @@ fn shown(bytes: &[u8]) -> String {
         .collect()
 }
 
-/// Lets other servers come through this proxy, for as long as the run lasts.
+/// Accepts connections from other servers and Sentinels until the run ends.
 pub async fn serve(script: Rc<Script>, node: NodeId, mut door: Door) {
     let mut links = 0;
     let who = format!("P{}", letter(node));
@@ -100,7 +100,7 @@ pub async fn serve(script: Rc<Script>, node: NodeId, mut door: Door) {
         let from = dialler(&script.stage, node, peer.ip());
         let link = begin(&script, links, from, node);
         if stage.paths.refuses(stage.host(node)) {
-            // What waited for this connection is that there is none.
+            // This connection has triggered a step that refuses connections.
             let _ = stream.set_zero_linger();
             continue;
         }
@@ -108,8 +108,8 @@ pub async fn serve(script: Rc<Script>, node: NodeId, mut door: Door) {
     }
 }
 
-/// Which node it is that dials. Where it could be one of several, each dials from an address of
-/// its own.
+/// Returns the node that connects to `node` from an address. If several could, each has its own
+/// source address.
 pub(super) fn dialler(stage: &Stage, node: NodeId, from: IpAddr) -> NodeId {
     let mut ids = stage.ids().filter(|id| *id != node);
     let known = stage.ids().find(|id| {
@@ -119,7 +119,8 @@ pub(super) fn dialler(stage: &Stage, node: NodeId, from: IpAddr) -> NodeId {
     known.or_else(|| ids.next()).unwrap_or(node)
 }
 
-/// A server dials another: a primary that was ordered to hand over is a replica from here on.
+/// Records a new connection. If it comes from a primary that was sent `FAILOVER`, that primary has
+/// just become a replica.
 fn begin(script: &Script, number: u32, from: NodeId, to: NodeId) -> Link {
     let stage = &script.stage;
     let told_apart = stage.node(from).ports.from.is_some();
@@ -136,7 +137,7 @@ fn begin(script: &Script, number: u32, from: NodeId, to: NodeId) -> Link {
         || known.failover == FailoverState::InProgress;
     let mut dialled = Vec::new();
     if hands_over {
-        // The order's reply may not have been heard yet.
+        // The reply to `FAILOVER` may not have been read yet.
         let passed = [FailoverState::WaitForSync, FailoverState::InProgress];
         let first = usize::from(known.failover != FailoverState::NoFailover);
         for state in &passed[first..] {
@@ -158,11 +159,11 @@ fn begin(script: &Script, number: u32, from: NodeId, to: NodeId) -> Link {
     }
 }
 
-/// Waits until an operator's commands have been answered that are due before anything goes on.
+/// Waits for the replies to triggered operator commands, up to [`OPERATOR`].
 async fn heed(answers: Vec<Answered>) {
     let all = async {
         for answered in answers {
-            // It ends when there is a reply, or none can come.
+            // The sender is dropped when the reply arrives or can no longer arrive.
             let _ = answered.await;
         }
     };
@@ -198,12 +199,12 @@ async fn carry(script: Rc<Script>, link: Link, near: TcpStream) {
                     err,
                 },
             );
-            // Whoever dialled is refused too, as far as a proxy can: it is reset.
+            // A reset is the closest that a proxy can come to refusing the connection.
             let _ = near.set_zero_linger();
             return;
         }
     };
-    // A segment is sent when it is there.
+    // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = (near.set_nodelay(true), far.set_nodelay(true));
     let done = both_ways(&script, &link, &who, (first, &near), &far);
     let reset = async {
@@ -225,7 +226,7 @@ async fn carry(script: Rc<Script>, link: Link, near: TcpStream) {
     }
 }
 
-/// Resets both ends of a connection: what is in flight is lost, and each hears of it in its time.
+/// Resets both ends of a connection, each after its direction's latency. Data in flight is lost.
 pub(super) async fn sever(road: Road<'_>, near: TcpStream, far: TcpStream) {
     let [forward, backward] = road.lanes();
     let far = async {
@@ -241,8 +242,8 @@ pub(super) async fn sever(road: Road<'_>, near: TcpStream, far: TcpStream) {
     tokio::join!(far, near);
 }
 
-/// Waits as long as a connection attempt takes on this path: at the proxy it has succeeded already.
-/// What is said meanwhile; none if who dialled has given up.
+/// Waits for the emulated TCP handshake, although the real one with the proxy has succeeded.
+/// Returns the bytes received meanwhile, or `None` if the connecting side has given up.
 pub(super) async fn opened(road: Road<'_>, near: &TcpStream) -> Option<Vec<u8>> {
     let mut open = std::pin::pin!(road.shake_hands());
     let mut said = Vec::new();
@@ -259,7 +260,7 @@ pub(super) async fn opened(road: Road<'_>, near: &TcpStream) -> Option<Vec<u8>> 
     }
 }
 
-/// Carries both ways until one end closes; says which way that went.
+/// Forwards both directions until one end closes, and returns the direction of the close.
 async fn both_ways(
     script: &Script,
     link: &Link,
@@ -313,14 +314,14 @@ async fn one_way(
             Direction::Backward => answered(link, bytes),
         };
         if said.contains(&Said::Asked("REPLCONF capa")) {
-            // Nagle's rule holds it until what was said before is acknowledged, from the other end
-            // of the path. The proxy's kernel has done so at once.
+            // Nagle's algorithm would hold this until the far end acknowledges the previous write.
+            // The proxy's kernel acknowledged it at once, so emulate the round trip.
             lane.road.round_trip().await;
         }
         let spoke = speaker.server.borrow_mut().runs();
         heed(before(script, link, &said)).await;
         if spoke && !speaker.server.borrow_mut().runs() {
-            // What waited for these words has killed who was about to say them.
+            // A step that this message triggered has killed its sender, so it is never sent.
             link.unsaid.notify_one();
             std::future::pending::<()>().await;
         }
@@ -339,7 +340,7 @@ async fn one_way(
                 },
             );
         }
-        // The socket of who has died takes words for a moment still.
+        // A dead process's socket still accepts data for a moment.
         if hearer.server.borrow_mut().runs() {
             after(script, link, parcel.note);
         }
@@ -348,7 +349,7 @@ async fn one_way(
     tokio::join!(collected, handed);
 }
 
-/// What these bytes ask, in a handshake.
+/// Parses the handshake requests in `bytes`.
 fn asked(link: &Link, bytes: &[u8]) -> Vec<Said> {
     let mut decoder = link.asks.borrow_mut();
     decoder.push(bytes);
@@ -378,7 +379,7 @@ fn asked(link: &Link, bytes: &[u8]) -> Vec<Said> {
     said
 }
 
-/// What these bytes answer, in a handshake.
+/// Parses the handshake replies in `bytes`.
 fn answered(link: &Link, bytes: &[u8]) -> Vec<Said> {
     let mut said = Vec::new();
     if link.streams.get() {
@@ -402,7 +403,7 @@ fn answered(link: &Link, bytes: &[u8]) -> Vec<Said> {
     said
 }
 
-/// Something is about to go on: what waits for a node to send it is due, and comes first.
+/// Fires the triggers that wait for a node to send these items, before they are forwarded.
 fn before(script: &Script, link: &Link, said: &[Said]) -> Vec<Answered> {
     let mut due = Vec::new();
     for each in said {
@@ -419,7 +420,8 @@ fn before(script: &Script, link: &Link, said: &[Said]) -> Vec<Answered> {
             }
             Said::Asked(_) => {}
             Said::Answered(text) if link.asked_failover.get() => {
-                // The request was taken in, surely, and nobody has its answer yet.
+                // The target has certainly received the request, and its reply is not delivered
+                // yet.
                 let (taken, sent) = (
                     TriggerMessage::PsyncFailover,
                     TriggerMessage::PsyncFailoverReply,
@@ -436,7 +438,7 @@ fn before(script: &Script, link: &Link, said: &[Said]) -> Vec<Answered> {
     due
 }
 
-/// Something has gone on: an onlooker sees it, and what waits for a node to have it is due.
+/// Observes forwarded items, and fires the triggers that wait for a node to receive them.
 fn after(script: &Script, link: &Link, said: Vec<Said>) {
     let stage = &script.stage;
     let at = stage.script_time();

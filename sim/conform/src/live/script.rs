@@ -1,4 +1,4 @@
-//! Carries out a scenario's timeline on real servers.
+//! Execution of a scenario's timeline on real servers and Sentinels.
 
 use std::cell::RefCell;
 use std::rc::{Rc, Weak};
@@ -17,20 +17,18 @@ use super::paths::duration;
 use super::sentinels;
 use super::stage::{Known, Stage, letter};
 
-/// Ends when an operator's commands have been answered, or cannot be any more.
+/// Resolves when an operator's commands have their replies, or can no longer get them.
 pub type Answered = oneshot::Receiver<()>;
 
-/// The script of a run.
+/// The executor of a live run's timeline.
 pub struct Script {
-    /// Where it is carried out.
     pub stage: Rc<Stage>,
-    /// Nodes that are stopped, once for each pause.
+    /// The stopped nodes, with one entry for each active pause.
     stopped: RefCell<Vec<NodeId>>,
     me: Weak<Script>,
 }
 
 impl Script {
-    /// The script of the stage's plan.
     pub fn new(stage: Rc<Stage>) -> Rc<Script> {
         Rc::new_cyclic(|me| Script {
             stage,
@@ -39,7 +37,7 @@ impl Script {
         })
     }
 
-    /// The script begins: items with a time wait for it.
+    /// Starts the scenario's clock and schedules the timed items.
     pub fn begin(self: &Rc<Script>) {
         self.stage.begin();
         for (item, each) in self.stage.plan.timeline.iter().enumerate() {
@@ -54,8 +52,8 @@ impl Script {
         }
     }
 
-    /// Something that may be waited for is the case. What is due without a delay happens at
-    /// once; of an operator's commands, it is said when they have been answered.
+    /// Fires a trigger. Items without a delay run at once, and those that send operator commands
+    /// return a signal for their replies.
     pub fn trigger(&self, trigger: Trigger) -> Vec<Answered> {
         let stage = &self.stage;
         let mut answers = Vec::new();
@@ -63,15 +61,14 @@ impl Script {
             if stage.plan.timeline[item].after == Duration::ZERO {
                 answers.extend(self.perform(item));
             } else {
-                // The script's own task waits; its end is the run's end.
+                // The receiving task waits out the delay. It ends only with the run.
                 let _ = stage.due.send(item);
             }
         });
         answers
     }
 
-    /// A node had this part in a failover when it was asked at `asked`: what waits for that is due
-    /// if it is news.
+    /// Reports a node's failover state as of `asked`, and fires its trigger if the state is new.
     pub fn failover(&self, node: NodeId, state: FailoverState, asked: Time) -> Vec<Answered> {
         let own = self.stage.node(node);
         let mut known = own.known.get();
@@ -85,7 +82,8 @@ impl Script {
         self.trigger(Trigger::FailoverState(node, state))
     }
 
-    /// The same of its role. What a process is when the run begins, it has not become.
+    /// Reports a node's role as of `asked`, and fires its trigger if the role is new. The initial
+    /// role fires no trigger.
     pub fn role(&self, node: NodeId, role: Role, asked: Time) -> Vec<Answered> {
         let own = self.stage.node(node);
         let mut known = own.known.get();
@@ -102,7 +100,7 @@ impl Script {
         })
     }
 
-    /// Waits for an item's delay, then carries it out.
+    /// Waits for an item's delay, then runs it.
     pub async fn later(&self, item: usize) {
         tokio::time::sleep(duration(self.stage.plan.timeline[item].after)).await;
         self.perform(item);
@@ -120,7 +118,7 @@ impl Script {
         if let Action::Operator(node, commands) = action {
             let (answered, waits) = oneshot::channel();
             let commands = commands.clone();
-            // The operator's own task takes them; its end is the run's end.
+            // The operator's task ends only with the run.
             let order = Order { commands, answered };
             let _ = stage.node(*node).operator.send(order);
             return Some(waits);
@@ -144,7 +142,7 @@ impl Script {
                 });
             }
             Action::Reset(ref paths) => stage.paths.reset(&stage.plan.pairs(paths)),
-            // It is done to a process that is there, and not to the next one.
+            // A pause applies to the current process, not to one that starts later.
             Action::Pause(node, _) if !stage.node(node).server.borrow_mut().runs() => {}
             Action::Pause(node, lasts) => {
                 self.stopped.borrow_mut().push(node);
@@ -178,8 +176,8 @@ impl Script {
         }
     }
 
-    /// A process has ended, since it was killed or told to. `at` is the earliest that this can have
-    /// been, so that no two primaries are seen that there have not been.
+    /// Records that a process was killed or shut down. `at` is the earliest possible time of its
+    /// end, so that the trace never shows two primaries that did not coexist.
     pub(super) fn ended(&self, node: NodeId, of: FaultKind, at: Time) {
         let (stage, now) = (&self.stage, self.stage.now());
         stage.paths.announce();
@@ -199,7 +197,7 @@ impl Script {
         self.stopped.borrow_mut().retain(|stopped| *stopped != node);
     }
 
-    /// Does something when a fault has lasted.
+    /// Runs `undo` after `lasts`.
     pub(super) fn after(&self, lasts: Duration, undo: impl FnOnce(&Script) + 'static) {
         let Some(script) = self.me.upgrade() else {
             return;
@@ -245,7 +243,7 @@ impl Script {
         );
     }
 
-    /// Everything heals: what lasts ends, and nothing begins any more.
+    /// Ends all active faults and prevents new ones.
     pub fn heal(&self) {
         self.stage.paths.heal();
         let stopped = std::mem::take(&mut *self.stopped.borrow_mut());
@@ -273,8 +271,7 @@ impl Script {
         );
     }
 
-    /// Writes down what the proxies on some paths do: those in front of servers, and those of the
-    /// cluster bus.
+    /// Records the start or end of a path fault for each replication and bus proxy that it affects.
     fn say_paths(&self, pairs: &[(HostId, HostId)], fault: PathFault, begins: bool) {
         let stage = &self.stage;
         for to in stage.ids() {
@@ -306,8 +303,8 @@ impl Script {
     }
 }
 
-/// What a proxy does from here on with the connections of `from`, or with all; none if it does
-/// nothing.
+/// Returns the recording line for a fault on the connections of `from`, or on all connections.
+/// Packet loss has no line.
 fn said_of(fault: PathFault, begins: bool, from: Option<String>) -> Option<LineEvent> {
     match fault {
         PathFault::Cut(only) | PathFault::Clog(only) => {

@@ -1,4 +1,5 @@
-//! One run of the model, driven on real servers: its faults become steps of the timeline.
+//! Conversion of one seed's random faults into timeline steps, so that its run can be repeated
+//! live.
 
 use std::sync::Arc;
 
@@ -8,11 +9,11 @@ use rebound_sim::scenario::{
 };
 use rebound_sim::world::drawn_faults;
 
-/// How long a real server takes to write, or to load, a snapshot of the few keys that a scenario has.
+/// Time that a real server takes to save or load a snapshot of a scenario's few keys.
 const SNAPSHOT: Duration = Duration::micros(500);
 
-/// The plan of what this seed's run does: what it draws of the faults stands in the timeline, and
-/// what is the machine's is as it is there. What cannot be driven is left out, and said.
+/// Returns a plan whose timeline holds the faults that `seed` chooses, with realistic snapshot
+/// times. Also returns the faults that were skipped because they cannot run live.
 pub fn fixed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability>) {
     let mut fixed = Plan::clone(plan);
     let cannot = undrivable(plan);
@@ -49,7 +50,7 @@ pub fn fixed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability>) {
     (Arc::new(fixed), left_out)
 }
 
-/// The same action, of another length.
+/// Returns `action` with its duration set to `lasts`.
 fn lasting(action: &Action, lasts: Duration) -> Action {
     match action.clone() {
         Action::Paths(paths, fault, _) => Action::Paths(paths, fault, lasts),

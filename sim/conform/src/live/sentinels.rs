@@ -1,5 +1,4 @@
-//! Real Sentinels: their processes, the proxies through which they reach each other, and what their
-//! logs say.
+//! Real Sentinels: their configuration, startup, proxies and logs.
 
 use std::cell::{Cell, RefCell};
 use std::net::{IpAddr, Ipv4Addr};
@@ -26,34 +25,29 @@ use crate::answer::{Resp, field};
 use crate::recording::Event as LineEvent;
 use crate::sentinels::Names;
 
-/// Between two looks at a log, and two questions.
+/// The interval of log reads and of readiness polls.
 const PERIOD: Duration = Duration::from_millis(5);
 
-/// A Sentinel of a run.
+/// A Sentinel of a live run.
 pub struct Watcher {
-    /// Its process.
     pub server: RefCell<Server>,
-    /// Where it listens.
     pub ports: Ports,
-    /// How many pauses of it last.
+    /// The number of active pauses.
     stopped: Cell<u32>,
 }
 
-/// How a Sentinel is called in recordings.
+/// Returns a Sentinel's name in recordings.
 pub(super) fn called(id: SentinelId) -> String {
     format!("s{}", id.0 + 1)
 }
 
-/// The id that it has in its file.
+/// Returns the `myid` in a Sentinel's configuration file.
 fn own_id(id: SentinelId) -> String {
     format!("{:040x}", u32::from(id.0) + 1)
 }
 
 impl Watcher {
-    /// A Sentinel that does not run yet.
-    ///
-    /// # Errors
-    /// If its folder cannot be made.
+    /// Creates a Sentinel's directory and configuration, without starting it.
     pub(super) fn new(
         binary: &Binary,
         (plan, id): (&Plan, SentinelId),
@@ -71,8 +65,8 @@ impl Watcher {
     }
 }
 
-/// The lines of a Sentinel's configuration file. It keeps whom it has met there, so one that has run
-/// for long knows everybody.
+/// Returns the lines of a Sentinel's configuration file. A Sentinel persists the instances that it
+/// has discovered, so the file of an established one lists them all.
 fn configuration(
     binary: &Binary,
     (plan, id): (&Plan, SentinelId),
@@ -90,7 +84,7 @@ fn configuration(
             format!("bind-source-addr {from}"),
         ]
     } else {
-        // It dials from the first address on which it listens.
+        // Before 7.0, the first bound address is also the source address.
         vec![format!("bind {from} 127.0.0.1")]
     };
     lines.extend([
@@ -133,14 +127,14 @@ fn configuration(
     lines
 }
 
-/// The Sentinel that dials from this address.
+/// Returns the Sentinel that connects from this address.
 pub(super) fn dialler(stage: &Stage, from: IpAddr) -> Option<SentinelId> {
     let own = |watcher: &Watcher| watcher.ports.from.map(IpAddr::V4) == Some(from);
     let place = stage.sentinels.iter().position(own)?;
     Some(SentinelId(place as u8))
 }
 
-/// Lets the other Sentinels come through this one's proxy, for as long as the run lasts.
+/// Accepts connections from the other Sentinels until the run ends.
 async fn serve(stage: Rc<Stage>, id: SentinelId, door: Door) {
     let watcher = stage.sentinel(id);
     let link_from = |peer| {
@@ -188,7 +182,7 @@ pub(super) async fn gather(
     Ok(())
 }
 
-/// Whether a Sentinel finds the primary well, and has met everybody.
+/// Returns whether a Sentinel considers the primary healthy and has discovered every instance.
 async fn is_ready(stage: &Stage, watcher: &Watcher) -> bool {
     let Ok(mut line) = Line::open(watcher.ports.own).await else {
         return false;
@@ -210,7 +204,7 @@ async fn is_ready(stage: &Stage, watcher: &Watcher) -> bool {
     let Ok(Resp::Array(replicas)) = told else {
         return false;
     };
-    // One that has told of itself has a link.
+    // The link status is known only once the replica has answered `INFO`.
     replicas.iter().all(|replica| {
         let Resp::Array(fields) = replica else {
             return false;
@@ -234,7 +228,7 @@ fn start(stage: &Stage, id: SentinelId) -> Result<(), LiveError> {
     Ok(())
 }
 
-/// Reads a Sentinel's log, for as long as the run lasts.
+/// Follows a Sentinel's log until the run ends.
 async fn watch(script: Rc<Script>, id: SentinelId) {
     let stage = &script.stage;
     let mut names = Names::default();
@@ -257,7 +251,7 @@ async fn watch(script: Rc<Script>, id: SentinelId) {
     }
 }
 
-/// A line of a Sentinel's log: an event of its is recorded, and may be waited for.
+/// Traces the event in a line of a Sentinel's log, and fires its trigger.
 fn heard(script: &Script, id: SentinelId, names: &Names, ago: Duration, line: &str) {
     let stage = &script.stage;
     let (Some(now), Some((what, about))) = (stage.script_time(), names.understand(line)) else {
@@ -282,7 +276,7 @@ fn heard(script: &Script, id: SentinelId, names: &Names, ago: Duration, line: &s
     }
 }
 
-/// Who is called so in recordings: `a`, or `s1`.
+/// Parses a name from a recording, such as `a` or `s1`.
 fn party(name: &str) -> Party {
     match name.strip_prefix('s').and_then(|n| n.parse::<u8>().ok()) {
         Some(number) => Party::Sentinel(SentinelId(number.saturating_sub(1))),
@@ -293,7 +287,7 @@ fn party(name: &str) -> Party {
     }
 }
 
-/// The script does something to a Sentinel.
+/// Applies a timeline action to a Sentinel.
 pub(super) fn act(script: &Script, which: WhichSentinel, action: &SentinelAction) {
     let stage = &script.stage;
     let id = match which {
@@ -352,7 +346,8 @@ fn start_again(stage: &Stage, id: SentinelId) {
     }
 }
 
-/// An operator tells a Sentinel something. A refusal is no mistake: the scenario may want it.
+/// Sends operator commands to a Sentinel. An error reply is no failure, because the scenario may
+/// expect it.
 async fn order(stage: &Stage, id: SentinelId, commands: &[SentinelCommand]) {
     let Ok(mut line) = Line::open(stage.sentinel(id).ports.own).await else {
         return;
@@ -371,7 +366,8 @@ async fn order(stage: &Stage, id: SentinelId, commands: &[SentinelCommand]) {
             cmd: cmd.clone(),
         };
         stage.line("admin", asked);
-        // A primary that dials another soon after this hands over. That may be too short for polls.
+        // The hand-over may be too short for polls to see, so the proxy detects it from the
+        // primary's next outgoing connection.
         let hands_over = *command == SentinelCommand::Failover(Way::Coordinated);
         let ordered = |ordered| {
             let is_primary = |node: &&Node| node.known.get().role == Some(Role::Primary);
@@ -393,7 +389,7 @@ async fn order(stage: &Stage, id: SentinelId, commands: &[SentinelCommand]) {
     }
 }
 
-/// Everything heals: nobody stays stopped.
+/// Resumes every stopped Sentinel.
 pub(super) fn heal(stage: &Stage) {
     for watcher in &stage.sentinels {
         watcher.stopped.set(0);

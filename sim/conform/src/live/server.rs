@@ -1,4 +1,4 @@
-//! A real server: its process, its folder, its configuration and its log.
+//! A real server's process, directory, configuration file and log.
 
 use std::fmt::Write;
 use std::fs::File;
@@ -17,77 +17,66 @@ use super::binary::Binary;
 use super::error::LiveError;
 use super::{become_server, formation, orphans};
 
-/// Where a server listens, and the address that others use for it.
+/// The ports of a server or Sentinel and of its proxy.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Ports {
-    /// Its own port.
     pub own: u16,
-    /// Its proxy's, which it announces.
+    /// The proxy's port, which the server announces.
     pub proxy: u16,
-    /// The address from which it dials, if servers are told apart by that.
+    /// The source address of its connections, if proxies need that to identify it.
     pub from: Option<Ipv4Addr>,
-    /// Its end of the cluster bus, if there is one.
     pub bus: Option<BusPorts>,
 }
 
-/// Where a server's end of the cluster bus listens, and the port that others use for it.
+/// The cluster bus ports of a server and of its proxy.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct BusPorts {
-    /// Its own port.
     pub own: u16,
-    /// Its proxy's, which it announces.
+    /// The proxy's port, which the server announces.
     pub proxy: u16,
 }
 
-/// What a server knows of the others when it is started first.
+/// A server's place in the topology at its first start.
 #[derive(Clone, Debug)]
 pub enum Begins {
-    /// Who listens at this port is its primary; none for a primary.
+    /// The port of its primary, or `None` if it is a primary.
     Following(Option<u16>),
-    /// This is its `nodes.conf`.
+    /// The content of its `nodes.conf`.
     InCluster(String),
 }
 
-/// A real server. Its process ends with this.
+/// A real server or Sentinel. Dropping this kills the process.
 #[derive(Debug)]
 pub struct Server {
     /// The node's name.
     pub name: String,
-    /// Where it listens.
     pub ports: Ports,
     binary: PathBuf,
     folder: PathBuf,
     persistence: Persistence,
     child: Option<Child>,
-    /// Arguments of its first start.
+    /// Arguments for the first start only.
     at_first: Vec<String>,
-    /// Arguments of every start.
+    /// Arguments for every start.
     always: Vec<String>,
-    /// Whether its last process ended by itself.
+    /// True if the last process exited without being killed.
     died: bool,
     read: u64,
 }
 
-/// Where servers and their proxies listen: below the ports that systems give to connections which
-/// are opened (from 32768 on), so that who is started again finds its port free.
+/// The ports for servers and proxies. They lie below the ephemeral range (from 32768), so that a
+/// restarted server finds its port free.
 const PORTS: std::ops::Range<u16> = 12_000..22_000;
 
-/// How far above a server's own port its end of the cluster bus is, before there was
-/// `cluster-port` (7.0).
+/// The fixed offset of the cluster bus port before `cluster-port` existed (7.0).
 const BUS_ABOVE: u16 = 10_000;
 
-/// A port on which nobody listens at the moment, and which this process has not given to another.
-///
-/// # Errors
-/// If there is none.
+/// Returns a port that is currently free and that this process has not handed out before.
 pub(crate) fn free_port() -> Result<u16, LiveError> {
     free_port_if(|_| true)
 }
 
-/// Two such ports that are as far apart as a server's own and that of its bus.
-///
-/// # Errors
-/// If there are none.
+/// Returns two free ports that are [`BUS_ABOVE`] apart.
 pub(crate) fn free_ports_apart() -> Result<(u16, u16), LiveError> {
     let own = free_port_if(|port| is_free(port + BUS_ABOVE))?;
     Ok((own, own + BUS_ABOVE))
@@ -100,7 +89,7 @@ fn is_free(port: u16) -> bool {
 fn free_port_if(fits: impl Fn(u16) -> bool) -> Result<u16, LiveError> {
     static GIVEN: AtomicU32 = AtomicU32::new(0);
     let all = PORTS.len() as u32;
-    // Other processes begin elsewhere.
+    // Concurrent Rebound processes start at different ports.
     let start = std::process::id().wrapping_mul(997);
     for _ in PORTS {
         let next = start.wrapping_add(GIVEN.fetch_add(1, Ordering::Relaxed));
@@ -114,10 +103,7 @@ fn free_port_if(fits: impl Fn(u16) -> bool) -> Result<u16, LiveError> {
 }
 
 impl Server {
-    /// A server that does not run yet, with its folder and its configuration.
-    ///
-    /// # Errors
-    /// If its folder cannot be made.
+    /// Creates a server's directory and configuration, without starting it.
     pub fn new(
         binary: &Binary,
         (plan, node): (&Plan, NodeId),
@@ -134,10 +120,10 @@ impl Server {
         std::fs::create_dir_all(&folder).map_err(failed)?;
         let mut lines = configuration(plan, &folder, ports, binary.is_at_least(7, 0));
         if saves && plan.config.persistence != Persistence::None {
-            // Never reached: a server that has save points saves when it is told to end.
+            // This save point is never reached, but having one makes `SHUTDOWN` save.
             lines.push("save 1000000000 1000000000".to_owned());
         }
-        // Replicas are synchronized soon; then the configured delay is set.
+        // Speed up the initial sync. The configured delay is set afterwards.
         let mut at_first = vec!["--repl-diskless-sync-delay".to_owned(), "0".to_owned()];
         match (begins, ports.bus) {
             (Begins::Following(Some(primary)), _) => {
@@ -166,10 +152,7 @@ impl Server {
         })
     }
 
-    /// A Sentinel that does not run yet, with its folder and these lines of configuration.
-    ///
-    /// # Errors
-    /// If its folder cannot be made.
+    /// Creates a Sentinel's directory with this configuration, without starting it.
     pub(super) fn sentinel(
         binary: &Binary,
         name: String,
@@ -199,10 +182,7 @@ impl Server {
         })
     }
 
-    /// Starts its process.
-    ///
-    /// # Errors
-    /// If it cannot be started.
+    /// Starts the process.
     pub fn start(&mut self) -> Result<(), LiveError> {
         let failed = |error: std::io::Error| {
             LiveError::new(format!(
@@ -211,7 +191,7 @@ impl Server {
             ))
         };
         if self.persistence == Persistence::None {
-            // It is not there the first time.
+            // The file does not exist at the first start.
             let _ = std::fs::remove_file(self.folder.join("dump.rdb"));
         }
         let log = File::options()
@@ -238,7 +218,7 @@ impl Server {
         self.child.as_ref().map(orphans::pid)
     }
 
-    /// Whether its process runs, or is stopped.
+    /// Returns whether the process exists, even if it is stopped.
     pub fn runs(&mut self) -> bool {
         let ended = match &mut self.child {
             None => return false,
@@ -252,34 +232,34 @@ impl Server {
         !ended
     }
 
-    /// Whether its process has ended without being killed by the script, and nobody has taken note.
+    /// Returns true once after the process has exited without being killed.
     pub(crate) fn died(&mut self) -> bool {
         !self.runs() && std::mem::take(&mut self.died)
     }
 
-    /// Stops its process, or lets it go on.
+    /// Sends `SIGSTOP` or `SIGCONT`.
     pub fn stop(&mut self, stopped: bool) {
         let signal = if stopped { Signal::STOP } else { Signal::CONT };
         if self.runs()
             && let Some(process) = self.process()
         {
-            // It may have died on its own, which is reported elsewhere.
+            // The process may have died, which is reported elsewhere.
             let _ = kill_process(process, signal);
         }
     }
 
-    /// Kills its process.
+    /// Kills and reaps the process.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.child.take() {
             let process = orphans::pid(&child);
-            // It may have ended already.
+            // It may have exited already.
             let _ = child.kill();
             let _ = child.wait();
             orphans::ended(process);
         }
     }
 
-    /// What its log has that was not read before, line by line, and how long ago each was written.
+    /// Returns the log lines since the last call, each with its age.
     pub(crate) fn new_log_lines(&mut self) -> Vec<(std::time::Duration, String)> {
         let text = self.log_from(self.read);
         let Some(end) = text.rfind('\n') else {
@@ -309,7 +289,7 @@ impl Server {
         String::from_utf8_lossy(&text).into_owned()
     }
 
-    /// The last lines of its log, for messages.
+    /// Returns the last lines of the log, for error messages.
     pub(crate) fn last_words(&self) -> String {
         let text = self.log_from(0);
         let lines: Vec<&str> = text
@@ -334,11 +314,11 @@ impl Drop for Server {
     }
 }
 
-/// All time zones have the same minutes and seconds within this many of them.
+/// Seconds in a quarter of an hour. Logs use local time, and all time zones agree modulo this.
 const QUARTER: u64 = 15 * 60;
 
-/// A line of the log, `12:M 24 Nov 2026 18:00:00.123 * Ready`, as the time since the last quarter of
-/// an hour and its text.
+/// Splits a log line such as `12:M 24 Nov 2026 18:00:00.123 * Ready` into its time within the
+/// quarter of an hour and its text.
 fn stamped(line: &str) -> Option<(std::time::Duration, &str)> {
     let mut parts = line.splitn(7, ' ');
     parts.next().filter(|first| first.contains(':'))?;
@@ -351,12 +331,12 @@ fn stamped(line: &str) -> Option<(std::time::Duration, &str)> {
     Some((at, text))
 }
 
-/// How long ago that was, if it is this time since the epoch.
+/// Returns the age of the timestamp `at`, given the time since the Unix epoch.
 fn since(at: std::time::Duration, now: std::time::Duration) -> std::time::Duration {
     let quarter = std::time::Duration::from_secs(QUARTER);
     let now = now.as_nanos() % quarter.as_nanos();
     let ago = (now + quarter.as_nanos() - at.as_nanos()) % quarter.as_nanos();
-    // A clock that was set back makes no line old.
+    // A timestamp slightly in the future, after the clock was set back, counts as new.
     let ago = u64::try_from(ago).map_or(quarter, std::time::Duration::from_nanos);
     if ago > quarter / 2 {
         std::time::Duration::ZERO
@@ -365,14 +345,14 @@ fn since(at: std::time::Duration, now: std::time::Duration) -> std::time::Durati
     }
 }
 
-/// Whether the operator tells a server to shut down.
+/// Returns whether the operator sends `SHUTDOWN` to any server.
 fn is_told_to_end(plan: &Plan) -> bool {
     plan.operators_commands()
         .any(|command| matches!(command, Command::Shutdown(_)))
 }
 
-/// The lines of a server's configuration file, but for whom it follows. Redis 6.2 lacks some of the
-/// options of 7.0, and dies of what it does not know.
+/// Returns a server's configuration, except `replicaof`. Redis 6.2 lacks some options of 7.0 and
+/// exits on an unknown option.
 fn configuration(
     plan: &NodePlan,
     folder: &std::path::Path,
@@ -381,7 +361,7 @@ fn configuration(
 ) -> Vec<String> {
     let mut lines = vec![
         match ports.from {
-            // It dials from the first address on which it listens.
+            // Before 7.0, the first bound address is also the source address.
             Some(from) if !since_7_0 => format!("bind {from} 127.0.0.1"),
             Some(_) | None => "bind 127.0.0.1".to_owned(),
         },
@@ -404,7 +384,7 @@ fn configuration(
     lines
 }
 
-/// A path as a configuration file has it.
+/// Quotes a path for a configuration file.
 fn quoted(path: &std::path::Path) -> String {
     format!(
         "\"{}\"",
@@ -437,7 +417,7 @@ mod tests {
         configuration(&plan, std::path::Path::new("/tmp/a"), ports, since_7_0)
     }
 
-    /// Logs have local time, which may be another than the program's.
+    /// Logs use local time, which may differ from the driver's.
     #[test]
     fn a_line_of_the_log_says_when_it_was_written() {
         let line = "12:M 24 Nov 2026 18:16:01.250 * Ready to accept connections";
@@ -452,7 +432,7 @@ mod tests {
         assert_eq!(stamped("no stamp"), None);
     }
 
-    /// The file has what the scenario says from the first start on: a restarted server reads it.
+    /// The file holds the scenario's settings from the start, because a restarted server reads it.
     #[test]
     fn a_server_is_configured_as_the_scenario_says() {
         let config = Config {
@@ -476,7 +456,7 @@ mod tests {
         }
     }
 
-    /// It would end with an error if it found an option that it does not know.
+    /// An old server exits on an unknown option.
     #[test]
     fn an_old_server_gets_no_newer_options() {
         let lines = written(Config::default(), false);

@@ -1,5 +1,5 @@
-//! What everybody in a run of real servers shares: the plan, the clock, the servers, the paths,
-//! what is noted down, and what waits for its occasion.
+//! The state that all tasks of a live run share: plan, clock, processes, path faults, recording and
+//! pending triggers.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -23,41 +23,39 @@ use super::paths::Paths;
 use super::sentinels::Watcher;
 use super::server::{Ports, Server};
 
-/// A node of a run.
+/// A node of a live run.
 pub struct Node {
-    /// Its server.
     pub server: RefCell<Server>,
-    /// Where it listens.
     pub ports: Ports,
-    /// What it was last seen to be by a poll.
+    /// Its replication status at the last poll.
     pub belief: Cell<Belief>,
-    /// The shard to which it was last seen to belong, by the primary with which that was formed.
+    /// Its shard at the last poll, identified by the shard's initial primary.
     pub shard: Cell<NodeId>,
-    /// What is known of it, by whoever knew first: for what waits for it.
+    /// Its latest state from any source, for triggers.
     pub known: Cell<Known>,
-    /// Whether it was ordered to hand over and has not been seen to finish.
+    /// True from sending `FAILOVER` until the hand-over is seen to end.
     pub ordered: Cell<bool>,
-    /// When it last went on after it was stopped: before that it has become nothing.
+    /// The time of the last `SIGCONT`. A state change seen since then cannot be earlier.
     pub went_on: Cell<Time>,
-    /// Whether it was told to shut down, and has not ended.
+    /// True from sending `SHUTDOWN` until the process exits.
     pub told_to_end: Cell<bool>,
-    /// Where its operator takes commands.
+    /// The queue of its operator's commands.
     pub operator: UnboundedSender<Order>,
 }
 
-/// What is known of a node, and since when. Polls say what was, others may know better.
+/// A node's latest known role and failover state. Each has a timestamp, because a poll's reply may
+/// be older than what a proxy or the operator has seen.
 #[derive(Copy, Clone, Debug)]
 pub struct Known {
-    /// Its role; none until it is heard of.
+    /// `None` until the process has first reported it.
     pub role: Option<Role>,
     role_at: Time,
-    /// Its part in a failover.
     pub failover: FailoverState,
     failover_at: Time,
 }
 
 impl Known {
-    /// A process that has been started, at this time or before, and has not been heard of.
+    /// Returns the state of a process that started by `at` and has not reported yet.
     pub fn nothing(at: Time) -> Known {
         Known {
             role: None,
@@ -67,7 +65,7 @@ impl Known {
         }
     }
 
-    /// What a node is when the run begins.
+    /// Returns a node's state at the start of the run.
     pub(crate) fn at_first(replica: bool) -> Known {
         let role = if replica {
             Role::Replica
@@ -80,7 +78,8 @@ impl Known {
         }
     }
 
-    /// It had this role when it was asked at `asked`, as is known now. Whether that is news.
+    /// Records that the node had `role` at `asked`, as learned at `now`. Returns false if the role
+    /// is unchanged or the report is stale.
     pub(crate) fn has_role(&mut self, role: Role, asked: Time, now: Time) -> bool {
         let news = self.role != Some(role) && asked >= self.role_at;
         if news {
@@ -89,7 +88,7 @@ impl Known {
         news
     }
 
-    /// The same of its part in a failover.
+    /// Like [`Known::update_role`], for the failover state.
     pub(crate) fn has_failover(&mut self, state: FailoverState, asked: Time, now: Time) -> bool {
         let news = self.failover != state && asked >= self.failover_at;
         if news {
@@ -99,52 +98,47 @@ impl Known {
     }
 }
 
-/// An item of the timeline that waits for its occasion.
+/// A timeline item that waits for its trigger.
 struct Waiting {
     item: usize,
     trigger: Trigger,
     not_before: Time,
 }
 
-/// A run of real servers.
+/// The shared state of a live run.
 pub struct Stage {
-    /// The scenario.
     pub plan: Arc<Plan>,
-    /// Its nodes, in order.
     pub nodes: Vec<Node>,
-    /// Its Sentinels, in order.
     pub sentinels: Vec<Watcher>,
     /// The Sentinel that was elected last.
     pub leader: Cell<Option<SentinelId>>,
-    /// The paths between hosts.
     pub paths: Paths,
-    /// What an onlooker sees of nodes that talk to each other.
+    /// The handshakes that the proxies have observed.
     pub seen: RefCell<Seen>,
-    /// When the run started.
+    /// Time zero of the recording.
     pub origin: Instant,
     began: Cell<Option<Instant>>,
     lines: RefCell<Vec<Line>>,
     records: RefCell<Vec<Record>>,
     waiting: RefCell<Vec<Waiting>>,
-    /// Items whose occasion has come, for the script.
+    /// The queue of triggered items that still have a delay.
     pub due: UnboundedSender<usize>,
-    /// Whether everything has healed.
+    /// True once all faults have healed.
     pub healed: Cell<bool>,
-    /// What the model has no reply for.
+    /// Replies that the model has no equivalent for.
     pub unknown: RefCell<Vec<(Time, String)>>,
-    /// Why the run cannot go on.
+    /// The first fatal error of the run.
     pub broken: RefCell<Option<String>>,
-    /// Notified when it is broken.
+    /// Notified on a fatal error.
     pub breaks: Notify,
 }
 
-/// A node's letter in recordings: `A`, `B`, …
+/// Returns a node's name in recordings: `A`, `B`, …
 pub fn letter(node: NodeId) -> String {
     char::from(b'A' + node.0 as u8).to_string()
 }
 
 impl Stage {
-    /// A run that has not begun.
     pub fn new(
         plan: Arc<Plan>,
         (nodes, sentinels): (Vec<Node>, Vec<Watcher>),
@@ -171,18 +165,16 @@ impl Stage {
         })
     }
 
-    /// A node.
     pub fn node(&self, node: NodeId) -> &Node {
         &self.nodes[usize::from(node.0)]
     }
 
-    /// A Sentinel.
     pub fn sentinel(&self, sentinel: SentinelId) -> &Watcher {
         &self.sentinels[usize::from(sentinel.0)]
     }
 
-    /// Who listens at an address of the plan: its host, and the port of its process. None if that is
-    /// nobody.
+    /// Returns the host and the process's own port for an address of the plan, or `None` if nothing
+    /// listens there.
     pub(crate) fn listener(&self, addr: Addr) -> Option<(HostId, u16)> {
         if let Some(node) = self.plan.addresses.node(addr) {
             return Some((self.host(node), self.node(node).ports.own));
@@ -192,12 +184,12 @@ impl Stage {
         Some((self.plan.sentinel_host(sentinel), port))
     }
 
-    /// The nodes' ids, in order.
+    /// Returns the node IDs in order.
     pub fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.nodes.len() as u16).map(NodeId)
     }
 
-    /// The script begins now: the scenario's time zero.
+    /// Makes the present the scenario's time zero, and arms the triggers.
     pub fn begin(&self) {
         self.began.set(Some(Instant::now()));
         let items = self.plan.timeline.iter().enumerate();
@@ -215,40 +207,40 @@ impl Stage {
         self.waiting.borrow_mut().extend(waiting);
     }
 
-    /// The scenario's time; none before the script begins.
+    /// Returns the scenario time, or `None` before the timeline starts.
     pub(crate) fn script_time(&self) -> Option<Time> {
         let elapsed = self.began.get()?.elapsed().as_nanos();
         Some(Time(u64::try_from(elapsed).unwrap_or(u64::MAX)))
     }
 
-    /// The scenario's time, zero before the script begins.
+    /// Returns the scenario time, or zero before the timeline starts.
     pub fn now(&self) -> Time {
         self.script_time().unwrap_or(Time::ZERO)
     }
 
-    /// The clock's instant of a time of the scenario.
+    /// Converts a scenario time to a wall-clock instant.
     pub fn instant(&self, at: Time) -> Instant {
         let began = self.began.get().unwrap_or(self.origin);
         began + std::time::Duration::from_nanos(at.0)
     }
 
-    /// Milliseconds of the recording now.
+    /// Returns the recording's current time in milliseconds.
     pub fn millis(&self) -> f64 {
         self.origin.elapsed().as_nanos() as f64 / 1e6
     }
 
-    /// Milliseconds of the recording at a time of the scenario.
+    /// Converts a scenario time to the recording's milliseconds.
     pub(crate) fn millis_at(&self, at: Time) -> f64 {
         let instant = self.instant(at);
         instant.saturating_duration_since(self.origin).as_nanos() as f64 / 1e6
     }
 
-    /// Writes a line of the recording.
+    /// Appends a line to the recording.
     pub fn line(&self, who: impl Into<String>, event: LineEvent) {
         self.line_of(std::time::Duration::ZERO, who, event);
     }
 
-    /// Writes a line about something that was so long ago.
+    /// Appends a line about an event that happened `ago`.
     pub(crate) fn line_of(
         &self,
         ago: std::time::Duration,
@@ -263,27 +255,26 @@ impl Stage {
         });
     }
 
-    /// Notes something down as the model would.
+    /// Appends an event to the trace, once the timeline has started.
     pub fn record(&self, at: Time, event: Event) {
         if self.began.get().is_some() {
             self.records.borrow_mut().push(Record { at, event });
         }
     }
 
-    /// The recording.
     pub(crate) fn take_lines(&self) -> Vec<Line> {
         self.lines.take()
     }
 
-    /// What was noted down, in order of time.
+    /// Takes the trace, in time order.
     pub(crate) fn take_records(&self) -> Vec<Record> {
         let mut records = self.records.take();
         records.sort_by_key(|record| record.at);
         records
     }
 
-    /// Something that may be waited for is the case: what waits is due. The script hears of it
-    /// before whoever calls this does anything else that takes time.
+    /// Disarms the items that wait for `trigger` and calls `act` on each, synchronously, so that
+    /// they run before the caller continues.
     pub fn trigger(&self, trigger: Trigger, mut act: impl FnMut(usize)) {
         let Some(now) = self.script_time() else {
             return;
@@ -299,19 +290,19 @@ impl Stage {
         due.into_iter().for_each(&mut act);
     }
 
-    /// The items whose occasion has not come, by their places.
+    /// Returns the indices of the items whose trigger has not fired.
     pub(crate) fn missed(&self) -> Vec<usize> {
         let waiting = self.waiting.borrow();
         waiting.iter().map(|waiting| waiting.item).collect()
     }
 
-    /// Something makes the run worthless: it ends with this message.
+    /// Aborts the run with this message, unless it has already failed.
     pub fn fail(&self, why: String) {
         self.broken.borrow_mut().get_or_insert(why);
         self.breaks.notify_one();
     }
 
-    /// An address of the plan, as a real server gets it.
+    /// Translates an address of the plan to the one that a real server must be given.
     pub(crate) fn real_address(&self, addr: Addr) -> (String, u16) {
         match self.plan.addresses.node(addr) {
             Some(node) => ("127.0.0.1".to_owned(), self.node(node).ports.proxy),
@@ -322,7 +313,7 @@ impl Stage {
         }
     }
 
-    /// The plan's address for one that a real server says.
+    /// Translates an address in a real server's reply to the plan's.
     pub(crate) fn plan_address(&self, host: &str, port: u16) -> Option<Addr> {
         let ours = self.ids().find(|id| {
             let ports = self.node(*id).ports;
@@ -337,7 +328,7 @@ impl Stage {
                 .intern(host, port)
                 .ok()
                 .filter(|addr| {
-                    // Only what the scenario names itself.
+                    // Accept only addresses that the scenario itself names.
                     usize::from(addr.0) < self.known_addresses()
                 }),
         }
@@ -345,11 +336,11 @@ impl Stage {
 
     fn known_addresses(&self) -> usize {
         let mut book = self.plan.addresses.clone();
-        // A name that no scenario can have takes the first free place.
+        // No scenario can have the empty name, so it gets the first free index.
         book.intern("", 0).map_or(0, |addr| usize::from(addr.0))
     }
 
-    /// The way between two hosts.
+    /// Returns the emulated path between two hosts.
     pub(crate) fn road(&self, ends: (HostId, HostId)) -> Road<'_> {
         Road {
             plan: &self.plan,
@@ -358,7 +349,6 @@ impl Stage {
         }
     }
 
-    /// The host of a node.
     pub fn host(&self, node: NodeId) -> HostId {
         self.plan.node_host(node)
     }
@@ -368,7 +358,7 @@ impl Stage {
 mod tests {
     use super::*;
 
-    /// A poll's reply that was on its way when something else was learnt.
+    /// A poll's reply may be in flight while another source reports a newer state.
     #[test]
     fn an_older_answer_is_no_news() {
         let at = |ms| Time(rebound_engine::Duration::millis(ms).0);

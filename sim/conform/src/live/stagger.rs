@@ -1,8 +1,7 @@
-//! When the servers of a run are started, and when the run begins.
+//! Staggered start times for the servers of a live run.
 //!
-//! The crons of a real server count from its start. Servers that are started together would tick
-//! together in every run, and at the same time of the scenario; the model's tick at times of their
-//! own.
+//! A real server's cron counts from its start. Servers that started together would tick together,
+//! at the same scenario times in every run, whereas the model's servers have random cron phases.
 
 use std::time::Duration;
 
@@ -10,22 +9,22 @@ use rebound_engine::Chooser;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
-/// The time in which all crons have run once.
+/// Milliseconds in which every cron job has run once.
 const ROUND: u64 = 1_000;
-/// The run begins while this part of a replica's time-out has passed at most: no stream of idle
-/// servers says anything meanwhile.
+/// The rest is at most `repl-timeout` divided by this, because idle servers send nothing on the
+/// replication stream meanwhile.
 const OF_TIMEOUT: u64 = 10;
 
-/// When servers are started, and when the run begins.
+/// The random delays at the start of a live run.
 pub(crate) struct Stagger {
-    /// How long after the first moment each is started, in this order.
+    /// Each node's start delay, in ascending order.
     pub starts: Vec<(Duration, NodeId)>,
-    /// How long the run waits when its servers are synchronized.
+    /// The wait between the initial sync and the start of the timeline.
     pub rest: Duration,
 }
 
 impl Stagger {
-    /// Of this run: the same each time, and another for each scenario, version and `number`.
+    /// Chooses the delays deterministically from the scenario, the version and `number`.
     pub fn of(plan: &Plan, version: &str, number: u64) -> Stagger {
         let mut chance = Chooser::default();
         let stream = chance.stream(format!("{:x}/{version}", plan.hash));

@@ -1,4 +1,4 @@
-//! What each node of a cluster takes the others for, asked every few milliseconds.
+//! Polling of each cluster node's `CLUSTER NODES` and `CLUSTER INFO`.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -14,10 +14,9 @@ use super::stage::{Stage, letter};
 use crate::answer::Resp;
 use crate::recording::{Event as LineEvent, NodeSeen};
 
-/// Between two questions.
 const PERIOD: Duration = Duration::from_millis(20);
 
-/// The fields of `CLUSTER INFO` that a recording has.
+/// The fields of `CLUSTER INFO` that are recorded.
 const FIELDS: [&str; 7] = [
     "cluster_state",
     "cluster_slots_ok",
@@ -28,7 +27,7 @@ const FIELDS: [&str; 7] = [
     "cluster_my_epoch",
 ];
 
-/// The nodes of `CLUSTER NODES`, by their letters.
+/// Parses `CLUSTER NODES`, with the nodes' letters in place of their IDs.
 pub(super) fn nodes(stage: &Stage, text: &str) -> BTreeMap<String, NodeSeen> {
     let ids: BTreeMap<String, String> = stage
         .ids()
@@ -57,7 +56,7 @@ fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, NodeSeen
     lines.collect()
 }
 
-/// The fields of `CLUSTER INFO`.
+/// Parses the recorded fields of `CLUSTER INFO`.
 pub(super) fn info(text: &str) -> Map<String, Value> {
     let pairs = text
         .lines()
@@ -68,7 +67,6 @@ pub(super) fn info(text: &str) -> Map<String, Value> {
         .collect()
 }
 
-/// What the node takes the cluster for.
 fn health(info: &Map<String, Value>) -> ClusterHealth {
     let field = |name: &str| info.get(name).and_then(Value::as_str);
     match (field("cluster_state"), field("cluster_slots_ok")) {
@@ -78,7 +76,7 @@ fn health(info: &Map<String, Value>) -> ClusterHealth {
     }
 }
 
-/// What a line of a node's log says of writes that it holds for a manual failover, which no poll
+/// Parses a log line about the start or end of the write pause of a manual failover, which no poll
 /// shows.
 pub(super) fn logged(text: &str) -> Option<ClusterEvent> {
     if let Some(rest) = text.strip_prefix("Manual failover requested by replica ") {
@@ -97,9 +95,9 @@ pub(super) fn logged(text: &str) -> Option<ClusterEvent> {
     Some(ClusterEvent::ManualFailoverEnded { how })
 }
 
-/// How long ago a line of a log was written at the earliest or, if it says that writes are held no
-/// longer, at the latest, so that no two primaries are seen that there have not been: its time has
-/// whole milliseconds, and the rest is cut off.
+/// Returns the age to assume for a log line, whose timestamp is truncated to milliseconds. The
+/// start of a pause gets its earliest possible time and the end its latest, so that the trace never
+/// shows two primaries that did not coexist.
 pub(super) fn written(what: &ClusterEvent, ago: Duration) -> Duration {
     let cut_off = if matches!(what, ClusterEvent::ManualFailoverEnded { .. }) {
         Duration::from_millis(1)
@@ -109,7 +107,6 @@ pub(super) fn written(what: &ClusterEvent, ago: Duration) -> Duration {
     ago.saturating_sub(cut_off)
 }
 
-/// What a node was last seen to say.
 #[derive(Default)]
 struct Said {
     nodes: BTreeMap<String, NodeSeen>,
@@ -117,7 +114,7 @@ struct Said {
     health: ClusterHealth,
 }
 
-/// Asks a node for as long as the run lasts.
+/// Polls a node until the run ends.
 pub(super) async fn watch(stage: Rc<Stage>, node: NodeId) {
     let mut line: Option<Line> = None;
     let mut said = Said::default();
@@ -125,7 +122,7 @@ pub(super) async fn watch(stage: Rc<Stage>, node: NodeId) {
         tokio::time::sleep(PERIOD).await;
         if !stage.node(node).server.borrow_mut().runs() {
             line = None;
-            // A process that has just been started takes the cluster for failed.
+            // A restarted process begins in `cluster_state:fail`, which must show as a change.
             said.health = ClusterHealth::Ok;
             continue;
         }
@@ -133,7 +130,7 @@ pub(super) async fn watch(stage: Rc<Stage>, node: NodeId) {
             line = Line::open(stage.node(node).ports.own).await.ok();
         }
         let Some(open) = &mut line else { continue };
-        // One that is stopped answers when it goes on; one that has ended does not.
+        // A stopped process replies when it resumes, but a dead one fails here.
         let Ok(answers) = ask(open).await else {
             line = None;
             continue;
@@ -154,7 +151,7 @@ async fn ask(line: &mut Line) -> std::io::Result<[String; 2]> {
     Ok(texts)
 }
 
-/// Writes down what has changed.
+/// Records the changes since the last poll.
 fn note(stage: &Stage, node: NodeId, said: &mut Said, [nodes_text, info_text]: [String; 2]) {
     let who = letter(node);
     let now = nodes(stage, &nodes_text);
@@ -219,7 +216,7 @@ mod tests {
         assert_eq!(logged("Ready to accept connections"), None);
     }
 
-    /// A poll may have come between the time that the log gives and the end of its millisecond.
+    /// A poll may have come between a log timestamp and the end of its millisecond.
     #[test]
     fn writes_are_held_until_the_log_can_have_said_otherwise() {
         let ago = Duration::from_micros(4_700);

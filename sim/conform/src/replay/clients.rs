@@ -1,4 +1,4 @@
-//! The clients' side of a replay.
+//! Playback of the recorded clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,57 +10,57 @@ use crate::time_map::TimeMap;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{CommandKind, NodeId, Reply};
 
-/// How long the recorders' clients wait before they go on elsewhere after a failure.
+/// The time that recorded clients wait after a failure before they try the next node.
 const AFTER_FAILURE: Duration = Duration::millis(20);
 
-/// How long a client takes that follows at once.
+/// The turnaround of a client that follows a redirect immediately.
 const AT_ONCE: Duration = Duration::micros(300);
 
-/// How many redirects a command follows in the model, beside four times as many as were recorded. By
-/// then the two differ, and where servers redirect to each other there is no end.
+/// Limit on a command's redirects in the model, in addition to four times the recorded number. By
+/// then the two sides differ anyway, and a redirect loop would never end.
 const MOST_REDIRECTS: u32 = 1_000;
-/// More redirects than any recorded command met. A recording that tells of more is damaged.
+/// More redirects than any recorded command had. A larger count means that the recording is
+/// damaged.
 const BELIEVED: u32 = 10_000;
 
-/// What a whole command met in the model.
+/// The replies to one command in the model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OpReplies {
-    /// The redirects.
     pub redirects: Vec<Redirect>,
-    /// How many tries failed.
+    /// The number of failed attempts.
     pub failures: u32,
-    /// When it was sent last.
+    /// The time of the last attempt.
     pub sent: Time,
-    /// Who gave the last reply, when, and what it was.
+    /// The node, time and text of the final reply.
     pub answer: Option<(NodeId, Time, String)>,
 }
 
-/// What a single connection was answered in the model.
+/// The replies on one probe connection in the model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProbeReplies {
-    /// When, what, and whether it answers a command.
+    /// The time and text of each item, and whether it is a reply and not a Pub/Sub message.
     pub heard: Vec<(Time, String, bool)>,
-    /// When the server closed it.
+    /// The time at which the server closed the connection.
     pub closed: Option<Time>,
 }
 
-/// Something that a client does unprompted.
+/// A scheduled client action. The first field is the index of the command or probe.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Task {
-    /// A whole command is sent, to this server.
+    /// Sends a command to this node.
     Issue(usize, u16),
-    /// A single connection is made.
+    /// Opens a probe's connection.
     Connect(usize),
-    /// The next command on it is sent.
+    /// Sends a probe's next command.
     Speak(usize),
-    /// Its client closes it.
+    /// Closes a probe's connection.
     Leave(usize),
 }
 
-/// Whose a connection is.
+/// The command or probe that a connection belongs to.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 enum Owner {
-    /// A whole command's; so many replies to what comes before it are still to come.
+    /// A command's index, and the number of replies to setup commands that are still due.
     Op(usize, usize),
     Probe(usize),
 }
@@ -79,8 +79,8 @@ pub(super) struct Crowd<'a> {
     tasks: BTreeSet<(Time, Task)>,
     owners: BTreeMap<Client, (Owner, NodeId)>,
     lines: Vec<Line>,
-    /// Clients whose connection a server has closed after its reply. They keep one from command
-    /// to command.
+    /// Clients whose connection the server closed after replying. Recorded clients reuse their
+    /// connection for the next command.
     lost: BTreeMap<&'a str, NodeId>,
     pub(super) ops: Vec<OpReplies>,
     pub(super) probes: Vec<ProbeReplies>,
@@ -120,7 +120,7 @@ impl<'a> Crowd<'a> {
         crowd
     }
 
-    /// When a client does in the model what it did then.
+    /// Converts a recorded time to the model's, with the shift applied.
     fn at(&self, recorded: Time) -> Time {
         let at = self.time_map.modelled(recorded).0;
         Time(at.saturating_add_signed(self.shift.by))
@@ -130,7 +130,7 @@ impl<'a> Crowd<'a> {
         self.tasks.first().map_or(Time::NEVER, |(at, _)| *at)
     }
 
-    /// Does what is due.
+    /// Runs the tasks that are due.
     pub(super) fn proceed(&mut self, bench: &mut Bench) {
         while let Some((at, task)) = self.tasks.first().copied() {
             if at > bench.now {
@@ -166,7 +166,7 @@ impl<'a> Crowd<'a> {
         self.ops[place].sent = bench.now;
         let op_who = op.who.as_str();
         if self.lost.get(op_who) == Some(&node) {
-            // It learns so by using it.
+            // The client notices the closed connection only by using it.
             self.lost.remove(op_who);
             self.failed(place, node, bench.now);
             return;
@@ -191,8 +191,8 @@ impl<'a> Crowd<'a> {
             .insert((now + AFTER_FAILURE, Task::Issue(place, to.0)));
     }
 
-    /// Plans the next command of a connection, if it is clear when it is sent: not before the
-    /// replies have come that had come then.
+    /// Schedules a probe's next command, once it has as many replies as it had at that point of the
+    /// recording.
     fn plan_to_speak(&mut self, place: usize, now: Time) {
         let line = &self.lines[place];
         let next = self.plan.clients.probes[place].sends.get(line.spoken);
@@ -212,7 +212,7 @@ impl<'a> Crowd<'a> {
         self.plan_to_speak(place, bench.now);
     }
 
-    /// Takes what has come.
+    /// Handles the replies and closes on these connections.
     pub(super) fn hear(&mut self, bench: &mut Bench, news: &[Client]) {
         for client in news {
             let Some((owner, node)) = self.owners.get(client).copied() else {
@@ -300,7 +300,7 @@ impl<'a> Crowd<'a> {
                 let line = &mut self.lines[place];
                 line.answers += 1;
                 let next = self.plan.clients.probes[place].sends.get(line.spoken);
-                // What may be sent before this reply has been planned already.
+                // A command that did not wait for this reply is scheduled already.
                 if next.is_some_and(|send| send.after == line.answers) {
                     self.plan_to_speak(place, now);
                 }

@@ -1,4 +1,4 @@
-//! The script's side of a replay: the bench and the operator.
+//! Playback of the recorded script: process and proxy actions, operator commands and waits.
 
 use super::{Plan, Talks, is_met};
 use crate::bench::{Bench, Client};
@@ -9,23 +9,23 @@ use crate::script::{Act, Step, Wait, What};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{Clock, Command, NodeId, ReplId, Reply};
 
-/// How much longer than it took in the recording the script waits before it goes on in vain.
+/// A wait times out this long after it ended in the recording.
 const PATIENCE: Duration = Duration::secs(2);
 
-/// How much later than the fact the recorder may have seen it: it polled.
+/// The delay with which the recorder's polls may have seen a condition.
 const SEEN_LATE: Duration = Duration::millis(8);
 
 pub(super) struct Stage<'a> {
     plan: &'a Plan,
-    /// The step to be taken next.
+    /// The index of the next step.
     next: usize,
-    /// The last condition, in the recording and in the model.
+    /// The end of the last wait, in the recording and in the model.
     since: (Time, Time),
-    /// The condition that is waited for is the case; the script goes on then.
+    /// The time at which the script continues, once the awaited condition holds.
     met: Option<Time>,
     /// The operator's connection.
     operator: Option<Client>,
-    /// The step whose reply is awaited on it.
+    /// The operator's unanswered commands, as (connection, step).
     awaited: Vec<(Client, usize)>,
     talks: Talks,
     over: bool,
@@ -60,17 +60,17 @@ impl<'a> Stage<'a> {
     }
 
     fn step(&self) -> &'a Step {
-        // The last step ends it, so that there is always a next one before.
+        // The last step ends the playback, so `next` is in range until then.
         &self.plan.script.steps[self.next]
     }
 
-    /// When the next step would be taken if phases take as long as in the recording.
+    /// Returns the time of the next step if the phases last as long as in the recording.
     fn expected(&self) -> Time {
         let (recorded, modelled) = self.since;
         modelled + self.step().at.since(recorded)
     }
 
-    /// When the script has something to do unprompted.
+    /// Returns the time at which the script next acts without any input.
     pub(super) fn next_due(&self) -> Time {
         if self.over {
             return Time::NEVER;
@@ -82,7 +82,7 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Takes the next step if it is time. Whether it has.
+    /// Takes the next step if it is due, and returns whether it did.
     pub(super) fn proceed(&mut self, bench: &mut Bench) -> bool {
         if self.over {
             return false;
@@ -112,9 +112,10 @@ impl<'a> Stage<'a> {
         if self.met.is_none() && is_met(wait, bench, &self.talks) {
             let late = expected.since(bench.now);
             let at_once = match wait {
-                // Phases before the script's beginning are as long as they are.
+                // The setup before the script takes its recorded time.
                 Wait::Paired => false,
-                // Seen on the wire, not by a poll; and what follows must be in time.
+                // The recorder saw these on the wire, not by polling, and the next step must follow
+                // at once.
                 Wait::PsyncFailover | Wait::Said { .. } => true,
                 Wait::Failover(..) | Wait::Role(..) | Wait::Linked(_) | Wait::Online(_) => {
                     late > SEEN_LATE
@@ -149,7 +150,7 @@ impl<'a> Stage<'a> {
             } => {
                 bench.configure(*node, *primary);
                 if *again {
-                    // Its cron begins with the process, which nothing came before.
+                    // After a restart, the cron starts with the process.
                     bench.start(*node);
                 } else {
                     let late = self.plan.evidence.clocks[usize::from(node.0)].late;
@@ -183,7 +184,7 @@ impl<'a> Stage<'a> {
                     }
                 });
                 for from in cut {
-                    // What only the network still has is not the proxy's to lose.
+                    // Data that has already left the proxy is not lost by its cut.
                     bench.hurry(from, *node, bench.now + latency);
                     self.talks.hear(&bench.wire);
                     self.talks.cut(from, *node);
@@ -221,7 +222,7 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Does something for each server that may dial the one behind a proxy.
+    /// Calls `act` for each direction of each server that may connect to `node`.
     fn through_proxy(&self, node: NodeId, ways: &[Way], mut act: impl FnMut(NodeId, bool)) {
         for (from, _) in self.plan.members.nodes().filter(|(from, _)| *from != node) {
             for way in ways {
@@ -230,13 +231,13 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Where in its second a server's clock must begin to tick when it was seen to.
+    /// Returns the cron phase with which a server that starts `now` ticks at its recorded times.
     fn phase(&self, node: NodeId, now: Time) -> Duration {
         let clock = &self.plan.evidence.clocks[usize::from(node.0)];
         let second = second(clock.late).0;
         let tenth = Duration::millis(100).0;
         let tick = clock.tick.unwrap_or(now);
-        // From now to a tick, in whole seconds less: so many tenths, and a rest.
+        // The time to the next tick, modulo one cron second, as cron periods and a remainder.
         let to_tick = (tick.0 + second - now.0 % second) % second;
         let (tenths, rest) = (to_tick / (second / 10), to_tick % (second / 10));
         Duration(rest.min(tenth - 1) + (10 - tenths) % 10 * tenth)
@@ -264,7 +265,7 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Takes what has come on the operator's connections.
+    /// Handles the replies on the operator's connections.
     pub(super) fn hear(&mut self, bench: &mut Bench, news: &[Client]) {
         for client in news {
             if !self.awaited.iter().any(|(other, _)| other == client) {

@@ -1,23 +1,23 @@
-//! How far the handshakes between the model's servers are, as a proxy between them would see.
+//! The progress of the handshakes between the model's servers, as a proxy would see it.
 
 use std::collections::BTreeMap;
 
 use crate::bench::{Passed, WireEvent};
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
-/// The latest connections between servers.
+/// The progress of the latest handshake between each pair of servers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Talks {
-    /// How many commands and replies, by who has opened it and who has accepted it.
+    /// The numbers of requests and replies, by (opener, accepter).
     latest: BTreeMap<(NodeId, NodeId), (usize, usize)>,
-    /// How much of what passed between servers has been heard.
+    /// The number of wire records processed so far.
     heard: usize,
-    /// Whether somebody has sent `PSYNC … FAILOVER`.
+    /// True once any server has sent `PSYNC … FAILOVER`.
     pub(super) asked_failover: bool,
 }
 
 impl Talks {
-    /// Hears what has passed since.
+    /// Processes the wire records that were added since the last call.
     pub(super) fn hear(&mut self, wire: &[Passed]) {
         for passed in &wire[self.heard..] {
             let ends = (passed.from, passed.to);
@@ -44,13 +44,13 @@ impl Talks {
         self.heard = wire.len();
     }
 
-    /// How many commands `from` has sent on its latest connection to `to`, and how many replies
-    /// have been sent back; none if it has been cut.
+    /// Returns the numbers of requests and replies on the latest connection from `from` to `to`, or
+    /// zeros if it was cut.
     pub(super) fn of(&self, from: NodeId, to: NodeId) -> (usize, usize) {
         self.latest.get(&(from, to)).copied().unwrap_or_default()
     }
 
-    /// The connection has been cut.
+    /// Forgets a connection that was cut.
     pub(super) fn cut(&mut self, from: NodeId, to: NodeId) {
         self.latest.remove(&(from, to));
     }

@@ -1,4 +1,4 @@
-//! Runs of real Sentinels held against the model's.
+//! Statistical comparison of real Sentinel histories with the model's.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,9 @@ use crate::agreement::{Difference, Observation};
 use crate::distributions::differ_by_chance;
 use crate::envelope::observation;
 
-/// Logs have whole milliseconds, and a process that shares its processor with others is late.
+/// Timing tolerance. Logs have whole milliseconds, and a process on a shared processor lags.
 const SLACK: Millis = 60.0;
-/// As rarely as this two runs of the same distribution look different.
 const BY_CHANCE: f64 = 0.001;
-/// After n runs, another may lie outside of their range by this many times its width, divided
-/// by n.
 const BEYOND: Millis = 4.0;
 
 fn difference(at_ms: Millis, recorded: impl Into<String>, model: impl Into<String>) -> Difference {
@@ -24,12 +21,12 @@ fn difference(at_ms: Millis, recorded: impl Into<String>, model: impl Into<Strin
     }
 }
 
-/// Compares a run of real Sentinels with the model's runs of the same script.
+/// Compares the history of real Sentinels with the model's histories of the same script.
 pub fn against(recorded: &Story, model: &[Story]) -> Vec<Observation> {
     vec![happenings(recorded, model), times(recorded, model)]
 }
 
-/// What was said at all: something that no run of the model has, or not what all of them have.
+/// Reports recorded events that no model run has, and missing events that every model run has.
 fn happenings(recorded: &Story, model: &[Story]) -> Observation {
     let said = recorded.by_role();
     let mut shown: BTreeMap<String, (usize, Millis)> = BTreeMap::new();
@@ -56,7 +53,6 @@ fn happenings(recorded: &Story, model: &[Story]) -> Observation {
     observation("Sentinel events".to_owned(), said.len(), differ)
 }
 
-/// The least and the most of some values, and how far beyond them others may lie.
 fn spread(values: &[Millis]) -> Option<(Millis, Millis)> {
     let least = values.iter().copied().reduce(Millis::min)?;
     let most = values.iter().copied().reduce(Millis::max)?;
@@ -94,7 +90,8 @@ fn times(recorded: &Story, model: &[Story]) -> Observation {
     observation("when".to_owned(), compared, differ)
 }
 
-/// Compares the times of several runs of the same script as distributions: those that most runs have.
+/// Compares the distribution of each milestone's time over several runs of one script. Milestones
+/// that fewer than half of the recorded runs have are skipped.
 pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
     let compared = |of: Time| {
         let times = |runs: &[Story]| -> Vec<Millis> {

@@ -1,4 +1,4 @@
-//! What a recording tells of its Sentinels: their logs, and its clients' commands.
+//! Extraction of a Sentinel history from a recording's logs and client commands.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +8,11 @@ use super::story::{Said, Story};
 use crate::recording::{Event, Line};
 use rebound_sim::sentinel::Note;
 
-/// Logs have whole milliseconds and a clock of their own.
+/// The error of log timestamps, which have whole milliseconds and come from another clock.
 const CLOCK: Millis = 10.0;
 
 impl Story {
-    /// What a recording tells, from the first thing that its script does.
+    /// Reads the history of a recording from the first action of its script on.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of lines a few say this"
@@ -54,7 +54,7 @@ impl Story {
                 _ => {}
             }
         }
-        // What comes after the last command, or when losses are counted, belongs to the recording's end.
+        // Events after the last command or the count of lost writes belong to the teardown.
         let ends = |event: &Event| {
             matches!(
                 event,
@@ -71,17 +71,18 @@ impl Story {
     }
 }
 
-/// How logs call nodes and Sentinels.
+/// The mapping from the addresses and IDs in Sentinel logs to instance names.
 #[derive(Default)]
 pub(crate) struct Names {
-    /// Nodes and Sentinels by the ports on which others find them.
+    /// Nodes and Sentinels, by their announced ports.
     pub(crate) ports: BTreeMap<u16, String>,
-    /// Sentinels by their ids.
+    /// Sentinels, by their IDs.
     pub(crate) ids: BTreeMap<String, String>,
 }
 
 impl Names {
-    /// Reads an event in a log. Those about nobody are about the Sentinel itself.
+    /// Parses a logged event into its kind and its subject. An event without a subject concerns the
+    /// Sentinel itself.
     pub(crate) fn understand(&self, text: &str) -> Option<(Note, Option<String>)> {
         let mut words = text.split(' ');
         let first = words.next()?;

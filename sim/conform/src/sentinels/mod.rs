@@ -1,8 +1,8 @@
-//! Recordings of servers with Sentinels, compared with the model.
+//! Comparison of Sentinel recordings with the model.
 //!
-//! Sentinels draw their own chance, as the nodes of a cluster do: the recorded script is run through
-//! the model under many seeds, and what was recorded must be among what the model does. Both sides are
-//! told as a [`Story`].
+//! Like cluster nodes, Sentinels make their own random choices. The recorded script therefore runs
+//! in the model under many seeds, and the recorded behaviour must be among the results. Both sides
+//! are reduced to a [`Story`].
 
 mod against;
 mod logs;
@@ -29,24 +29,23 @@ use rebound_sim::trace::Record;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::{Runner, scenario};
 
-/// Milliseconds.
 type Millis = f64;
 
-/// Runs of the model that a recording is compared with.
+/// The initial number of model runs.
 const RUNS: u64 = 20;
-/// How many there are at most, twice as many each time, while something differs.
+/// The number of model runs doubles up to this limit while a difference remains.
 const MOST: u64 = 1_280;
 
-/// Whether a recording tells of Sentinels.
+/// Returns whether a recording has Sentinels.
 pub(crate) fn has_sentinels(recording: &[Line]) -> bool {
     let mut lines = recording.iter();
     lines.any(|line| matches!(line.event, Event::Sentinels { .. }))
 }
 
-/// Compares a recording with Sentinels.
+/// Compares a recording that has Sentinels with the model.
 ///
 /// # Errors
-/// If its script makes no scenario.
+/// Fails if its script cannot be converted to a scenario.
 pub(crate) fn observe(
     recording: &[Line],
     behaviour: &'static Behaviour,
@@ -66,8 +65,7 @@ pub(crate) fn observe(
     }
 }
 
-/// What a run of real servers that were driven tells of its Sentinels, from the script's beginning on;
-/// the machine was late by so much.
+/// Returns the Sentinel history of a live run on a machine whose largest lag was `late`.
 pub fn driven(plan: &Plan, records: &[Record], late: Duration) -> Story {
     Story {
         late: late.as_nanos() as Millis / 1e6,
@@ -75,10 +73,11 @@ pub fn driven(plan: &Plan, records: &[Record], late: Duration) -> Story {
     }
 }
 
-/// Both sides of a recording. `change` can give the model's Sentinels other rules.
+/// Returns the history of a recording and those of the model's runs of its script. `change` can
+/// alter the rules of the model's Sentinels.
 ///
 /// # Errors
-/// If its script makes no scenario.
+/// Fails if the script cannot be converted to a scenario.
 pub fn stories(
     recording: &[Line],
     behaviour: &'static Behaviour,
@@ -94,7 +93,7 @@ pub fn stories(
     Ok((story, told(plan, script.begins(), behaviour, runs)))
 }
 
-/// A recording's script as the model has it.
+/// Converts a recording's script to a plan.
 fn plan_of(script: &Script) -> Result<Plan, RecordingError> {
     let plan = scenario::parse(&script.scenario().to_string(), "the recorded Sentinels");
     let mut plan = plan.map_err(|error| {
@@ -104,7 +103,7 @@ fn plan_of(script: &Script) -> Result<Plan, RecordingError> {
     Ok(plan)
 }
 
-/// What runs of a plan tell of their Sentinels from `begins` on.
+/// Runs `plan` with each seed in `runs`, and returns the Sentinel histories from `begins` on.
 pub fn told(
     plan: Plan,
     begins: Time,

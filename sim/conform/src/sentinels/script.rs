@@ -1,4 +1,4 @@
-//! From a recording with Sentinels to a scenario: what was done to whom and when.
+//! Conversion of a Sentinel recording to a scenario with the same actions and clients.
 
 use std::collections::BTreeMap;
 
@@ -13,18 +13,19 @@ use rebound_engine::Time;
 use rebound_sim::scenario::{MONITORED, quoted};
 use rebound_sim::sentinel::{Note, Release};
 
-/// What the recorder does because of something that it has just seen, it does within this.
+/// The recorder reacts to an event within this time.
 const AT_ONCE: Millis = 300.0;
-/// How long a client of the model rests between two commands, on average. Recorded ones do so for 30 ms
-/// each time, and what rests by chance should seldom do so for long.
+/// Mean think time of a model client. Recorded clients always wait 30 ms, and a random think time
+/// should seldom exceed that by much.
 const THINKS: &str = "15ms";
-/// The application of a recorded library rests so long after an error; in the model always.
+/// The pause of a recorded library's application after an error. In the model it follows every
+/// command.
 const AFTER_AN_ERROR: &str = "100ms";
-/// Recorded Sentinels reach each other through proxies. Whether another answers before a node does can
-/// matter: see `last_pub_time`.
+/// Latency between recorded Sentinels, which connect through proxies. It can matter whether another
+/// Sentinel replies before a node does: see `last_pub_time`.
 const BY_PROXY: &str = "300us";
 
-/// What an operator asks Sentinels without changing anything.
+/// The `SENTINEL` subcommands that do not affect the run.
 const ASKED: [&str; 10] = [
     "CKQUORUM",
     "FLUSHCONFIG",
@@ -38,29 +39,29 @@ const ASKED: [&str; 10] = [
     "SLAVES",
 ];
 
-/// What a recording's script comes to.
+/// The script of a Sentinel recording.
 pub struct Script {
-    /// When the first thing was done, in milliseconds since the recording's start.
+    /// The time of the first action, in milliseconds since the start of the recording.
     pub(super) began: Millis,
-    /// How long the Sentinels had run by then.
+    /// The Sentinels' uptime at the first action.
     ran: Millis,
     lasts: Millis,
     names: Names,
     sentinel: Value,
     nodes: Vec<String>,
-    /// The replica that something was done to as soon as it was selected.
+    /// The replica that the recorder acted on as soon as a Sentinel selected it.
     selected: Option<String>,
-    /// Who issues commands, and since when.
+    /// Each client, with the time of its first command.
     clients: BTreeMap<String, Millis>,
     timeline: Vec<Value>,
     diskless_delay: Millis,
 }
 
 impl Script {
-    /// Reads it.
+    /// Reads the script of a recording.
     ///
     /// # Errors
-    /// If nothing is done, or it is nothing that the model knows.
+    /// Fails if the recording has no action, or one that the model does not support.
     pub fn of(recording: &[Line]) -> Result<Script, RecordingError> {
         let mark = recording
             .iter()
@@ -118,7 +119,7 @@ impl Script {
                     "down_after": format!("{down_after}ms"),
                     "failover_timeout": format!("{failover_timeout}ms"),
                     "parallel_syncs": parallel_syncs,
-                    // As long as it took from a Sentinel's wish to be elected to its own vote.
+                    // The recorded time from a Sentinel's `+try-failover` to its own vote.
                     "config_write": {"log_normal": {"median": "9ms", "p99": "150ms"}},
                 });
             }
@@ -157,7 +158,7 @@ impl Script {
         Ok(())
     }
 
-    /// As the model calls a node or a Sentinel.
+    /// Translates a recorded name of a node or Sentinel to the model's.
     fn called(&self, recorded: &str) -> String {
         match recorded
             .strip_prefix('s')
@@ -173,7 +174,8 @@ impl Script {
         self.timeline.push(json!({"at": at, "do": action}));
     }
 
-    /// What is done to a process. If a Sentinel has just talked of it, or it of itself, that is why.
+    /// Adds the action for a signal. If a Sentinel has just selected the target, or the target has
+    /// just been elected leader, that event becomes the action's trigger.
     fn signal(
         &mut self,
         recording: &[Line],
@@ -233,7 +235,7 @@ impl Script {
                 json!({"when": {"node": "sentinel", "says": what.name()}, "do": action})
             }
             (None, Some(_)) => {
-                // Whichever it is.
+                // The model may promote any of the replicas.
                 let replicas = self.nodes.iter().filter(|name| *name != "a");
                 let items = replicas.map(|replica| {
                     let when = json!({"node": replica, "becomes": "primary"});
@@ -265,7 +267,7 @@ impl Script {
                 self.diskless_delay = seconds.parse::<f64>().unwrap_or(0.0);
                 return Ok(());
             }
-            // What is asked changes nothing.
+            // Read-only commands do not affect the run.
             ["SENTINEL", asked, ..] if ASKED.contains(&asked) => return Ok(()),
             ["PING" | "ROLE" | "SCARD" | "SMEMBERS" | "INFO", ..] | ["CONFIG", "GET", ..] => {
                 return Ok(());
@@ -275,20 +277,20 @@ impl Script {
                 let expected = "a command that the model's Sentinels know";
                 return Err(RecordingError::whole(found, expected));
             }
-            // Meanwhile a server does nothing else.
+            // A sleeping server does nothing else, like a stopped one.
             ["DEBUG", "SLEEP", seconds] => {
                 let pause = json!({"pause": {"node": name, "lasts": format!("{seconds}s")}});
                 self.does(at, pause);
                 return Ok(());
             }
-            // Whether the model knows it, the scenario's reader says.
+            // The scenario parser rejects any command that the model does not support.
             _ => self.renamed(&words).join(" "),
         };
         self.does(at, json!({"command": {"node": name, "run": [run]}}));
         Ok(())
     }
 
-    /// A command's words, with the names of nodes for their addresses.
+    /// Replaces the addresses in a command's words by node names.
     fn renamed(&self, words: &[&str]) -> Vec<String> {
         let mut renamed: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
         for (place, word) in words.iter().enumerate().skip(1) {
@@ -301,7 +303,7 @@ impl Script {
         renamed
     }
 
-    /// A proxy in front of a Sentinel holds what comes in until it lets it go.
+    /// Adds a clog for the time in which a Sentinel's proxy holds data.
     fn held(&mut self, recording: &[Line], place: usize, dirs: &[Way], from: Option<&str>) {
         let line = &recording[place];
         let Some(to) = line.who.strip_prefix('P').filter(|to| self.is_sentinel(to)) else {
@@ -328,12 +330,12 @@ impl Script {
         who.starts_with('s') && who[1..].parse::<u8>().is_ok()
     }
 
-    /// Whether somebody is a client that asks Sentinels: `a0` and the like, or a library.
+    /// Returns whether `who` is a Sentinel-aware client: a library, or a name such as `a0`.
     pub(super) fn is_client(&self, who: &str) -> bool {
         LIBRARIES.contains(&who) || who.starts_with('a') && who[1..].parse::<u8>().is_ok()
     }
 
-    /// The groups of clients.
+    /// Returns the scenario's client groups.
     fn groups(&self) -> Vec<Value> {
         let group = |name: &str, count: usize, policy: Value, begun: Millis, think: &str| {
             json!({
@@ -363,12 +365,12 @@ impl Script {
         self.names.understand(text)
     }
 
-    /// When the model's script begins: after as long as the recorded Sentinels had run.
+    /// Returns the model's time of the first action, which gives its Sentinels the recorded uptime.
     pub(super) fn begins(&self) -> Time {
         Time((self.ran * 1e6) as u64)
     }
 
-    /// As a scenario.
+    /// Returns the scenario as JSON.
     pub fn scenario(&self) -> Value {
         let node = |name: &String| {
             let priority = if self.selected.as_ref() == Some(name) {
@@ -401,7 +403,7 @@ impl Script {
     }
 }
 
-/// The release of Sentinel in a server's version.
+/// Returns the model's Sentinel release for a server version.
 fn release(label: &str) -> &'static str {
     let version = label.strip_prefix("redis-").unwrap_or(label);
     match Release::of_server(version) {

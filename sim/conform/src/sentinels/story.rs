@@ -1,39 +1,39 @@
-//! What a run shows, real or modelled, in the same words: which Sentinel said what, and when, and what
-//! clients had of it.
+//! The history of a Sentinel run: the Sentinels' events and their effect on clients, in one form
+//! for real and modelled runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Millis;
 use rebound_sim::sentinel::Note;
 
-/// One run, from the first thing that is done.
+/// The history of one Sentinel run. Times count from the first action.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Story {
-    /// By how much the machine was late at most; nothing for the model.
+    /// The machine's largest lag. Zero for the model.
     pub late: Millis,
-    /// When it ends.
+    /// The end of the run.
     pub end: Millis,
-    /// The primary that they watch at first.
+    /// The primary that the Sentinels monitor at first.
     pub primary: String,
-    /// What Sentinels said, in order of time.
+    /// The Sentinels' events, in time order.
     pub said: Vec<Said>,
-    /// What clients had of it. Client libraries are called by their names.
+    /// The history of each client. A real client library goes by the library's name.
     pub clients: BTreeMap<String, Client>,
-    /// Writes that were acknowledged, and how many of them are gone.
+    /// The number of acknowledged writes, and the number of those that were lost.
     pub writes: (u64, u64),
 }
 
-/// What a client had of a run.
+/// The successes and errors of one client in a Sentinel run.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Client {
-    /// When commands were served, and by which node, where that is known.
+    /// The time of each successful command, and the node that served it if that is known.
     pub served: Vec<(Millis, String)>,
-    /// How many errors its application was given.
+    /// The number of errors returned to the application.
     pub errors: u64,
 }
 
 impl Client {
-    /// The end of the longest time without a served command, if that is longer than `pause`.
+    /// Returns the end of the longest gap between successful commands, if it exceeds `pause`.
     pub fn served_again(&self, pause: Millis) -> Option<Millis> {
         let mut longest = (pause, None);
         for pair in self.served.windows(2) {
@@ -45,7 +45,7 @@ impl Client {
         longest.1
     }
 
-    /// When another node than the old primary first served it.
+    /// Returns the time at which a node other than the old primary first served the client.
     pub fn moved(&self) -> Option<Millis> {
         let mut served = self.served.iter();
         let moved = served.find(|(at, node)| *at > 0.0 && !node.is_empty() && node != "a");
@@ -53,48 +53,48 @@ impl Client {
     }
 }
 
-/// Something that a Sentinel said.
+/// An event that a Sentinel logged.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Said {
-    /// When, in milliseconds since the first thing that was done.
+    /// Milliseconds since the first action.
     pub at: Millis,
-    /// Which Sentinel: `s1`, `s2`.
+    /// The Sentinel, such as `s1`.
     pub by: String,
-    /// What.
+    /// The kind of event.
     pub what: Note,
-    /// About whom: a node or a Sentinel.
+    /// The node or Sentinel that the event is about.
     pub about: String,
 }
 
-/// A time that runs are compared by.
+/// A point in a Sentinel failover whose time is compared between runs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Time {
-    /// The first Sentinel finds the primary down.
+    /// The first Sentinel marks the primary subjectively down (`+sdown`).
     Down,
-    /// The first quorum does.
+    /// The first Sentinel marks it objectively down (`+odown`).
     ObjectivelyDown,
     /// A leader is elected.
     Elected,
-    /// Somebody gives up, since nobody was.
+    /// A Sentinel aborts its failover because it was not elected.
     NotElected,
-    /// It has told a replica to be a primary, or the primary to hand over.
+    /// The leader has told a replica to promote itself, or the primary to hand over.
     Ordered,
-    /// The replica says that it is a primary.
+    /// The replica reports that it is a primary.
     Promoted,
-    /// The first Sentinel switches.
+    /// The first Sentinel switches to the new primary (`+switch-master`).
     FirstSwitch,
-    /// The last one does: the leader.
+    /// The last Sentinel switches, which is the leader.
     LastSwitch,
-    /// The old primary is made a replica.
+    /// The old primary is converted to a replica.
     Converted,
-    /// A replica that follows somebody else is told whom to follow.
+    /// A replica of the wrong primary is reconfigured.
     Fixed,
     /// All clients are served again.
     ServedAgain,
 }
 
 impl Time {
-    /// All of them, in the order in which they come.
+    /// All milestones, in their usual order.
     pub const ALL: [Time; 11] = [
         Time::Down,
         Time::ObjectivelyDown,
@@ -109,7 +109,7 @@ impl Time {
         Time::ServedAgain,
     ];
 
-    /// In a word or two.
+    /// Returns the milestone's short name in reports.
     pub const fn name(self) -> &'static str {
         match self {
             Time::Down => "sdown",
@@ -127,15 +127,15 @@ impl Time {
     }
 }
 
-/// Libraries that were recorded, as their lines are called. In the model each has a preset of that name,
-/// with `-sentinel` behind it.
+/// The recorded client libraries, by their names in recordings. The model has a preset
+/// `NAME-sentinel` for each.
 pub const LIBRARIES: [&str; 5] = ["redis-py", "valkey-py", "ioredis", "iovalkey", "node-redis"];
 
-/// Between two commands of a client that is served lies less.
+/// A longer gap between a client's successful commands counts as an outage.
 const PAUSE: Millis = 300.0;
 
 impl Story {
-    /// When something first happened, if it did.
+    /// Returns the time of a milestone, if the run reached it.
     pub fn time(&self, of: Time) -> Option<Millis> {
         let first = |what: Note, about: Option<&str>| {
             let mut said = self.said.iter();
@@ -168,14 +168,14 @@ impl Story {
         }
     }
 
-    /// The share of acknowledged writes that are gone, in parts of a hundred.
+    /// Returns the percentage of acknowledged writes that were lost.
     pub fn lost(&self) -> Millis {
         let (acknowledged, lost) = self.writes;
         100.0 * lost as f64 / acknowledged.max(1) as f64
     }
 
-    /// What was said, by roles instead of names: which replica is promoted and who leads is up to
-    /// chance. What a Sentinel says again has a number.
+    /// Describes the events by role instead of by name, because the leader and the promoted replica
+    /// are random. A Sentinel's repeated events are numbered.
     pub(super) fn by_role(&self) -> Vec<(String, Millis)> {
         let mut times: BTreeMap<(String, String), u32> = BTreeMap::new();
         let promoted = self.first_about(Note::Selected);

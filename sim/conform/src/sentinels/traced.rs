@@ -1,5 +1,4 @@
-//! What a run of the model, or one of real servers that are driven, tells of its Sentinels, in the terms
-//! of a recording.
+//! Extraction of a Sentinel history from the trace of a model run or a live run.
 
 use super::Millis;
 use super::story::{LIBRARIES, Said, Story};
@@ -10,7 +9,7 @@ use rebound_sim::sentinel::{Note, Party};
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::NodeId;
 
-/// Keeps what Sentinels say and how commands end.
+/// A sink that keeps Sentinel events and command outcomes.
 #[derive(Default)]
 pub(crate) struct Kept(pub(crate) Vec<Record>);
 
@@ -27,7 +26,7 @@ impl Sink for Kept {
 }
 
 impl Story {
-    /// What a run tells from `begins` on. Nodes are called by letters, as in recordings.
+    /// Builds the history from `begins` on. Nodes are named by letters, as in recordings.
     pub(crate) fn told(plan: &Plan, begins: Time, records: &[Record]) -> Story {
         let millis = |at: Time| (at.nanos() as Millis - begins.nanos() as Millis) / 1e6;
         let called = |party: Party| match party {
@@ -47,7 +46,7 @@ impl Story {
             } = *event
             {
                 let by = called(Party::Sentinel(by));
-                // A log does not say about whom an epoch is.
+                // The log line of a new epoch has no subject.
                 let about = if what == Note::NewEpoch {
                     by.clone()
                 } else {
@@ -73,7 +72,7 @@ impl Story {
                     let by = plan.addresses.node(from);
                     let by = by.map(|node| called(Party::Node(node)));
                     client.served.push((at, by.unwrap_or_default()));
-                    // Clients do nothing but write.
+                    // These clients only write.
                     story.writes.0 += 1;
                 } else if at > 0.0 {
                     client.errors += 1;
