@@ -2,14 +2,9 @@
 
 use std::fmt::Write;
 
+use rebound_sim::scenario::{cut, plain};
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use super::error::RecordingError;
-use super::recording::{DRIVEN, Event, Line};
-use super::{cluster, compare, sentinels};
-use rebound_sim::scenario::{cut, plain};
-use rebound_sim::valkey::Behaviour;
 
 /// The result of comparing one recording with the model.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -132,9 +127,6 @@ fn side_by_side(differences: &[Difference], told: &mut String) {
     }
 }
 
-/// Limit on a scenario name in an error message, in characters.
-const LONGEST_NAME: usize = 80;
-
 /// Limit on a text from a recording in the table, in characters.
 const LONGEST: usize = 1_000;
 
@@ -143,57 +135,42 @@ fn shown(text: &str) -> String {
     cut(&plain(text), LONGEST)
 }
 
-/// Compares a recording with the model by running its script and its clients' commands on the
-/// model's servers.
-///
-/// # Errors
-/// Fails if the recording has no `meta` line or its script cannot be replayed. The recording of a
-/// live run cannot: its replication topology is in the servers' configuration files and its
-/// triggers are in the scenario, and the recording holds neither.
-pub fn against_model(
-    recording: &[Line],
-    behaviour: &'static Behaviour,
-) -> Result<Agreement, RecordingError> {
-    let meta = recording.first().map(|line| &line.event);
-    let Some(Event::Meta {
-        label,
-        version,
-        scenario,
-        variant,
-        n,
-    }) = meta
-    else {
-        return Err(RecordingError::whole(
-            "no \"meta\" line at its beginning",
-            "a recording, whose first line says what it records",
-        ));
-    };
-    if scenario == DRIVEN {
-        return Err(RecordingError::whole(
-            format!(
-                "a recording of the driven scenario {}, whose script is not in it",
-                cut(variant, LONGEST_NAME)
-            ),
-            "one of a script; `rebound conform --server` compares while it drives",
-        ));
-    }
-    Ok(Agreement {
-        label: label.clone(),
-        version: version.clone(),
-        behaviour: behaviour.name,
-        scenario: scenario.clone(),
-        variant: variant.clone(),
-        n: *n,
-        observations: if sentinels::has_sentinels(recording) {
-            sentinels::observe(recording, behaviour)?
-        } else if cluster::describes_itself(recording) {
-            cluster::observe_any(recording, behaviour)?
-        } else if cluster::is_cluster(recording) {
-            cluster::observe(recording, behaviour)?
+/// Returns an observation that agrees if there are no `differences`.
+pub(crate) fn observation(
+    what: String,
+    compared: usize,
+    differences: Vec<Difference>,
+) -> Observation {
+    Observation {
+        what,
+        compared: compared as u32,
+        outcome: if differences.is_empty() {
+            Outcome::Agrees
         } else {
-            compare::observe(recording, behaviour)?
+            Outcome::Differs(differences)
         },
-    })
+    }
+}
+
+/// Returns an observation that was skipped, with the reason.
+pub(crate) fn not_compared(what: impl Into<String>, why: impl Into<String>) -> Observation {
+    Observation {
+        what: what.into(),
+        compared: 0,
+        outcome: Outcome::NotCompared { why: why.into() },
+    }
+}
+
+pub(crate) fn difference(
+    at_ms: f64,
+    recorded: impl Into<String>,
+    model: impl Into<String>,
+) -> Difference {
+    Difference {
+        at_ms,
+        recorded: recorded.into(),
+        model: model.into(),
+    }
 }
 
 #[cfg(test)]
@@ -215,25 +192,6 @@ mod tests {
             n: 1,
             observations: outcomes.into_iter().map(observation).collect(),
         }
-    }
-
-    #[test]
-    fn a_driven_scenario_has_no_script_of_its_own() {
-        let meta = Event::Meta {
-            label: "9.1.2".to_owned(),
-            version: "v=9.1.2".to_owned(),
-            scenario: DRIVEN.to_owned(),
-            variant: "clean-failover".to_owned(),
-            n: 1,
-        };
-        let line = Line {
-            t: 0.0,
-            who: "lab".to_owned(),
-            event: meta,
-        };
-        let behaviour = Behaviour::named("9.1").expect("a version");
-        let error = against_model(&[line], behaviour).expect_err("no script");
-        assert!(error.to_string().contains("driven scenario clean-failover"));
     }
 
     #[test]

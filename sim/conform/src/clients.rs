@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::error::RecordingError;
-use super::members::Members;
-use super::recording::{Event, Line};
-use super::replies;
-use super::script::{instant, length};
-use super::words::Words;
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, NodeId};
+
+use crate::error::RecordingError;
+use crate::members::Members;
+use crate::recording::{Event, Hop, Line, instant, length};
+use crate::replies;
+use crate::words::Words;
 
 /// The setup commands that a client sends on each connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -261,7 +261,7 @@ fn op(
     else {
         unreachable!("asked of lines of whole commands only");
     };
-    let redirect = |hop: &super::recording::Hop| {
+    let redirect = |hop: &Hop| {
         Ok(Redirect {
             at: instant(hop.1),
             by: members.known(&hop.0, place)?,

@@ -12,19 +12,20 @@ mod phases;
 mod probes;
 mod states;
 
-use super::agreement::{Difference, Observation, Outcome};
-use super::clients::Clients;
-use super::error::RecordingError;
-use super::evidence::Evidence;
-use super::members::Members;
-use super::milestones::{self, Milestone};
-use super::recording::{Event, Line};
-use super::replay::{Pace, Plan, Played, Shift, play};
-use super::script::{Act, Script};
-use super::time_map::TimeMap;
-use super::words::Words;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::Behaviour;
+
+use crate::agreement::{Difference, Observation, observation};
+use crate::clients::Clients;
+use crate::error::RecordingError;
+use crate::evidence::Evidence;
+use crate::members::Members;
+use crate::milestones::{self, Milestone};
+use crate::recording::{Event, Line, ms};
+use crate::replay::{Pace, Plan, Played, Shift, play};
+use crate::script::{Act, Script};
+use crate::time_map::TimeMap;
+use crate::words::Words;
 
 /// Limit on the replays that calibrate the time map.
 const PASSES: usize = 3;
@@ -216,10 +217,6 @@ impl Sides<'_> {
     }
 }
 
-fn ms(at: Time) -> f64 {
-    at.0 as f64 / 1e6
-}
-
 /// An [`Observation`] under construction.
 struct Tally {
     what: String,
@@ -253,23 +250,7 @@ impl Tally {
     }
 
     fn observation(self) -> Observation {
-        Observation {
-            what: self.what,
-            compared: self.compared,
-            outcome: if self.differences.is_empty() {
-                Outcome::Agrees
-            } else {
-                Outcome::Differs(self.differences)
-            },
-        }
-    }
-}
-
-fn not_compared(what: impl Into<String>, why: impl Into<String>) -> Observation {
-    Observation {
-        what: what.into(),
-        compared: 0,
-        outcome: Outcome::NotCompared { why: why.into() },
+        observation(self.what, self.compared as usize, self.differences)
     }
 }
 

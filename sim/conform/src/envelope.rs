@@ -8,12 +8,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::agreement::{Difference, Observation, Outcome};
-use super::as_driven::{at_peace, unpunctual};
-use super::cluster::{self, Kept, Story, story_of};
-use super::findings::{Judged, judged_live};
-use super::seen::Seen;
-use super::sentinels;
 use rebound_engine::{Duration, Time};
 use rebound_sim::check::{Checks, Ending};
 use rebound_sim::results::CheckId;
@@ -21,6 +15,14 @@ use rebound_sim::scenario::{Occasion, Plan};
 use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Behaviour, NodeId};
 use rebound_sim::world::Runner;
+
+use crate::agreement::{Difference, Observation, observation};
+use crate::as_driven::{at_peace, unpunctual};
+use crate::cluster::{self, Kept, Story, story_of};
+use crate::findings::{Judged, judged_live};
+use crate::recording::ms;
+use crate::seen::Seen;
+use crate::sentinels;
 
 /// A live run must show a command outcome that every model run has at least this often.
 const AMPLE: u32 = 5;
@@ -278,7 +280,7 @@ impl Envelope {
         let mut differences = Vec::new();
         if !theirs.contains(&own) {
             differences.push(Difference {
-                at_ms: millis(at.unwrap_or(Time::ZERO)),
+                at_ms: ms(at.unwrap_or(Time::ZERO)),
                 recorded: own.join("; "),
                 model: alternatives(theirs.iter().map(|said| said.join("; "))),
             });
@@ -307,7 +309,7 @@ impl Envelope {
         };
         if !self.runs.iter().any(fits) {
             differences.push(Difference {
-                at_ms: millis(at),
+                at_ms: ms(at),
                 recorded: own.join(" > "),
                 model: model(),
             });
@@ -327,7 +329,7 @@ impl Envelope {
         for state in lasting.unwrap_or_default() {
             if !own.contains(&state) {
                 differences.push(Difference {
-                    at_ms: millis(at),
+                    at_ms: ms(at),
                     recorded: format!("never {state}"),
                     model: model(),
                 });
@@ -401,7 +403,7 @@ impl Envelope {
         for (text, at) in &own {
             if !all.iter().any(|whole| begins(text, whole)) {
                 differences.push(Difference {
-                    at_ms: millis(*at),
+                    at_ms: ms(*at),
                     recorded: text.clone(),
                     model: alternatives(all.iter().map(|text| (*text).clone())),
                 });
@@ -438,7 +440,7 @@ impl Envelope {
                 .any(|run| run.seen.commands.contains_key(key))
             {
                 differences.push(Difference {
-                    at_ms: millis(often.first),
+                    at_ms: ms(often.first),
                     recorded: format!("{} times {}", often.count, key.1),
                     model: "in no run".to_owned(),
                 });
@@ -490,7 +492,7 @@ impl Envelope {
                     .iter()
                     .find(|found| found.cause.check() == check);
                 vec![Difference {
-                    at_ms: first.map_or(0.0, |found| millis(found.at)),
+                    at_ms: first.map_or(0.0, |found| ms(found.at)),
                     recorded: first.map_or("no finding".to_owned(), |found| {
                         format!("{own} findings, first: {}", found.why)
                     }),
@@ -525,23 +527,6 @@ fn is_part(part: &[&str], whole: &[&str]) -> bool {
     part.iter().all(|each| rest.any(|other| other == each))
 }
 
-/// Returns an observation that agrees if there are no `differences`.
-pub(crate) fn observation(
-    what: String,
-    compared: usize,
-    differences: Vec<Difference>,
-) -> Observation {
-    Observation {
-        what,
-        compared: compared as u32,
-        outcome: if differences.is_empty() {
-            Outcome::Agrees
-        } else {
-            Outcome::Differs(differences)
-        },
-    }
-}
-
 /// Lists the first three distinct texts and counts the rest.
 fn alternatives(texts: impl Iterator<Item = String>) -> String {
     let all: BTreeSet<String> = texts.collect();
@@ -553,10 +538,6 @@ fn alternatives(texts: impl Iterator<Item = String>) -> String {
         return "nothing".to_owned();
     }
     shown.join(" | ")
-}
-
-fn millis(at: Time) -> f64 {
-    at.0 as f64 / 1e6
 }
 
 #[cfg(test)]

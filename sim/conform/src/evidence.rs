@@ -5,14 +5,14 @@ mod clocks;
 
 use std::collections::BTreeMap;
 
-use super::members::Members;
-use super::recording::{Event, Line, Way};
-use super::script::instant;
-use super::talk;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
+use crate::members::Members;
+use crate::recording::{Event, Line, Way, instant};
+use crate::talk::{Seen, openers, seen_by_proxy};
 use clocks::clock;
+
 pub(super) use clocks::{Clock, second};
 
 /// The measured properties of the proxy in front of a server.
@@ -63,79 +63,6 @@ pub struct Evidence {
     pub loading: Vec<(NodeId, Time, Time)>,
     /// `repl-diskless-sync-delay`. Zero if a full resync was seen to start at once.
     pub sync_delay: Duration,
-}
-
-/// A chunk of bytes that passed through a proxy.
-pub(super) struct Seen<'a> {
-    pub(super) at: Time,
-    pub(super) link: u32,
-    pub(super) way: Way,
-    /// True when the bytes arrive at the proxy, false when it forwards them after a delay.
-    pub(super) came: bool,
-    /// The chunk's length. `data` may hold only its beginning.
-    pub(super) bytes: u64,
-    pub(super) data: &'a str,
-}
-
-/// Returns the chunks that the proxy in front of `of` recorded.
-#[expect(
-    clippy::wildcard_enum_match_arm,
-    reason = "of many kinds of lines a few say this"
-)]
-pub(super) fn seen_by_proxy<'a>(
-    recording: &'a [Line],
-    members: &'a Members,
-    of: NodeId,
-) -> impl Iterator<Item = Seen<'a>> {
-    let lines = recording.iter();
-    let lines = lines.filter(move |line| members.behind(&line.who) == Some(of));
-    lines.filter_map(|line| {
-        let (link, dir, data, bytes, came) = match &line.event {
-            Event::Px { link, dir, data, n } => (link, dir, data, n, true),
-            Event::PxFwd { link, dir, data, n } => (link, dir, data, n, false),
-            _ => return None,
-        };
-        Some(Seen {
-            at: instant(line.t),
-            link: *link,
-            way: *dir,
-            came,
-            bytes: *bytes,
-            data,
-        })
-    })
-}
-
-/// Returns the node that opened each connection through a server's proxy. The source is the
-/// `px_accept` line, or the only other server, or else the port in the replica's handshake.
-pub(super) fn openers(recording: &[Line], members: &Members, of: NodeId) -> BTreeMap<u32, NodeId> {
-    let mut openers = BTreeMap::new();
-    for line in recording {
-        if members.behind(&line.who) == Some(of)
-            && let Event::PxAccept { link, from } = &line.event
-            && let Some(from) = members.dialler(from.as_deref(), of)
-        {
-            openers.insert(*link, from);
-        }
-    }
-    for seen in seen_by_proxy(recording, members, of) {
-        if seen.way == Way::C2s
-            && let Some(from) = names_itself(seen.data, members)
-        {
-            openers.entry(seen.link).or_insert(from);
-        }
-    }
-    openers
-}
-
-/// Returns the node whose port `REPLCONF listening-port` names.
-fn names_itself(data: &str, members: &Members) -> Option<NodeId> {
-    let commands = talk::commands(data);
-    let port = commands.iter().find_map(|words| match &words[..] {
-        [_, what, port] if what == "listening-port" => port.parse().ok(),
-        _ => None,
-    });
-    members.at_port(port?)
 }
 
 const GETACK: &str = "GETACK";

@@ -11,11 +11,11 @@
 
 use std::fmt;
 
-use super::members::Members;
-use super::recording::{Event as Recorded, Line};
-use super::script::instant;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverEnd, FailoverState, NodeId, Note, Role};
+
+use crate::members::Members;
+use crate::recording::{Event as Recorded, Line, instant};
 
 /// The kinds of milestone in a standalone failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

@@ -11,8 +11,12 @@
 
 use std::collections::BTreeMap;
 
+use rebound_engine::{Duration, Time};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+use crate::cluster::run::{Mark, Op};
+use crate::compact::commands::{kind, reply};
 
 /// The script family (`scenario` in `meta`) of a recording that a live run has made.
 pub const DRIVEN: &str = "live";
@@ -452,4 +456,35 @@ pub enum Event {
         /// The target.
         to: String,
     },
+}
+
+/// Converts a recording's milliseconds to a time, rounded to nanoseconds.
+pub(crate) fn instant(ms: f64) -> Time {
+    // The cast saturates, so any float is safe.
+    Time((ms.max(0.0) * 1e6).round() as u64)
+}
+
+/// Converts a recording's milliseconds to a duration.
+pub(crate) fn length(ms: f64) -> Duration {
+    Duration(instant(ms).0)
+}
+
+/// Converts a time to milliseconds.
+pub(crate) fn ms(at: Time) -> f64 {
+    at.0 as f64 / 1e6
+}
+
+/// Returns a client's group: its name without the trailing digits.
+pub(crate) fn client_group(who: &str) -> &str {
+    who.trim_end_matches(|c: char| c.is_ascii_digit())
+}
+
+/// Returns the recording's version, script and run number.
+pub(crate) fn run_name(recording: &[Line]) -> String {
+    match recording.first().map(|line| &line.event) {
+        Some(Event::Meta {
+            label, variant, n, ..
+        }) => format!("{label}, {variant} {n}"),
+        Some(_) | None => "a recording".to_owned(),
+    }
 }

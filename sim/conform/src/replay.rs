@@ -4,24 +4,25 @@ mod clients;
 mod stage;
 mod talks;
 
-use super::clients::Clients;
-use super::evidence::Evidence;
-use super::members::Members;
-use super::milestones::{Milestone, Passing};
-use super::replies::NodeState;
-use super::script::{Act, Script, Step, Wait, What};
-use super::time_map::TimeMap;
-use super::words::Words;
-use crate::bench::{Bench, Passed};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{
     AddressBook, Behaviour, Config, LinkState, NodeId, Note, ReplId, Role, SnapshotReader,
 };
 
+use crate::bench::{Bench, Passed};
+use crate::clients::Clients;
+use crate::evidence::Evidence;
+use crate::members::Members;
+use crate::milestones::{Milestone, Passing};
+use crate::replies::NodeState;
+use crate::script::{Script, Wait};
+use crate::time_map::TimeMap;
+use crate::words::Words;
 use clients::Crowd;
-pub use clients::{OpReplies, ProbeReplies};
 use stage::Stage;
 use talks::Talks;
+
+pub use clients::{OpReplies, ProbeReplies};
 
 /// Everything from a recording that its playback needs.
 pub struct Plan {
@@ -251,15 +252,5 @@ fn is_met(wait: Wait, bench: &Bench, talks: &Talks) -> bool {
             said >= asked && heard >= answered
         }
         Wait::PsyncFailover => talks.asked_failover,
-    }
-}
-
-impl Step {
-    /// Returns the step's action, or `None` if it is a wait.
-    pub fn act(&self) -> Option<&Act> {
-        match &self.what {
-            What::Do(act) => Some(act),
-            What::Wait(_) => None,
-        }
     }
 }

@@ -4,26 +4,16 @@
 //! Playback times each step relative to the last wait before it, not by its absolute time, so that
 //! the model may take its own time to reach each condition.
 
-use super::error::RecordingError;
-use super::evidence::{Delay, Rejection, Stop, openers};
-use super::members::Members;
-use super::recording::{Event, Line, Way};
-use super::talk::talks;
-use super::words::Words;
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, FailoverState, NodeId, Role};
 
-/// Converts a recording's milliseconds to a time, rounded to nanoseconds.
-pub fn instant(ms: f64) -> Time {
-    // The cast saturates, so any float is safe.
-    Time((ms.max(0.0) * 1e6).round() as u64)
-}
-
-/// Converts a recording's milliseconds to a duration.
-pub fn length(ms: f64) -> Duration {
-    Duration(instant(ms).0)
-}
+use crate::error::RecordingError;
+use crate::evidence::{Delay, Rejection, Stop};
+use crate::members::Members;
+use crate::recording::{Event, Line, Way, instant, length};
+use crate::talk::{openers, talks};
+use crate::words::Words;
 
 /// A condition that the script waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -492,6 +482,16 @@ fn reached(
         "online" | "replica online" => Some(Wait::Online(node)),
         _ => None,
     })
+}
+
+impl Step {
+    /// Returns the step's action, or `None` if it is a wait.
+    pub fn act(&self) -> Option<&Act> {
+        match &self.what {
+            What::Do(act) => Some(act),
+            What::Wait(_) => None,
+        }
+    }
 }
 
 #[cfg(test)]

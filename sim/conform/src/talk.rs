@@ -1,13 +1,14 @@
-//! The replication handshakes in a recording, as the proxies saw them.
+//! The traffic between servers in a recording: the chunks that each proxy saw, and the replication
+//! handshakes in them.
 
 use std::collections::BTreeMap;
 
-use super::evidence::seen_by_proxy;
-use super::members::Members;
-use super::recording::{Event, Line, Way};
-use super::script::instant;
 use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;
+
+use crate::evidence::asked;
+use crate::members::Members;
+use crate::recording::{Event, Line, Way, instant};
 
 /// Placeholder for a byte that the recording omits.
 const HIDDEN: char = '\u{fffd}';
@@ -129,7 +130,7 @@ pub(crate) fn first_word(answer: &str) -> String {
 }
 
 /// Parses the complete RESP arrays of bulk strings in a capture that may be truncated.
-pub(crate) fn commands(data: &str) -> Vec<Vec<String>> {
+fn commands(data: &str) -> Vec<Vec<String>> {
     let data: Vec<char> = data.chars().collect();
     let mut rest = &data[..];
     let mut all = Vec::new();
@@ -160,6 +161,79 @@ fn header(data: &[char], sign: char) -> Option<(usize, &[char])> {
     // No handshake has a longer argument.
     let number = number.parse().ok().filter(|n| *n <= LONG as usize)?;
     Some((number, rest.get(digits + 2..)?))
+}
+
+/// A chunk of bytes that passed through a proxy.
+pub(crate) struct Seen<'a> {
+    pub(crate) at: Time,
+    pub(crate) link: u32,
+    pub(crate) way: Way,
+    /// True when the bytes arrive at the proxy, false when it forwards them after a delay.
+    pub(crate) came: bool,
+    /// The chunk's length. `data` may hold only its beginning.
+    pub(crate) bytes: u64,
+    pub(crate) data: &'a str,
+}
+
+/// Returns the chunks that the proxy in front of `of` recorded.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "of many kinds of lines a few say this"
+)]
+pub(crate) fn seen_by_proxy<'a>(
+    recording: &'a [Line],
+    members: &'a Members,
+    of: NodeId,
+) -> impl Iterator<Item = Seen<'a>> {
+    let lines = recording.iter();
+    let lines = lines.filter(move |line| members.behind(&line.who) == Some(of));
+    lines.filter_map(|line| {
+        let (link, dir, data, bytes, came) = match &line.event {
+            Event::Px { link, dir, data, n } => (link, dir, data, n, true),
+            Event::PxFwd { link, dir, data, n } => (link, dir, data, n, false),
+            _ => return None,
+        };
+        Some(Seen {
+            at: instant(line.t),
+            link: *link,
+            way: *dir,
+            came,
+            bytes: *bytes,
+            data,
+        })
+    })
+}
+
+/// Returns the node that opened each connection through a server's proxy. The source is the
+/// `px_accept` line, or the only other server, or else the port in the replica's handshake.
+pub(crate) fn openers(recording: &[Line], members: &Members, of: NodeId) -> BTreeMap<u32, NodeId> {
+    let mut openers = BTreeMap::new();
+    for line in recording {
+        if members.behind(&line.who) == Some(of)
+            && let Event::PxAccept { link, from } = &line.event
+            && let Some(from) = members.dialler(from.as_deref(), of)
+        {
+            openers.insert(*link, from);
+        }
+    }
+    for seen in seen_by_proxy(recording, members, of) {
+        if seen.way == Way::C2s
+            && let Some(from) = names_itself(seen.data, members)
+        {
+            openers.entry(seen.link).or_insert(from);
+        }
+    }
+    openers
+}
+
+/// Returns the node whose port `REPLCONF listening-port` names.
+fn names_itself(data: &str, members: &Members) -> Option<NodeId> {
+    let commands = commands(data);
+    let port = commands.iter().find_map(|words| match &words[..] {
+        [_, what, port] if what == "listening-port" => port.parse().ok(),
+        _ => None,
+    });
+    members.at_port(port?)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_net::{Closing, HostId};
 use rebound_sim::valkey::{
-    AddressBook, Behaviour, Clock, Command, Config, Input, NodeId, Reply, Request, Start, Tag,
+    Addr, AddressBook, Behaviour, Clock, Command, Config, Input, NodeId, Reply, Request, Start, Tag,
 };
 
 use super::{Bench, Client, Connection};
@@ -152,5 +152,24 @@ impl Bench {
     /// Takes all replies that a connection has received.
     pub fn replies(&mut self, client: Client) -> Vec<Reply> {
         self.connections[client.0].replies.drain(..).collect()
+    }
+
+    /// Returns the client's ID, as `CLIENT UNBLOCK` takes it.
+    pub fn id(&self, client: Client) -> u32 {
+        self.connections[client.0].slot.0
+    }
+
+    /// Interns an address. Nothing listens there unless it is a node's address.
+    ///
+    /// # Panics
+    /// Panics if 65,535 addresses exist already.
+    pub fn address(&mut self, host: &str, port: u16) -> Addr {
+        let address = self.addresses.intern(host, port);
+        address.expect("room for an address")
+    }
+
+    /// Formats an address as it appears in a redirect.
+    pub fn text(&self, address: Addr) -> String {
+        self.addresses.text(address)
     }
 }

@@ -5,7 +5,6 @@
 
 mod bus;
 mod driver;
-mod names;
 mod wire;
 
 use std::collections::{BTreeMap, VecDeque};

@@ -6,11 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::run::Millis;
 use super::story::{Milestone, POLL, Story, What};
-use crate::agreement::{Difference, Observation};
-use crate::distributions::differ_by_chance;
-use crate::envelope::observation;
+use crate::agreement::{Difference, Observation, difference, observation};
+use crate::statistics::{
+    Millis, SIGNIFICANCE, as_far_off, differ_by_chance, expected_range, min_median_max,
+};
 
 /// Resolution of log timestamps.
 const CLOCK: Millis = 1.0;
@@ -22,8 +22,6 @@ const CLIENTS: Millis = 150.0;
 /// failure a recorded client picks any node and stays with it, and that node reports `CLUSTERDOWN`
 /// for about two seconds after the cluster has recovered.
 const ASTRAY: Millis = 2_200.0;
-const BY_CHANCE: f64 = 0.001;
-const BEYOND: Millis = 4.0;
 
 /// Compares histories of real clusters with the model's histories of the same script.
 pub fn against(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
@@ -75,14 +73,6 @@ impl Known<'_> {
     }
 }
 
-fn difference(at_ms: Millis, recorded: impl Into<String>, model: impl Into<String>) -> Difference {
-    Difference {
-        at_ms,
-        recorded: recorded.into(),
-        model: model.into(),
-    }
-}
-
 /// Reports recorded events that no model run has, and missing events that every model run has.
 fn happenings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let shown: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
@@ -129,7 +119,7 @@ fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     for key in &keys {
         let (seen, shown) = (count(recorded, key), count(model, key));
         let share = (shown as f64 + 1.0) / (model.len() as f64 + 2.0);
-        if as_far_off(seen, all, share) * (keys.len() as f64) < BY_CHANCE {
+        if as_far_off(seen, all, share) * (keys.len() as f64) < SIGNIFICANCE {
             let seen = format!("{key}: in {seen} of {all}");
             differ.push(difference(
                 0.0,
@@ -139,18 +129,6 @@ fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
         }
     }
     observation("event frequencies".to_owned(), keys.len(), differ)
-}
-
-/// Returns the two-sided p-value of a binomial test: `seen` successes in `all` trials with
-/// probability `share`.
-fn as_far_off(seen: usize, all: usize, share: f64) -> f64 {
-    let chance = |times: usize| {
-        let ways = (0..times).map(|i| (all - i) as f64 / (i + 1) as f64);
-        ways.product::<f64>() * share.powi(times as i32) * (1.0 - share).powi((all - times) as i32)
-    };
-    let at_most: f64 = (0..=seen).map(chance).sum();
-    let at_least: f64 = (seen..=all).map(chance).sum();
-    2.0 * at_most.min(at_least)
 }
 
 /// Returns the largest gap at which two milestones may have been recorded in the wrong order.
@@ -291,13 +269,6 @@ fn phases_of(run: &Known<'_>) -> Vec<Phase> {
     phases
 }
 
-fn spread(values: &[Millis]) -> Option<(Millis, Millis)> {
-    let least = values.iter().copied().reduce(Millis::min)?;
-    let most = values.iter().copied().reduce(Millis::max)?;
-    let beyond = (most - least) * BEYOND / values.len() as Millis;
-    Some((least - beyond, most + beyond))
-}
-
 fn phases(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let mut modelled: BTreeMap<String, Vec<Millis>> = BTreeMap::new();
     for phase in model.iter().flat_map(phases_of) {
@@ -307,7 +278,10 @@ fn phases(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     let mut compared = 0;
     for run in recorded {
         for phase in phases_of(run) {
-            let Some((least, most)) = modelled.get(&phase.what).and_then(|all| spread(all)) else {
+            let Some((least, most)) = modelled
+                .get(&phase.what)
+                .and_then(|all| expected_range(all))
+            else {
                 continue;
             };
             compared += 1;
@@ -348,19 +322,16 @@ fn delays(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
             continue;
         };
         compared += seen.len();
-        let Some((least, most)) = spread(shown) else {
+        let Some((least, most)) = expected_range(shown) else {
             continue;
         };
         let outside = |delay: &&Millis| **delay < least - CLOCK || **delay > most + CLOCK;
         let told = |delays: &[Millis]| {
-            let mut sorted = delays.to_vec();
-            sorted.sort_by(f64::total_cmp);
-            let (first, last) = (sorted[0], sorted[sorted.len() - 1]);
-            let middle = sorted[sorted.len() / 2];
+            let [first, middle, last] = min_median_max(delays).unwrap_or_default();
             format!("{first:.0} to {last:.0} ms, median {middle:.0}")
         };
         if seen.iter().any(|delay| outside(&delay))
-            || differ_by_chance(&seen, shown, CLOCK) < BY_CHANCE
+            || differ_by_chance(&seen, shown, CLOCK) < SIGNIFICANCE
         {
             let of = format!("rank {rank}, primary rank {primaries}");
             differ.push(difference(
@@ -440,7 +411,7 @@ fn outages(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
         for (shard, took) in &run.story.outages {
             let all = model.iter().filter_map(|run| run.story.outages.get(shard));
             let all: Vec<Millis> = all.copied().collect();
-            let Some((least, most)) = spread(&all) else {
+            let Some((least, most)) = expected_range(&all) else {
                 continue;
             };
             compared += 1;

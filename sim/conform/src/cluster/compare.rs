@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::run::{Millis, Op, Run};
-use crate::agreement::{Difference, Observation, Outcome};
 use rebound_sim::valkey::ClusterFailover;
+
+use super::run::{Op, Run};
+use crate::agreement::{Observation, difference, not_compared, observation};
+use crate::statistics::{Millis, range};
 
 /// The share of real behaviour that a set of recorded runs is assumed to cover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -106,16 +108,11 @@ pub fn observations(recorded: &[Run], model: &[Run], known: Known) -> Vec<Observ
     let mut told = Vec::new();
     let [seen, modelled] = both(facts);
     let differ = side_by_side(&seen, &modelled, Match::Equal);
-    told.push(observation(
-        "facts of the failover",
-        seen.len(),
-        differ,
-        when,
-    ));
+    told.push(row("facts of the failover", seen.len(), differ, when));
     let [seen, modelled] = both(ways);
     let matching = if one { Match::Within } else { Match::Equal };
     let differ = side_by_side(&seen, &modelled, matching);
-    told.push(observation(
+    told.push(row(
         "ways of writes that A held",
         count(&seen),
         differ,
@@ -128,12 +125,7 @@ pub fn observations(recorded: &[Run], model: &[Run], known: Known) -> Vec<Observ
         Known::All => Match::Equal,
     };
     let differ = side_by_side(&seen, &modelled, matching);
-    told.push(observation(
-        "answers in each phase",
-        count(&seen),
-        differ,
-        when,
-    ));
+    told.push(row("answers in each phase", count(&seen), differ, when));
     told.push(longest_chain(recorded, model, known, when));
     told.push(order(recorded, model, known, when));
     for (from, to, packets) in STEPS {
@@ -175,29 +167,14 @@ fn count(sets: &Sets) -> usize {
     sets.values().map(BTreeSet::len).sum()
 }
 
-fn observation(
-    what: &str,
-    compared: usize,
-    differ: Vec<(String, String)>,
-    at_ms: Millis,
-) -> Observation {
-    let difference = |(recorded, model)| Difference {
-        at_ms,
-        recorded,
-        model,
-    };
-    let differ: Vec<Difference> = differ.into_iter().map(difference).collect();
-    Observation {
-        what: what.to_owned(),
-        compared: compared as u32,
-        outcome: match (differ.is_empty(), compared) {
-            (false, _) => Outcome::Differs(differ),
-            (true, 0) => Outcome::NotCompared {
-                why: "the recording has nothing of it".to_owned(),
-            },
-            (true, _) => Outcome::Agrees,
-        },
+fn row(what: &str, compared: usize, differ: Vec<(String, String)>, at_ms: Millis) -> Observation {
+    if compared == 0 && differ.is_empty() {
+        return not_compared(what, "the recording has nothing of it");
     }
+    let differ = differ
+        .into_iter()
+        .map(|(recorded, model)| difference(at_ms, recorded, model));
+    observation(what.to_owned(), compared, differ.collect())
 }
 
 /// The rule by which a recorded set of values matches the model's.
@@ -254,7 +231,7 @@ fn longest_chain(recorded: &[Run], model: &[Run], known: Known, when: Millis) ->
         _ => format!("{most} redirects in a row at most"),
     };
     let differ = (!same).then(|| (told(seen), told(modelled)));
-    observation(
+    row(
         "redirects in a row",
         recorded.len(),
         Vec::from_iter(differ),
@@ -298,7 +275,7 @@ fn order(recorded: &[Run], model: &[Run], known: Known, when: Millis) -> Observa
             ));
         }
     }
-    observation("order of the failover's steps", compared, differ, when)
+    row("order of the failover's steps", compared, differ, when)
 }
 
 /// The tolerance between recorded and modelled durations, in milliseconds.
@@ -320,13 +297,7 @@ fn bound(
     bounds: Bounds,
     when: Millis,
 ) -> Observation {
-    let [seen, modelled] = [recorded, model].map(|runs| {
-        let figures = runs.iter().filter_map(&of);
-        figures.fold(None, |spread: Option<(Millis, Millis)>, x| {
-            let (low, high) = spread.unwrap_or((x, x));
-            Some((low.min(x), high.max(x)))
-        })
-    });
+    let [seen, modelled] = [recorded, model].map(|runs| range(runs.iter().filter_map(&of)));
     let told = |spread: Option<(Millis, Millis)>| match spread {
         Some((low, high)) => format!("{low:.1} to {high:.1} ms"),
         None => "never".to_owned(),
@@ -342,5 +313,5 @@ fn bound(
     };
     let differ = (!same).then(|| (told(seen), told(modelled)));
     let compared = recorded.iter().filter_map(&of).count();
-    observation(what, compared, Vec::from_iter(differ), when)
+    row(what, compared, Vec::from_iter(differ), when)
 }

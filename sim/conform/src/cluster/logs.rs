@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::run::Millis;
-use super::story::{Milestone, Story, What, shard};
-use crate::recording::{Event, Failure, Hop, Line, NodeSeen};
 use rebound_sim::valkey::{ElectionReset, HashSlot, VoteRefusal};
+
+use super::story::{Milestone, Story, What, Writes};
+use crate::recording::{Event, Failure, Hop, Line, NodeSeen};
+use crate::statistics::Millis;
 
 /// Prefixes of log lines, each with its parser. The texts are from `cluster_legacy.c` and
 /// `replication.c`, 8.0 to 9.2.
@@ -318,46 +319,4 @@ fn in_a_row(hops: &[Hop], errs: &[Failure]) -> u32 {
     steps.sort_by(|a, b| a.0.total_cmp(&b.0));
     let rows = steps.split(|(_, redirect)| !redirect);
     rows.map(|row| row.len() as u32).max().unwrap_or(0)
-}
-
-/// The times of successful writes, grouped by the initial owner of their slot.
-pub(super) struct Writes<'a> {
-    slots: &'a [((u16, u16), String)],
-    at: BTreeMap<&'a str, Vec<Millis>>,
-    last: Millis,
-}
-
-impl<'a> Writes<'a> {
-    pub(super) fn new(slots: &'a [((u16, u16), String)]) -> Writes<'a> {
-        Writes {
-            slots,
-            at: BTreeMap::new(),
-            last: 0.0,
-        }
-    }
-
-    pub(super) fn took(&mut self, slot: u16, at: Millis) {
-        let has = |((first, last), _): &&((u16, u16), String)| (*first..=*last).contains(&slot);
-        if let Some((_, owner)) = self.slots.iter().find(has) {
-            self.at.entry(owner).or_default().push(at);
-            self.last = self.last.max(at);
-        }
-    }
-
-    /// Returns each shard's longest gap between successful writes, from the first action to the
-    /// last write to any shard.
-    pub(super) fn outages(
-        mut self,
-        nodes: &BTreeMap<String, Option<String>>,
-    ) -> BTreeMap<String, Millis> {
-        let last = self.last;
-        let longest = self.at.iter_mut().map(|(owner, at)| {
-            at.retain(|at| *at > 0.0);
-            at.extend([0.0, last]);
-            at.sort_by(f64::total_cmp);
-            let gaps = at.windows(2).map(|pair| pair[1] - pair[0]);
-            (shard(nodes, owner).to_owned(), gaps.fold(0.0, Millis::max))
-        });
-        longest.collect()
-    }
 }

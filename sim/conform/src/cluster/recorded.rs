@@ -1,12 +1,13 @@
 //! Extraction of a manual failover from a recording's logs and client commands.
 
-use serde_json::Value;
-
-use super::run::{Mark, Millis, Op, Run, Step};
-use crate::error::RecordingError;
-use crate::recording::{Event, Line};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{ClusterFailover, HashSlot};
+use serde_json::Value;
+
+use super::run::{Mark, Op, Run, Step};
+use crate::error::RecordingError;
+use crate::recording::{Event, Line, run_name};
+use crate::statistics::Millis;
 
 /// Log lines as (prefix, text before the number, mark). The texts are from `cluster_legacy.c` and
 /// `replication.c`, 8.0 to 9.1.
@@ -90,7 +91,7 @@ pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
         return Err(RecordingError::whole(found, expected));
     }
     let mut run = Run {
-        name: name(recording),
+        name: run_name(recording),
         how,
         start,
         reply: String::new(),
@@ -149,16 +150,6 @@ fn is_cut_short(line: &Line, end: Millis) -> bool {
         return false;
     };
     last.is_null() && line.t > end - STOPPING && *lat < STOPPING
-}
-
-/// Returns the recording's version, script and run number.
-pub(super) fn name(recording: &[Line]) -> String {
-    match recording.first().map(|line| &line.event) {
-        Some(Event::Meta {
-            label, variant, n, ..
-        }) => format!("{label}, {variant} {n}"),
-        Some(_) | None => "a recording".to_owned(),
-    }
 }
 
 /// Returns each node with the port on which clients reach it.

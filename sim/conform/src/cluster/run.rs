@@ -2,8 +2,7 @@
 
 use rebound_sim::valkey::ClusterFailover;
 
-/// A time or duration in milliseconds.
-pub type Millis = f64;
+use crate::statistics::Millis;
 
 /// One run of a manual cluster failover. Times count from `CLUSTER FAILOVER` unless stated
 /// otherwise.

@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_sim::scenario::quoted;
 use serde_json::{Value, json};
 
-use super::run::Millis;
 use crate::error::RecordingError;
 use crate::recording::{Event, Line};
-use rebound_sim::scenario::quoted;
+use crate::statistics::{Millis, min_median_max};
 
 /// The script of a cluster recording.
 pub struct Script {
@@ -402,8 +402,7 @@ fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
     });
     let groups = known.into_iter().map(|(name, mut client)| {
         client.thought.retain(|thought| !thought.is_nan());
-        client.thought.sort_by(f64::total_cmp);
-        let think = client.thought.get(client.thought.len() / 2).copied();
+        let think = min_median_max(&client.thought).map(|[_, median, _]| median);
         let first = client
             .starts
             .first()

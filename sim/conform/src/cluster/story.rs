@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::run::Millis;
 use rebound_sim::valkey::{ElectionReset, VoteRefusal};
+
+use crate::statistics::Millis;
 
 /// Longest delay, on a busy machine, until a poll shows a change in a node's view of the others.
 pub(super) const POLL: Millis = 250.0;
@@ -345,5 +346,47 @@ pub(super) fn shard<'a>(nodes: &'a BTreeMap<String, Option<String>>, node: &'a s
     match nodes.get(node) {
         Some(Some(primary)) => primary,
         Some(None) | None => node,
+    }
+}
+
+/// The times of successful writes, grouped by the initial owner of their slot.
+pub(super) struct Writes<'a> {
+    slots: &'a [((u16, u16), String)],
+    at: BTreeMap<&'a str, Vec<Millis>>,
+    last: Millis,
+}
+
+impl<'a> Writes<'a> {
+    pub(super) fn new(slots: &'a [((u16, u16), String)]) -> Writes<'a> {
+        Writes {
+            slots,
+            at: BTreeMap::new(),
+            last: 0.0,
+        }
+    }
+
+    pub(super) fn took(&mut self, slot: u16, at: Millis) {
+        let has = |((first, last), _): &&((u16, u16), String)| (*first..=*last).contains(&slot);
+        if let Some((_, owner)) = self.slots.iter().find(has) {
+            self.at.entry(owner).or_default().push(at);
+            self.last = self.last.max(at);
+        }
+    }
+
+    /// Returns each shard's longest gap between successful writes, from the first action to the
+    /// last write to any shard.
+    pub(super) fn outages(
+        mut self,
+        nodes: &BTreeMap<String, Option<String>>,
+    ) -> BTreeMap<String, Millis> {
+        let last = self.last;
+        let longest = self.at.iter_mut().map(|(owner, at)| {
+            at.retain(|at| *at > 0.0);
+            at.extend([0.0, last]);
+            at.sort_by(f64::total_cmp);
+            let gaps = at.windows(2).map(|pair| pair[1] - pair[0]);
+            (shard(nodes, owner).to_owned(), gaps.fold(0.0, Millis::max))
+        });
+        longest.collect()
     }
 }

@@ -2,9 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::logs::Writes;
-use super::run::Millis;
-use super::story::{Milestone, Story, What};
 use rebound_engine::Time;
 use rebound_sim::client::{CommandOutcome, Note as ClientNote};
 use rebound_sim::scenario::Plan;
@@ -13,6 +10,9 @@ use rebound_sim::valkey::{
     ClusterEvent, ClusterHealth, CommandKind, GateVerdict, HashSlot, ManualEnd, NodeId,
     Note as NodeNote, Reply, Resync, Role,
 };
+
+use super::story::{Milestone, Story, What, Writes};
+use crate::statistics::Millis;
 
 /// A sink that keeps all trace records except the network's.
 #[derive(Default)]

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::against::{against, distributions};
-use super::recorded::name;
-use super::script::Script;
-use super::story::Story;
-use super::traced::Kept;
-use crate::agreement::{Observation, Outcome};
-use crate::as_driven::on_one_machine;
-use crate::error::RecordingError;
-use crate::recording::Line;
 use rebound_engine::Time;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::{Runner, scenario};
+
+use super::against::{against, distributions};
+use super::script::Script;
+use super::story::Story;
+use super::traced::Kept;
+use crate::agreement::{Observation, not_compared};
+use crate::as_driven::on_one_machine;
+use crate::error::RecordingError;
+use crate::recording::{Line, run_name};
 
 /// The initial number of model runs.
 const RUNS: u64 = 20;
@@ -35,7 +35,7 @@ pub(crate) fn observe_any(
 ) -> Result<Vec<Observation>, RecordingError> {
     let script = Script::of(recording)?;
     if !script.is_whole {
-        return Ok(not_compared(&script, Vec::new()));
+        return Ok(skipped_lines(&script, Vec::new()));
     }
     let (story, unread) = told(recording, &script);
     let mut model = Vec::new();
@@ -47,7 +47,7 @@ pub(crate) fn observe_any(
             break observed;
         }
     };
-    observed.extend(not_compared(&script, unread));
+    observed.extend(skipped_lines(&script, unread));
     Ok(observed)
 }
 
@@ -115,12 +115,12 @@ pub fn stories(
 
 /// Returns the history of a recording and the log lines that could not be parsed.
 fn told(recording: &[Line], script: &Script) -> (Story, Vec<(f64, String)>) {
-    let name = name(recording);
+    let name = run_name(recording);
     Story::recorded(name, recording, script.begins, str::to_lowercase)
 }
 
 /// Returns one row, with times, for each kind of line that was skipped or could not be parsed.
-fn not_compared(script: &Script, unread: Vec<(f64, String)>) -> Vec<Observation> {
+fn skipped_lines(script: &Script, unread: Vec<(f64, String)>) -> Vec<Observation> {
     let unread = unread.into_iter();
     let unread = unread.map(|(at, what)| (at, format!("the log's line {what}")));
     let mut kinds: BTreeMap<String, Vec<f64>> = BTreeMap::new();
@@ -133,13 +133,7 @@ fn not_compared(script: &Script, unread: Vec<(f64, String)>) -> Vec<Observation>
             0 => String::new(),
             more => format!(" and {more} more"),
         };
-        Observation {
-            what,
-            compared: 0,
-            outcome: Outcome::NotCompared {
-                why: format!("left out (at {} ms{more})", first.join(", ")),
-            },
-        }
+        not_compared(what, format!("left out (at {} ms{more})", first.join(", ")))
     });
     rows.collect()
 }

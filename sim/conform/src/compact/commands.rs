@@ -7,7 +7,7 @@ use std::ops::Range;
 use serde_json::Value;
 
 use super::Stretches;
-use crate::recording::{Event, Line};
+use crate::recording::{Event, Line, client_group};
 
 /// A slower command has waited for something.
 const LONG_MS: f64 = 20.0;
@@ -87,16 +87,11 @@ fn kind(line: &Line) -> Kind {
     let asked = hops.iter().map(|hop| hop.0.clone());
     let failed = errs.iter().map(|failure| failure.2.clone());
     (
-        group(&line.who).to_owned(),
+        client_group(&line.who).to_owned(),
         format!("{} {start}", cmd.split(' ').next().unwrap_or_default()),
         asked.chain(failed).collect(),
         reply(last),
     )
-}
-
-/// Returns a client's group: its name without the trailing digits.
-fn group(who: &str) -> &str {
-    who.trim_end_matches(|c: char| c.is_ascii_digit())
 }
 
 /// Describes a reply without its value.

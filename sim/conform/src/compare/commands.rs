@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::{Run, Sides, Tally, not_compared};
-use crate::agreement::Observation;
-use crate::clients::{Op, Redirect};
-use crate::replay::OpReplies;
 use rebound_engine::{Duration, Time};
+
+use super::{Run, Sides, Tally};
+use crate::agreement::{Observation, not_compared};
+use crate::clients::{Op, Redirect};
+use crate::recording::client_group;
+use crate::replay::OpReplies;
 
 /// A recorded latency above this, plus the recorder's lag, means that the server held the command.
 const WAITED: Duration = Duration::millis(60);
@@ -51,14 +53,16 @@ impl Open {
         let mut unasked: BTreeMap<&str, (u32, &str)> = BTreeMap::new();
         for (place, op) in sides.plan.clients.ops.iter().enumerate() {
             if let Err(why) = &op.command {
-                unasked.entry(group(&op.who)).or_insert((0, why)).0 += 1;
+                unasked.entry(client_group(&op.who)).or_insert((0, why)).0 += 1;
                 continue;
             }
-            let tally = groups.entry(group(&op.who)).or_insert_with_key(|group| {
-                Tally::of(format!(
-                    "clients {group}*: redirects and replies of commands"
-                ))
-            });
+            let tally = groups
+                .entry(client_group(&op.who))
+                .or_insert_with_key(|group| {
+                    Tally::of(format!(
+                        "clients {group}*: redirects and replies of commands"
+                    ))
+                });
             tally.compared += 1;
             if self.open.contains(&place) {
                 let who = format!(
@@ -80,10 +84,6 @@ impl Open {
         });
         compared.chain(unasked).collect()
     }
-}
-
-pub(super) fn group(who: &str) -> &str {
-    who.trim_end_matches(|c: char| c.is_ascii_digit())
 }
 
 fn agrees(sides: &Sides<'_>, run: &Run, op: &Op, model: &OpReplies) -> bool {

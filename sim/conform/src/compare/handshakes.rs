@@ -6,15 +6,15 @@
 
 use std::collections::BTreeMap;
 
-use super::{Run, Sides, Tally, not_compared};
-use crate::agreement::Observation;
-use crate::bench::WireEvent;
-use crate::evidence::openers;
-use crate::recording::{Event, Line};
-use crate::replies;
-use crate::talk::{self, Talk, first_word};
 use rebound_engine::Time;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
+
+use super::{Run, Sides, Tally};
+use crate::agreement::{Observation, not_compared};
+use crate::bench::WireEvent;
+use crate::recording::{Event, Line};
+use crate::replies;
+use crate::talk::{self, Talk, first_word, openers};
 
 pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
     let proxied = |line: &Line| sides.plan.members.behind(&line.who).is_some();

@@ -1,12 +1,13 @@
 //! Comparison of the operator's replies and of the conditions that the script waited for.
 
-use super::{Run, Sides, Tally, not_compared};
-use crate::agreement::Observation;
-use crate::recording::{Event, Line};
-use crate::replies;
-use crate::script::{Act, What, instant};
 use rebound_engine::Time;
 use serde_json::Value;
+
+use super::{Run, Sides, Tally};
+use crate::agreement::{Observation, not_compared};
+use crate::recording::{Event, Line, instant};
+use crate::replies;
+use crate::script::{Act, What};
 
 /// Returns the reply to the operator's command on the line at `place`.
 pub(super) fn reply_after(recording: &[Line], place: usize) -> Option<(Time, &Value)> {

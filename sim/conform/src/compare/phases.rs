@@ -5,11 +5,12 @@
 //! recorder's lag. `waiting-for-sync` lasts until the replica's next periodic ACK arrives. If the
 //! recording does not show those ACKs, any duration up to [`SECOND`] matches.
 
-use super::{Run, Sides, Tally, not_compared};
-use crate::agreement::Observation;
-use crate::milestones::{Mark, Milestone};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
+
+use super::{Run, Sides, Tally};
+use crate::agreement::{Observation, not_compared};
+use crate::milestones::{Mark, Milestone};
 
 /// Tolerance for a phase's duration, in addition to a tenth of its length.
 const SPREAD: Duration = Duration::millis(30);

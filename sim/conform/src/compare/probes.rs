@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use super::commands::reply_came_in_phase;
-use super::{Run, Sides, Tally, not_compared};
-use crate::agreement::Observation;
-use crate::clients::Probe;
-use crate::replay::ProbeReplies;
 use rebound_engine::Time;
+
+use super::commands::reply_came_in_phase;
+use super::{Run, Sides, Tally};
+use crate::agreement::{Observation, not_compared};
+use crate::clients::Probe;
+use crate::recording::ms;
+use crate::replay::ProbeReplies;
 
 /// The facts that no replay has reproduced yet, as (probe, index of the reply). The index after the
 /// last reply stands for the way the connection ended.
@@ -124,7 +126,7 @@ fn modelled(probe: &Probe, model: &ProbeReplies, fact: usize) -> String {
         return format!("{} in all, {end} at the end", model.heard.len());
     }
     match counterpart(probe, model, fact) {
-        Some((at, text, _)) => format!("{text} at {:.1} of its time", super::ms(*at)),
+        Some((at, text, _)) => format!("{text} at {:.1} of its time", ms(*at)),
         None => "nothing".to_owned(),
     }
 }

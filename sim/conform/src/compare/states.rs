@@ -3,13 +3,13 @@
 //! The recorder polled, so the recorded states must be a subsequence of the model's, and must
 //! include every state that lasts long in the model.
 
-use super::{Run, Sides, Tally};
-use crate::agreement::Observation;
-use crate::recording::{Event, Line};
-use crate::replies::NodeState;
-use crate::script::instant;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverState, Role};
+
+use super::{Run, Sides, Tally};
+use crate::agreement::Observation;
+use crate::recording::{Event, Line, instant};
+use crate::replies::NodeState;
 
 /// A poll every 5 ms cannot miss a state that lasts longer than this plus the recorder's lag.
 const SEEN: Duration = Duration::millis(40);

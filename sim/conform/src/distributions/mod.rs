@@ -4,7 +4,6 @@
 //! real servers and 0 to 1,000 ms in the model, each real run is plausible alone, but ten of them
 //! are not.
 
-mod kuiper;
 mod measured;
 #[cfg(test)]
 mod tests;
@@ -13,14 +12,15 @@ mod words;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::envelope::observation;
-use crate::{Observation, Outcome, Seen, at_peace};
-use kuiper::{Blurred, probability};
-use measured::{Measure, TO_THE_END};
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
+
+use crate::agreement::{self, observation};
+use crate::{Observation, Outcome, Seen, at_peace};
+use kuiper::{Blurred, probability};
+use measured::{Measure, TO_THE_END};
 
 pub use measured::Measured;
 
@@ -60,25 +60,12 @@ pub fn compare(
     observe(plan, real, &model)
 }
 
-/// Returns the p-value of Kuiper's test. Each `real` value may be off by `blur`.
-pub(crate) fn differ_by_chance(real: &[f64], model: &[f64], blur: f64) -> f64 {
-    let whole = |value: f64| (value.max(0.0) * 1e3).round() as u64;
-    let real = real.iter().map(|value| Blurred {
-        least: whole(value - blur),
-        measured: whole(*value),
-        most: whole(value + blur),
-    });
-    let model: Vec<u64> = model.iter().copied().map(whole).collect();
-    probability(&real.collect::<Vec<_>>(), &model)
-}
-
 /// Returns the single row which reports that the distributions were not compared.
 pub fn not_compared(why: String) -> Vec<Observation> {
-    vec![Observation {
-        what: "lengths of phases, and counts".to_owned(),
-        compared: 0,
-        outcome: Outcome::NotCompared { why },
-    }]
+    vec![agreement::not_compared(
+        "lengths of phases, and counts",
+        why,
+    )]
 }
 
 /// The samples and the test result of one metric.

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use super::kuiper::{Blurred, probability};
-use super::*;
 use rebound_engine::{Chooser, Time};
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::{Event, Record, Sink};
+
+use super::*;
+use crate::statistics::kuiper::{Blurred, probability, statistic};
 
 /// A replica whose primary ends and is started again: when it dials again is up to its cron.
 const SCENARIO: &str = r#"{
@@ -194,10 +195,7 @@ fn the_probability_is_that_of_all_orders() {
             };
             let real: Vec<Blurred> = to(1).map(|(_, value)| exactly(*value)).collect();
             let model: Vec<u64> = to(0).map(|(_, value)| *value).collect();
-            (
-                super::kuiper::statistic(&real, &model),
-                probability(&real, &model),
-            )
+            (statistic(&real, &model), probability(&real, &model))
         });
         let dealt: Vec<(i64, f64)> = dealt.collect();
         for (differ, probability) in &dealt {

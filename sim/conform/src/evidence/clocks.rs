@@ -1,11 +1,12 @@
 //! Inference of a server's `serverCron` phase and drift from its messages to its primary.
 
-use super::{GETACK, Stop, openers, seen_by_proxy};
-use crate::members::Members;
-use crate::recording::{Event, Line, Way};
-use crate::script::instant;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, Persistence};
+
+use super::{GETACK, Stop};
+use crate::members::Members;
+use crate::recording::{Event, Line, Way, instant};
+use crate::talk::{openers, seen_by_proxy};
 
 /// The inferred timing of one server.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,9 +8,8 @@ use rebound_net::HostId;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc::unbounded_channel;
 
-use super::carry::{Lane, collect, hand_over, write_all};
+use super::carry::{Lane, Road, collect, hand_over, read, write_all};
 use super::door::Door;
-use super::proxy::{opened, sever};
 use super::server::Server;
 use super::stage::Stage;
 use crate::recording::{Event as LineEvent, Way};
@@ -106,4 +105,38 @@ async fn one_way(lane: Lane<'_>, from: (Vec<u8>, &TcpStream), to: &TcpStream) {
         write_all(to, &parcel.bytes).await
     });
     tokio::join!(collected, handed);
+}
+
+/// Resets both ends of a connection, each after its direction's latency. Data in flight is lost.
+pub(crate) async fn sever(road: Road<'_>, near: TcpStream, far: TcpStream) {
+    let [forward, backward] = road.lanes();
+    let far = async {
+        forward.pass().await;
+        let _ = far.set_zero_linger();
+        drop(far);
+    };
+    let near = async {
+        backward.pass().await;
+        let _ = near.set_zero_linger();
+        drop(near);
+    };
+    tokio::join!(far, near);
+}
+
+/// Waits for the emulated TCP handshake, although the real one with the proxy has succeeded.
+/// Returns the bytes received meanwhile, or `None` if the connecting side has given up.
+pub(crate) async fn opened(road: Road<'_>, near: &TcpStream) -> Option<Vec<u8>> {
+    let mut open = std::pin::pin!(road.shake_hands());
+    let mut said = Vec::new();
+    let mut buffer = [0; 4096];
+    loop {
+        tokio::select! {
+            biased;
+            () = &mut open => return Some(said),
+            length = read(near, &mut buffer) => match length {
+                Ok(length @ 1..) => said.extend_from_slice(&buffer[..length]),
+                Ok(0) | Err(_) => return None,
+            },
+        }
+    }
 }

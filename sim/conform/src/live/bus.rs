@@ -6,14 +6,8 @@ use rebound_sim::valkey::NodeId;
 
 use super::blind::{self, Link};
 use super::door::Door;
-use super::proxy::dialler;
-use super::stage::{Stage, letter};
+use super::stage::{Stage, bus_of, letter};
 use crate::recording::Event as LineEvent;
-
-/// Returns the name of a node's bus proxy in recordings.
-pub(super) fn bus_of(node: NodeId) -> String {
-    format!("bus{}", letter(node))
-}
 
 /// Accepts bus connections from the other nodes until the run ends.
 pub(super) async fn serve(stage: Rc<Stage>, node: NodeId, door: Door) {
@@ -23,7 +17,7 @@ pub(super) async fn serve(stage: Rc<Stage>, node: NodeId, door: Door) {
     let mut links = 0;
     let link_from = |peer| {
         links += 1;
-        let from = dialler(&stage, node, peer);
+        let from = stage.connecting_node(node, peer);
         let event = LineEvent::PxAccept {
             link: links,
             from: Some(letter(from)),

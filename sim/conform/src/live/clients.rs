@@ -1,32 +1,34 @@
 //! The model's clients on real connections. Their requests are encoded as RESP, and the replies are
 //! decoded into their inputs.
 
-use rebound_sim::scenario::AS_DRIVEN;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::rc::Rc;
 
-use crate::answer::{Resp, answer, topology};
 use rebound_engine::{Chooser, Time};
-use rebound_net::{ConnId, ConnectFailure, Note as NetNote};
+use rebound_host::resp::{Decoder, encode};
+use rebound_net::{Closing, ConnId, ConnectFailure, HostId, Note as NetNote};
 use rebound_sim::client::{
     Client, ClientId, ClientSpec, ClientStreams, CommandOutcome, ConnSlot, Context, Effect, Input,
     Note as ClientNote, Waits,
 };
+use rebound_sim::scenario::AS_DRIVEN;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
     Addr, Belief, ClientGuard, Command, NodeId, Reply, Request, Tag, Topologies, WriteId,
 };
 use rebound_sim::world::client_specs;
-use tokio::sync::mpsc::UnboundedSender;
+use tokio::net::TcpStream;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::AbortHandle;
 
-use super::connection::connect;
+use super::carry::{collect, hand_over, write_all};
 use super::keys::{Kept, Written};
 use super::ops::Ops;
 use super::stage::Stage;
-use rebound_host::resp::encode;
+use crate::answer::{Resp, answer, topology};
 
 struct Wire {
     number: u32,
@@ -157,7 +159,7 @@ impl Clients {
 
     /// Passes an input to a client and applies its effects. `last` is the real reply that the input
     /// was decoded from.
-    pub fn input(self: &Rc<Clients>, id: ClientId, input: Input, last: Option<&Resp>) {
+    fn input(self: &Rc<Clients>, id: ClientId, input: Input, last: Option<&Resp>) {
         let now = self.stage.now();
         let mut effects = Vec::new();
         {
@@ -238,7 +240,7 @@ impl Clients {
         let task = connect(
             self.clone(),
             self.stage.clone(),
-            (id, slot, number),
+            Place { id, slot, number },
             listener,
             from_client,
         );
@@ -286,33 +288,33 @@ impl Clients {
     }
 
     /// Returns whether the connection still occupies its slot.
-    fn is_current(&self, (id, slot, number): Place) -> bool {
+    fn is_current(&self, Place { id, slot, number }: Place) -> bool {
         let shared = self.shared.borrow();
         let wire = shared.ports[id.0 as usize].wires.get(&slot.0);
         wire.is_some_and(|wire| wire.number == number)
     }
 
     /// Reports to the client that a connection has closed or failed.
-    pub fn over(self: &Rc<Clients>, place: Place, input: Input) {
+    fn over(self: &Rc<Clients>, place: Place, input: Input) {
         if self.is_current(place) {
-            self.forget(place.0, place.1);
-            self.input(place.0, input, None);
+            self.forget(place.id, place.slot);
+            self.input(place.id, input, None);
         }
     }
 
     /// Reports to the client that a connection is established.
-    pub fn open(self: &Rc<Clients>, place: Place) {
+    fn open(self: &Rc<Clients>, place: Place) {
         if self.is_current(place) {
-            self.input(place.0, Input::Connected(place.1), None);
+            self.input(place.id, Input::Connected(place.slot), None);
         }
     }
 
     /// Decodes a reply and passes it to the client.
-    pub fn reply(self: &Rc<Clients>, place: Place, reply: &Resp) {
+    fn reply(self: &Rc<Clients>, place: Place, reply: &Resp) {
         if !self.is_current(place) {
             return;
         }
-        let (id, slot, _) = place;
+        let Place { id, slot, .. } = place;
         let pushed = matches!(reply, Resp::Array(items) if items.len() >= 3
             && matches!(items[0].text().as_deref(), Some("message" | "pmessage")));
         let (asked, to) = {
@@ -370,12 +372,118 @@ impl Clients {
 }
 
 /// Identifies a connection. The number tells apart successive connections in one slot.
-pub type Place = (ClientId, ConnSlot, u32);
+#[derive(Copy, Clone)]
+struct Place {
+    id: ClientId,
+    slot: ConnSlot,
+    number: u32,
+}
 
 /// Returns a connection's ID in trace records.
-pub(crate) fn conn_id(number: u32) -> ConnId {
+fn conn_id(number: u32) -> ConnId {
     ConnId {
         index: number,
         generation: 0,
+    }
+}
+
+/// Runs a client's connection along its emulated path to the process at `port` on host `to`.
+async fn connect(
+    clients: Rc<Clients>,
+    stage: Rc<Stage>,
+    place: Place,
+    (to, port): (HostId, u16),
+    mut said: UnboundedReceiver<Vec<u8>>,
+) {
+    let Place { id, slot, number } = place;
+    let ends = (stage.plan.client_host(id), to);
+    let road = stage.road(ends);
+    let [forward, backward] = road.lanes();
+    road.shake_hands().await;
+    let stream = if stage.paths.refuses(to) {
+        None
+    } else {
+        TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await.ok()
+    };
+    let Some(stream) = stream else {
+        let why = ConnectFailure::Refused;
+        stage.record(
+            stage.now(),
+            Event::Net(NetNote::ConnectFailed {
+                from: ends.0,
+                to: ends.1,
+                why,
+            }),
+        );
+        clients.over(place, Input::ConnectFailed(slot, why));
+        return;
+    };
+    // Disable Nagle's algorithm, so that each write is sent at once.
+    let _ = stream.set_nodelay(true);
+    let held = stage.paths.open(ends.0, ends.1);
+    let event = Event::Net(NetNote::Connected {
+        conn: conn_id(number),
+        from: ends.0,
+        to: ends.1,
+    });
+    stage.record(stage.now(), event);
+    clients.open(place);
+    let (outwards, sent) = unbounded_channel();
+    let (inwards, heard) = unbounded_channel();
+    let says = async {
+        while let Some(bytes) = said.recv().await {
+            if outwards.send(forward.send(bytes, ())).is_err() {
+                return;
+            }
+        }
+    };
+    let goes = hand_over(forward, sent, async |parcel, _| {
+        write_all(&stream, &parcel.bytes).await
+    });
+    let comes = collect(backward, (Vec::new(), &stream), inwards, async |_| ());
+    let mut decoder = Decoder::default();
+    let hears = hand_over(backward, heard, async |parcel, _| {
+        decoder.push(&parcel.bytes);
+        hear(&clients, &stage, place, &mut decoder);
+        Ok(())
+    });
+    let talk = async { tokio::join!(says, goes) };
+    let listen = async { tokio::join!(comes, hears) };
+    let how = tokio::select! {
+        biased;
+        () = held.reset.notified() => Closing::Reset,
+        _ = listen => Closing::Fin,
+        // The client has dropped the connection, or a write has failed.
+        _ = talk => Closing::Reset,
+    };
+    drop(held);
+    if how == Closing::Reset {
+        let _ = stream.set_zero_linger();
+        // The reset reaches each end after that direction's latency.
+        let server = async {
+            forward.pass().await;
+            drop(stream);
+        };
+        let client = async {
+            backward.pass().await;
+            clients.over(place, Input::Closed(slot, how));
+        };
+        tokio::join!(server, client);
+    } else {
+        clients.over(place, Input::Closed(slot, how));
+    }
+}
+
+/// Passes each complete reply to the client.
+fn hear(clients: &Rc<Clients>, stage: &Stage, place: Place, decoder: &mut Decoder) {
+    loop {
+        match decoder.next_frame() {
+            Ok(Some(reply)) => clients.reply(place, &reply),
+            Ok(None) => return,
+            Err(why) => {
+                stage.fail(format!("a server answers a client: {why}"));
+                return;
+            }
+        }
     }
 }

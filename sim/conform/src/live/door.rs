@@ -8,7 +8,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 use super::error::LiveError;
 use super::paths::Paths;
-use super::server::free_port;
+use super::ports::free_port;
 
 /// The length of the kernel's accept queue.
 const BACKLOG: u32 = 1024;

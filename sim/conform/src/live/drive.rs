@@ -7,11 +7,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::as_driven::UNPUNCTUAL;
-use crate::distributions::Measured;
-use crate::recording::{DRIVEN, Event as LineEvent, Line as Recorded};
-use crate::sentinels::Story;
-use crate::{Judged, Seen, judge};
 use rebound_engine::Time;
 use rebound_sim::scenario::{Action, Plan};
 use rebound_sim::sentinel::SentinelId;
@@ -23,18 +18,22 @@ use tokio::task::{LocalSet, spawn_local};
 use super::binary::Binary;
 use super::clients::Clients;
 use super::door::Door;
-use super::error::LiveError;
+use super::error::{LiveError, Trouble};
 use super::formation::nodes_conf;
 use super::lateness::Lateness;
-use super::operator::{self, Order};
 use super::orphans::Folder;
 use super::pops::end_pops;
+use super::ports::{BusPorts, Ports, free_port, free_ports_apart};
 use super::script::Script;
-use super::sentinels::{self, Watcher};
-use super::server::{Begins, BusPorts, Ports, Server, free_port, free_ports_apart};
-use super::stage::{Known, Node, Stage, letter};
+use super::server::{Begins, Server};
+use super::stage::{Known, Node, Order, Stage, Watcher, letter};
 use super::stagger::Stagger;
-use super::{bus, formation, pair, poll, proxy, views};
+use super::{bus, operator, pair, poll, proxy, sentinels, views};
+use crate::as_driven::UNPUNCTUAL;
+use crate::distributions::Measured;
+use crate::recording::{DRIVEN, Event as LineEvent, Line as Recorded};
+use crate::sentinels::Story;
+use crate::{Judged, Seen, judge};
 
 /// The results of a run on real servers.
 pub struct LiveRun {
@@ -118,24 +117,6 @@ pub fn drive(
     }
 }
 
-/// The reason that an attempt at a live run ended early.
-pub(super) enum Trouble {
-    /// Another process listens on a server's port.
-    PortTaken(String),
-    /// The servers did not respond or sync in time, as happens once in a few hundred runs on a busy
-    /// machine.
-    Unready(String),
-    /// The failure came after the timeline had started.
-    Underway(String),
-    Other(String),
-}
-
-impl From<LiveError> for Trouble {
-    fn from(error: LiveError) -> Trouble {
-        Trouble::Other(error.message)
-    }
-}
-
 async fn attempt(
     plan: &Arc<Plan>,
     binary: &Binary,
@@ -172,7 +153,7 @@ async fn attempt(
     let stagger = Stagger::of(plan, &binary.label, u64::from(n) ^ seed.rotate_left(32));
     for (after, node) in stagger.starts {
         tokio::time::sleep_until((origin + after).into()).await;
-        start(&stage, node)?;
+        stage.start(letter(node), &stage.node(node).server)?;
     }
     for (node, (door, bus)) in stage.ids().zip(doors) {
         spawn_local(proxy::serve(script.clone(), node, door));
@@ -185,7 +166,7 @@ async fn attempt(
         sentinels::gather(&script, doors_of_sentinels, patience).await?;
         tokio::time::sleep(stagger.rest).await;
     }
-    formation::say(&stage);
+    pair::record_topology(&stage);
     stage.line("lab", LineEvent::Paired);
     for (node, orders) in stage.ids().zip(orders) {
         spawn_local(operator::work(script.clone(), node, orders));
@@ -320,21 +301,6 @@ fn a_node_follows_itself(plan: &Plan) -> bool {
         let mut commands = commands.iter();
         commands.any(|command| matches!(command, Command::ReplicaOf(Some(to)) if own(to)))
     })
-}
-
-fn start(stage: &Stage, node: NodeId) -> Result<(), Trouble> {
-    let mut server = stage.node(node).server.borrow_mut();
-    server.start()?;
-    stage.paths.announce();
-    stage.line(
-        "lab",
-        LineEvent::Start {
-            node: letter(node),
-            port: server.ports.own,
-            announced: Some(server.ports.proxy),
-        },
-    );
-    Ok(())
 }
 
 /// Runs until the faults have healed and the load has drained, or a server dies.

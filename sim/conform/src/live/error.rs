@@ -26,3 +26,21 @@ impl fmt::Display for LiveError {
 }
 
 impl std::error::Error for LiveError {}
+
+/// The reason that an attempt at a live run ended early.
+pub(crate) enum Trouble {
+    /// Another process listens on a server's port.
+    PortTaken(String),
+    /// The servers did not respond or sync in time, as happens once in a few hundred runs on a busy
+    /// machine.
+    Unready(String),
+    /// The failure came after the timeline had started.
+    Underway(String),
+    Other(String),
+}
+
+impl From<LiveError> for Trouble {
+    fn from(error: LiveError) -> Trouble {
+        Trouble::Other(error.message)
+    }
+}

@@ -6,16 +6,13 @@
 
 use rebound_engine::Duration;
 use rebound_host::config_files;
-use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::scenario::{ClusterPlan, Plan};
 use rebound_sim::valkey::{Config, NodeId};
 
 use super::binary::Binary;
-use super::server::{BusPorts, Ports};
-use super::stage::{Stage, letter};
-use crate::recording::Event as LineEvent;
+use super::ports::{BusPorts, Ports};
 
-fn millis(span: Duration) -> u64 {
+pub(crate) fn millis(span: Duration) -> u64 {
     span.as_nanos() / 1_000_000
 }
 
@@ -33,32 +30,6 @@ pub(super) fn nodes_conf(
         let bus = ports.bus.map_or(0, |bus| bus.proxy);
         format!("127.0.0.1:{}@{bus}", ports.proxy)
     })
-}
-
-/// Records the cluster's topology, if the plan has a cluster.
-pub(super) fn say(stage: &Stage) {
-    let plan = &stage.plan;
-    let Some(cluster) = &plan.cluster else { return };
-    let longest = plan
-        .nodes
-        .iter()
-        .map(|node| millis(node.config.cluster_node_timeout));
-    let node_timeout = longest.max().unwrap_or(0) as u32;
-    stage.line("lab", LineEvent::Config { node_timeout });
-    for node in stage.ids() {
-        // Discard the log so far: startup is not part of the run.
-        stage.node(node).server.borrow_mut().new_log_lines();
-        let root = plan.root_of(node);
-        let slots = &cluster.slots[usize::from(node.0)];
-        let slots = slots.iter().flat_map(|(first, last)| [first.0, last.0]);
-        let event = LineEvent::Node {
-            node: letter(node),
-            id: cluster_id(node),
-            primary: (root != node).then(|| letter(root)),
-            slots: (root == node).then(|| slots.collect()),
-        };
-        stage.line("lab", event);
-    }
 }
 
 /// Minimum node timeout during startup. Nodes start up to a second apart, or more on a busy

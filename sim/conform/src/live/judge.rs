@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::envelope::observation;
-use crate::{Difference, Judged, Observation, judged_live};
 use rebound_sim::results::{CheckId, RunReport};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::drive::LiveRun;
 use super::error::LiveError;
+use crate::agreement::observation;
+use crate::{Difference, Judged, Observation, judged_live};
 
 /// The verdict of real servers on a finding of the model.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]

@@ -5,8 +5,6 @@ use std::collections::VecDeque;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::answer::{Resp, answer};
-use crate::recording::Event as LineEvent;
 use rebound_engine::Time;
 use rebound_sim::scenario::request::request;
 use rebound_sim::trace::Event;
@@ -18,17 +16,12 @@ use tokio::sync::oneshot;
 
 use super::line::Line;
 use super::script::Script;
-use super::stage::letter;
+use super::stage::{Order, letter};
+use crate::answer::{Resp, answer};
+use crate::recording::Event as LineEvent;
 
 /// The interval between attempts to connect to a server that has just started.
 const AGAIN: Duration = Duration::from_millis(5);
-
-/// Commands that an operator sends as one pipeline.
-pub struct Order {
-    pub commands: Vec<Command>,
-    /// Dropped when the last command has its reply, or can no longer get one.
-    pub answered: oneshot::Sender<()>,
-}
 
 /// An operator's command that has no reply yet.
 struct Asked {

@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::answer::Resp;
-use crate::recording::{Event as LineEvent, Hop};
 use rebound_engine::Time;
 use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote, Policy};
 use rebound_sim::scenario::Plan;
@@ -14,6 +12,8 @@ use rebound_view::Run;
 use serde_json::Value;
 
 use super::stage::{Stage, letter};
+use crate::answer::Resp;
+use crate::recording::{Event as LineEvent, Failure, Hop};
 
 /// A command as it was first sent.
 struct Sent {
@@ -90,9 +90,8 @@ impl Ops {
                 );
                 let failure = outcome.code().filter(|_| !answered);
                 let node = stage.plan.addresses.node(from).unwrap_or(NodeId(0));
-                let errs = failure.map(|code| {
-                    crate::recording::Failure(letter(node), stage.millis_at(now), code.to_owned())
-                });
+                let errs = failure
+                    .map(|code| Failure(letter(node), stage.millis_at(now), code.to_owned()));
                 let via = sent.iter().flat_map(|sent| &sent.via);
                 let hops: Vec<Hop> = (open.path.iter().zip(via))
                     .map(|(hop, via)| {

@@ -3,15 +3,16 @@
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
+use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::valkey::{NodeId, Persistence};
 
-use super::drive::Trouble;
-use super::formation;
+use super::error::Trouble;
+use super::formation::{self, millis, patience};
 use super::line::Line;
 use super::stage::{Stage, letter};
 use super::views;
 use crate::answer::Resp;
-use crate::recording::NodeSeen;
+use crate::recording::{Event as LineEvent, NodeSeen};
 
 /// Waits until all servers respond and all replicas are in sync, then for `rest`.
 pub(super) async fn pair(
@@ -216,6 +217,32 @@ async fn obeyed(line: &mut Line, text: &str, limit: Instant) -> Result<(), Strin
             Ok(reply) => return Err(reply.json().to_string()),
             Err(error) => return Err(error.to_string()),
         }
+    }
+}
+
+/// Records the cluster's topology, if the plan has a cluster.
+pub(crate) fn record_topology(stage: &Stage) {
+    let plan = &stage.plan;
+    let Some(cluster) = &plan.cluster else { return };
+    let longest = plan
+        .nodes
+        .iter()
+        .map(|node| millis(node.config.cluster_node_timeout));
+    let node_timeout = longest.max().unwrap_or(0) as u32;
+    stage.line("lab", LineEvent::Config { node_timeout });
+    for node in stage.ids() {
+        // Discard the log so far: startup is not part of the run.
+        stage.node(node).server.borrow_mut().new_log_lines();
+        let root = plan.root_of(node);
+        let slots = &cluster.slots[usize::from(node.0)];
+        let slots = slots.iter().flat_map(|(first, last)| [first.0, last.0]);
+        let event = LineEvent::Node {
+            node: letter(node),
+            id: cluster_id(node),
+            primary: (root != node).then(|| letter(root)),
+            slots: (root == node).then(|| slots.collect()),
+        };
+        stage.line("lab", event);
     }
 }
 

@@ -2,25 +2,24 @@
 //! their handshakes, to observe them and to fire triggers.
 
 use std::cell::{Cell, RefCell};
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::answer::Resp;
-use crate::recording::{Event as LineEvent, Way};
+use rebound_host::resp::Decoder;
 use rebound_net::Direction;
 use rebound_sim::scenario::{Trigger, TriggerMessage};
 use rebound_sim::valkey::{FailoverState, NodeId, Role};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, mpsc};
 
-use super::blind;
-use super::carry::{Lane, Road, collect, hand_over, read, write_all};
+use super::blind::{self, opened, sever};
+use super::carry::{Lane, collect, hand_over, write_all};
 use super::door::Door;
 use super::script::{Answered, Script};
-use super::sentinels;
-use super::stage::{Stage, letter};
-use rebound_host::resp::Decoder;
+use super::stage::letter;
+use crate::answer::Resp;
+use crate::recording::{Event as LineEvent, Way};
 
 /// A request or a reply in a replication handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,7 +85,7 @@ pub async fn serve(script: Rc<Script>, node: NodeId, mut door: Door) {
         let Some((stream, peer)) = door.guest(&stage.paths).await else {
             continue;
         };
-        if let Some(sentinel) = sentinels::dialler(&stage, peer.ip()) {
+        if let Some(sentinel) = stage.connecting_sentinel(peer.ip()) {
             let link = blind::Link {
                 number: 0,
                 ends: (stage.plan.sentinel_host(sentinel), stage.host(node)),
@@ -97,7 +96,7 @@ pub async fn serve(script: Rc<Script>, node: NodeId, mut door: Door) {
             continue;
         }
         links += 1;
-        let from = dialler(&script.stage, node, peer.ip());
+        let from = stage.connecting_node(node, peer.ip());
         let link = begin(&script, links, from, node);
         if stage.paths.refuses(stage.host(node)) {
             // This connection has triggered a step that refuses connections.
@@ -106,17 +105,6 @@ pub async fn serve(script: Rc<Script>, node: NodeId, mut door: Door) {
         }
         tokio::task::spawn_local(carry(script.clone(), link, stream));
     }
-}
-
-/// Returns the node that connects to `node` from an address. If several could, each has its own
-/// source address.
-pub(super) fn dialler(stage: &Stage, node: NodeId, from: IpAddr) -> NodeId {
-    let mut ids = stage.ids().filter(|id| *id != node);
-    let known = stage.ids().find(|id| {
-        let own = stage.node(*id).ports.from;
-        own.is_some_and(|own| IpAddr::V4(own) == from)
-    });
-    known.or_else(|| ids.next()).unwrap_or(node)
 }
 
 /// Records a new connection. If it comes from a primary that was sent `FAILOVER`, that primary has
@@ -222,40 +210,6 @@ async fn carry(script: Rc<Script>, link: Link, near: TcpStream) {
         }
         dir = done => {
             stage.line(&who, LineEvent::PxClose { link: link.number, dir });
-        }
-    }
-}
-
-/// Resets both ends of a connection, each after its direction's latency. Data in flight is lost.
-pub(super) async fn sever(road: Road<'_>, near: TcpStream, far: TcpStream) {
-    let [forward, backward] = road.lanes();
-    let far = async {
-        forward.pass().await;
-        let _ = far.set_zero_linger();
-        drop(far);
-    };
-    let near = async {
-        backward.pass().await;
-        let _ = near.set_zero_linger();
-        drop(near);
-    };
-    tokio::join!(far, near);
-}
-
-/// Waits for the emulated TCP handshake, although the real one with the proxy has succeeded.
-/// Returns the bytes received meanwhile, or `None` if the connecting side has given up.
-pub(super) async fn opened(road: Road<'_>, near: &TcpStream) -> Option<Vec<u8>> {
-    let mut open = std::pin::pin!(road.shake_hands());
-    let mut said = Vec::new();
-    let mut buffer = [0; 4096];
-    loop {
-        tokio::select! {
-            biased;
-            () = &mut open => return Some(said),
-            length = read(near, &mut buffer) => match length {
-                Ok(length @ 1..) => said.extend_from_slice(&buffer[..length]),
-                Ok(0) | Err(_) => return None,
-            },
         }
     }
 }

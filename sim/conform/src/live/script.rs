@@ -3,19 +3,21 @@
 use std::cell::RefCell;
 use std::rc::{Rc, Weak};
 
-use crate::recording::{Event as LineEvent, Way};
 use rebound_engine::{Duration, Time};
 use rebound_net::{Direction, HostId};
-use rebound_sim::scenario::{Action, Occasion, PathFault, Trigger};
+use rebound_sim::scenario::{
+    Action, MONITORED, Occasion, PathFault, SentinelAction, Trigger, WhichSentinel,
+};
+use rebound_sim::sentinel::{SentinelCommand, SentinelId, Way as FailoverWay};
 use rebound_sim::trace::{Event, FaultKind};
 use rebound_sim::valkey::{Belief, FailoverState, NodeId, Role};
 use tokio::sync::oneshot;
 
-use super::bus::bus_of;
-use super::operator::Order;
+use super::line::Line;
 use super::paths::duration;
-use super::sentinels;
-use super::stage::{Known, Stage, letter};
+use super::stage::{Known, Node, Order, Stage, bus_of, called, letter};
+use crate::answer::Resp;
+use crate::recording::{Event as LineEvent, Way};
 
 /// Resolves when an operator's commands have their replies, or can no longer get them.
 pub type Answered = oneshot::Receiver<()>;
@@ -165,7 +167,7 @@ impl Script {
                 }
             }
             Action::Restart(node) => self.restart(node),
-            Action::Sentinel(which, ref action) => sentinels::act(self, which, action),
+            Action::Sentinel(which, ref action) => act_on_sentinel(self, which, action),
             Action::Operator(..)
             | Action::Point(..)
             | Action::Slow(..)
@@ -222,25 +224,8 @@ impl Script {
     }
 
     fn restart(&self, node: NodeId) {
-        let stage = &self.stage;
-        let mut server = stage.node(node).server.borrow_mut();
-        if server.runs() {
-            return;
-        }
-        if let Err(error) = server.start() {
-            stage.fail(error.to_string());
-            return;
-        }
-        stage.paths.announce();
-        let port = server.ports.own;
-        stage.line(
-            "lab",
-            LineEvent::Start {
-                node: letter(node),
-                port,
-                announced: Some(server.ports.proxy),
-            },
-        );
+        self.stage
+            .restart(letter(node), &self.stage.node(node).server);
     }
 
     /// Ends all active faults and prevents new ones.
@@ -251,7 +236,7 @@ impl Script {
             self.stage.node(node).went_on.set(self.stage.now());
             self.stage.node(node).server.borrow_mut().stop(false);
         }
-        sentinels::heal(&self.stage);
+        resume_sentinels(&self.stage);
         self.stage.healed.set(true);
         self.stage.line(
             "lab",
@@ -328,5 +313,112 @@ fn said_of(fault: PathFault, begins: bool, from: Option<String>) -> Option<LineE
             Some(LineEvent::PxDelay { ms, from })
         }
         PathFault::Loss(_) => None,
+    }
+}
+
+/// Applies a timeline action to a Sentinel.
+fn act_on_sentinel(script: &Script, which: WhichSentinel, action: &SentinelAction) {
+    let stage = &script.stage;
+    let id = match which {
+        WhichSentinel::This(id) => id,
+        WhichSentinel::Leader => match stage.leader.get() {
+            Some(id) => id,
+            None => return,
+        },
+    };
+    let watcher = stage.sentinel(id);
+    let signal = |sig: &str| {
+        let (node, sig) = (called(id), sig.to_owned());
+        stage.line("lab", LineEvent::Signal { node, sig });
+    };
+    match *action {
+        SentinelAction::Commands(ref commands) => {
+            let (stage, commands) = (stage.clone(), commands.clone());
+            tokio::task::spawn_local(async move { command_sentinel(&stage, id, &commands).await });
+        }
+        SentinelAction::Pause(lasts) => {
+            if watcher.server.borrow_mut().runs() {
+                signal("SIGSTOP");
+                watcher.stopped.set(watcher.stopped.get() + 1);
+                watcher.server.borrow_mut().stop(true);
+                script.after(lasts, move |script| {
+                    let watcher = script.stage.sentinel(id);
+                    watcher.stopped.set(watcher.stopped.get().saturating_sub(1));
+                    if watcher.stopped.get() == 0 {
+                        watcher.server.borrow_mut().stop(false);
+                    }
+                });
+            }
+        }
+        SentinelAction::Crash(restart) => {
+            signal("SIGKILL");
+            watcher.server.borrow_mut().kill();
+            watcher.stopped.set(0);
+            stage.paths.announce();
+            if let Some(after) = restart {
+                script.after(after, move |script| restart_sentinel(&script.stage, id));
+            }
+        }
+        SentinelAction::Restart => restart_sentinel(stage, id),
+        SentinelAction::HostDown(_) => {
+            stage.fail("the timeline takes a Sentinel's machine down".to_owned());
+        }
+    }
+}
+
+fn restart_sentinel(stage: &Stage, id: SentinelId) {
+    stage.restart(called(id), &stage.sentinel(id).server);
+}
+
+/// Sends operator commands to a Sentinel. An error reply is no failure, because the scenario may
+/// expect it.
+async fn command_sentinel(stage: &Stage, id: SentinelId, commands: &[SentinelCommand]) {
+    let Ok(mut line) = Line::open(stage.sentinel(id).ports.own).await else {
+        return;
+    };
+    for command in commands {
+        let cmd = match command {
+            SentinelCommand::Failover(FailoverWay::Classic) => {
+                format!("SENTINEL FAILOVER {MONITORED}")
+            }
+            SentinelCommand::Failover(FailoverWay::Coordinated) => {
+                format!("SENTINEL FAILOVER {MONITORED} COORDINATED")
+            }
+            SentinelCommand::Reset => "SENTINEL RESET *".to_owned(),
+        };
+        let node = called(id);
+        let asked = LineEvent::Tx {
+            node: node.clone(),
+            cmd: cmd.clone(),
+        };
+        stage.line("admin", asked);
+        // The hand-over may be too short for polls to see, so the proxy detects it from the
+        // primary's next outgoing connection.
+        let hands_over = *command == SentinelCommand::Failover(FailoverWay::Coordinated);
+        let ordered = |ordered| {
+            let is_primary = |node: &&Node| node.known.get().role == Some(Role::Primary);
+            for node in stage.nodes.iter().filter(is_primary) {
+                node.ordered.set(ordered);
+            }
+        };
+        if hands_over {
+            ordered(true);
+        }
+        let Ok(reply) = line.say(&cmd).await else {
+            return;
+        };
+        if hands_over && matches!(reply, Resp::Error(_)) {
+            ordered(false);
+        }
+        let reply = reply.json();
+        stage.line("admin", LineEvent::Rx { node, reply });
+    }
+}
+
+/// Resumes every stopped Sentinel.
+fn resume_sentinels(stage: &Stage) {
+    for watcher in &stage.sentinels {
+        watcher.stopped.set(0);
+        watcher.server.borrow_mut().stop(false);
     }
 }

@@ -1,45 +1,32 @@
 //! Real Sentinels: their configuration, startup, proxies and logs.
 
 use std::cell::{Cell, RefCell};
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use rebound_engine::Time;
-use rebound_sim::scenario::{MONITORED, Plan, SentinelAction, Trigger, WhichSentinel};
-use rebound_sim::sentinel::{Note, Party, SentinelCommand, SentinelId, Way};
+use rebound_sim::scenario::{MONITORED, Plan, Trigger};
+use rebound_sim::sentinel::{Note, Party, SentinelId};
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{NodeId, Role};
+use rebound_sim::valkey::NodeId;
 
 use super::binary::Binary;
 use super::blind::{self, Link};
 use super::door::Door;
-use super::drive::Trouble;
-use super::error::LiveError;
+use super::error::{LiveError, Trouble};
 use super::line::Line;
+use super::ports::Ports;
 use super::script::Script;
-use super::server::{Ports, Server};
-use super::stage::{Node, Stage, letter};
+use super::server::Server;
+use super::stage::{Stage, Watcher, called, letter};
 use crate::answer::{Resp, field};
 use crate::recording::Event as LineEvent;
 use crate::sentinels::Names;
 
 /// The interval of log reads and of readiness polls.
 const PERIOD: Duration = Duration::from_millis(5);
-
-/// A Sentinel of a live run.
-pub struct Watcher {
-    pub server: RefCell<Server>,
-    pub ports: Ports,
-    /// The number of active pauses.
-    stopped: Cell<u32>,
-}
-
-/// Returns a Sentinel's name in recordings.
-pub(super) fn called(id: SentinelId) -> String {
-    format!("s{}", id.0 + 1)
-}
 
 /// Returns the `myid` in a Sentinel's configuration file.
 fn own_id(id: SentinelId) -> String {
@@ -127,18 +114,11 @@ fn configuration(
     lines
 }
 
-/// Returns the Sentinel that connects from this address.
-pub(super) fn dialler(stage: &Stage, from: IpAddr) -> Option<SentinelId> {
-    let own = |watcher: &Watcher| watcher.ports.from.map(IpAddr::V4) == Some(from);
-    let place = stage.sentinels.iter().position(own)?;
-    Some(SentinelId(place as u8))
-}
-
 /// Accepts connections from the other Sentinels until the run ends.
 async fn serve(stage: Rc<Stage>, id: SentinelId, door: Door) {
     let watcher = stage.sentinel(id);
     let link_from = |peer| {
-        let from = dialler(&stage, peer)?;
+        let from = stage.connecting_sentinel(peer)?;
         Some(Link {
             number: 0,
             ends: (stage.plan.sentinel_host(from), stage.plan.sentinel_host(id)),
@@ -158,7 +138,7 @@ pub(super) async fn gather(
     let stage = &script.stage;
     let ids = || (0..stage.sentinels.len() as u8).map(SentinelId);
     for (id, door) in ids().zip(doors) {
-        start(stage, id)?;
+        stage.start(called(id), &stage.sentinel(id).server)?;
         tokio::task::spawn_local(serve(stage.clone(), id, door));
         tokio::task::spawn_local(watch(script.clone(), id));
     }
@@ -211,21 +191,6 @@ async fn is_ready(stage: &Stage, watcher: &Watcher) -> bool {
         };
         field(fields, "master-link-status").as_deref() == Some("ok")
     })
-}
-
-fn start(stage: &Stage, id: SentinelId) -> Result<(), LiveError> {
-    let mut server = stage.sentinel(id).server.borrow_mut();
-    server.start()?;
-    stage.paths.announce();
-    stage.line(
-        "lab",
-        LineEvent::Start {
-            node: called(id),
-            port: server.ports.own,
-            announced: Some(server.ports.proxy),
-        },
-    );
-    Ok(())
 }
 
 /// Follows a Sentinel's log until the run ends.
@@ -284,115 +249,5 @@ fn party(name: &str) -> Party {
             let letter = name.bytes().next().unwrap_or(b'a');
             Party::Node(NodeId(letter.saturating_sub(b'a').into()))
         }
-    }
-}
-
-/// Applies a timeline action to a Sentinel.
-pub(super) fn act(script: &Script, which: WhichSentinel, action: &SentinelAction) {
-    let stage = &script.stage;
-    let id = match which {
-        WhichSentinel::This(id) => id,
-        WhichSentinel::Leader => match stage.leader.get() {
-            Some(id) => id,
-            None => return,
-        },
-    };
-    let watcher = stage.sentinel(id);
-    let signal = |sig: &str| {
-        let (node, sig) = (called(id), sig.to_owned());
-        stage.line("lab", LineEvent::Signal { node, sig });
-    };
-    match *action {
-        SentinelAction::Commands(ref commands) => {
-            let (stage, commands) = (stage.clone(), commands.clone());
-            tokio::task::spawn_local(async move { order(&stage, id, &commands).await });
-        }
-        SentinelAction::Pause(lasts) => {
-            if watcher.server.borrow_mut().runs() {
-                signal("SIGSTOP");
-                watcher.stopped.set(watcher.stopped.get() + 1);
-                watcher.server.borrow_mut().stop(true);
-                script.after(lasts, move |script| {
-                    let watcher = script.stage.sentinel(id);
-                    watcher.stopped.set(watcher.stopped.get().saturating_sub(1));
-                    if watcher.stopped.get() == 0 {
-                        watcher.server.borrow_mut().stop(false);
-                    }
-                });
-            }
-        }
-        SentinelAction::Crash(restart) => {
-            signal("SIGKILL");
-            watcher.server.borrow_mut().kill();
-            watcher.stopped.set(0);
-            stage.paths.announce();
-            if let Some(after) = restart {
-                script.after(after, move |script| start_again(&script.stage, id));
-            }
-        }
-        SentinelAction::Restart => start_again(stage, id),
-        SentinelAction::HostDown(_) => {
-            stage.fail("the timeline takes a Sentinel's machine down".to_owned());
-        }
-    }
-}
-
-fn start_again(stage: &Stage, id: SentinelId) {
-    if stage.sentinel(id).server.borrow_mut().runs() {
-        return;
-    }
-    if let Err(error) = start(stage, id) {
-        stage.fail(error.to_string());
-    }
-}
-
-/// Sends operator commands to a Sentinel. An error reply is no failure, because the scenario may
-/// expect it.
-async fn order(stage: &Stage, id: SentinelId, commands: &[SentinelCommand]) {
-    let Ok(mut line) = Line::open(stage.sentinel(id).ports.own).await else {
-        return;
-    };
-    for command in commands {
-        let cmd = match command {
-            SentinelCommand::Failover(Way::Classic) => format!("SENTINEL FAILOVER {MONITORED}"),
-            SentinelCommand::Failover(Way::Coordinated) => {
-                format!("SENTINEL FAILOVER {MONITORED} COORDINATED")
-            }
-            SentinelCommand::Reset => "SENTINEL RESET *".to_owned(),
-        };
-        let node = called(id);
-        let asked = LineEvent::Tx {
-            node: node.clone(),
-            cmd: cmd.clone(),
-        };
-        stage.line("admin", asked);
-        // The hand-over may be too short for polls to see, so the proxy detects it from the
-        // primary's next outgoing connection.
-        let hands_over = *command == SentinelCommand::Failover(Way::Coordinated);
-        let ordered = |ordered| {
-            let is_primary = |node: &&Node| node.known.get().role == Some(Role::Primary);
-            for node in stage.nodes.iter().filter(is_primary) {
-                node.ordered.set(ordered);
-            }
-        };
-        if hands_over {
-            ordered(true);
-        }
-        let Ok(reply) = line.say(&cmd).await else {
-            return;
-        };
-        if hands_over && matches!(reply, Resp::Error(_)) {
-            ordered(false);
-        }
-        let reply = reply.json();
-        stage.line("admin", LineEvent::Rx { node, reply });
-    }
-}
-
-/// Resumes every stopped Sentinel.
-pub(super) fn heal(stage: &Stage) {
-    for watcher in &stage.sentinels {
-        watcher.stopped.set(0);
-        watcher.server.borrow_mut().stop(false);
     }
 }

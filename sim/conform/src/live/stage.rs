@@ -2,26 +2,28 @@
 //! pending triggers.
 
 use std::cell::{Cell, RefCell};
+use std::net::IpAddr;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::Seen;
-use crate::recording::{Event as LineEvent, Line};
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::scenario::{Occasion, Plan, Trigger};
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Addr, Belief, FailoverState, NodeId, Role};
-use tokio::sync::Notify;
+use rebound_sim::valkey::{Addr, Belief, Command, FailoverState, NodeId, Role};
 use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::{Notify, oneshot};
 
 use super::carry::Road;
-use super::operator::Order;
+use super::error::LiveError;
 use super::paths::Paths;
-use super::sentinels::Watcher;
-use super::server::{Ports, Server};
+use super::ports::Ports;
+use super::script::act;
+use super::server::Server;
+use crate::Seen;
+use crate::recording::{Event as LineEvent, Line};
 
 /// A node of a live run.
 pub struct Node {
@@ -182,6 +184,47 @@ impl Stage {
         let sentinel = self.plan.sentinel_listening(addr)?;
         let port = self.sentinel(sentinel).ports.own;
         Some((self.plan.sentinel_host(sentinel), port))
+    }
+
+    /// Returns the node that connects to `node` from an address. If several could, each has its own
+    /// source address.
+    pub(crate) fn connecting_node(&self, node: NodeId, from: IpAddr) -> NodeId {
+        let has_address = |id: &NodeId| self.node(*id).ports.from.map(IpAddr::V4) == Some(from);
+        let known = self.ids().find(has_address);
+        known
+            .or_else(|| self.ids().find(|id| *id != node))
+            .unwrap_or(node)
+    }
+
+    /// Returns the Sentinel that connects from this address.
+    pub(crate) fn connecting_sentinel(&self, from: IpAddr) -> Option<SentinelId> {
+        let has_address = |sentinel: &Watcher| sentinel.ports.from.map(IpAddr::V4) == Some(from);
+        let index = self.sentinels.iter().position(has_address)?;
+        Some(SentinelId(index as u8))
+    }
+
+    /// Starts the process of a node or Sentinel, and records that under `name`.
+    pub(crate) fn start(&self, name: String, server: &RefCell<Server>) -> Result<(), LiveError> {
+        let mut server = server.borrow_mut();
+        server.start()?;
+        self.paths.announce();
+        let event = LineEvent::Start {
+            node: name,
+            port: server.ports.own,
+            announced: Some(server.ports.proxy),
+        };
+        self.line("lab", event);
+        Ok(())
+    }
+
+    /// Starts a process unless it is running. A failure aborts the run.
+    pub(crate) fn restart(&self, name: String, server: &RefCell<Server>) {
+        if server.borrow_mut().runs() {
+            return;
+        }
+        if let Err(error) = self.start(name, server) {
+            self.fail(error.to_string());
+        }
     }
 
     /// Returns the node IDs in order.
@@ -352,6 +395,31 @@ impl Stage {
     pub fn host(&self, node: NodeId) -> HostId {
         self.plan.node_host(node)
     }
+}
+
+/// Commands that an operator sends as one pipeline.
+pub struct Order {
+    pub commands: Vec<Command>,
+    /// Dropped when the last command has its reply, or can no longer get one.
+    pub answered: oneshot::Sender<()>,
+}
+
+/// A Sentinel of a live run.
+pub struct Watcher {
+    pub server: RefCell<Server>,
+    pub ports: Ports,
+    /// The number of active pauses.
+    pub stopped: Cell<u32>,
+}
+
+/// Returns a Sentinel's name in recordings.
+pub(crate) fn called(id: SentinelId) -> String {
+    format!("s{}", id.0 + 1)
+}
+
+/// Returns the name of a node's bus proxy in recordings.
+pub(crate) fn bus_of(node: NodeId) -> String {
+    format!("bus{}", letter(node))
 }
 
 #[cfg(test)]

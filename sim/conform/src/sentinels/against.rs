@@ -2,24 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Millis;
 use super::story::{Story, Time};
-use crate::agreement::{Difference, Observation};
-use crate::distributions::differ_by_chance;
-use crate::envelope::observation;
+use crate::agreement::{Observation, difference, observation};
+use crate::statistics::{Millis, SIGNIFICANCE, differ_by_chance, expected_range, min_median_max};
 
 /// Timing tolerance. Logs have whole milliseconds, and a process on a shared processor lags.
 const SLACK: Millis = 60.0;
-const BY_CHANCE: f64 = 0.001;
-const BEYOND: Millis = 4.0;
-
-fn difference(at_ms: Millis, recorded: impl Into<String>, model: impl Into<String>) -> Difference {
-    Difference {
-        at_ms,
-        recorded: recorded.into(),
-        model: model.into(),
-    }
-}
 
 /// Compares the history of real Sentinels with the model's histories of the same script.
 pub fn against(recorded: &Story, model: &[Story]) -> Vec<Observation> {
@@ -53,13 +41,6 @@ fn happenings(recorded: &Story, model: &[Story]) -> Observation {
     observation("Sentinel events".to_owned(), said.len(), differ)
 }
 
-fn spread(values: &[Millis]) -> Option<(Millis, Millis)> {
-    let least = values.iter().copied().reduce(Millis::min)?;
-    let most = values.iter().copied().reduce(Millis::max)?;
-    let beyond = (most - least) * BEYOND / values.len() as Millis;
-    Some((least - beyond, most + beyond))
-}
-
 fn times(recorded: &Story, model: &[Story]) -> Observation {
     let mut differ = Vec::new();
     let mut compared = 0;
@@ -68,7 +49,7 @@ fn times(recorded: &Story, model: &[Story]) -> Observation {
             continue;
         };
         let shown: Vec<Millis> = model.iter().filter_map(|run| run.time(of)).collect();
-        let Some((least, most)) = spread(&shown) else {
+        let Some((least, most)) = expected_range(&shown) else {
             differ.push(difference(
                 seen,
                 format!("{} after {seen:.0} ms", of.name()),
@@ -106,18 +87,11 @@ pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
         } else {
             differ_by_chance(&seen, &shown, SLACK)
         };
-        let told = |times: &[Millis]| {
-            let mut sorted = times.to_vec();
-            sorted.sort_by(Millis::total_cmp);
-            match (sorted.first(), sorted.last()) {
-                (Some(first), Some(last)) => {
-                    let median = sorted[sorted.len() / 2];
-                    format!("{median:.0} ms ({first:.0} to {last:.0})")
-                }
-                _ => "never".to_owned(),
-            }
+        let told = |times: &[Millis]| match min_median_max(times) {
+            Some([first, median, last]) => format!("{median:.0} ms ({first:.0} to {last:.0})"),
+            None => "never".to_owned(),
         };
-        let differ = by_chance < BY_CHANCE;
+        let differ = by_chance < SIGNIFICANCE;
         let differ = differ.then(|| difference(0.0, told(&seen), told(&shown)));
         let what = format!("{} recordings: {}", seen.len(), of.name());
         Some(observation(what, seen.len(), Vec::from_iter(differ)))

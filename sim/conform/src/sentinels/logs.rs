@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Millis;
+use rebound_sim::sentinel::Note;
+
 use super::script::Script;
 use super::story::{Said, Story};
 use crate::recording::{Event, Line};
-use rebound_sim::sentinel::Note;
+use crate::statistics::Millis;
 
 /// The error of log timestamps, which have whole milliseconds and come from another clock.
 const CLOCK: Millis = 10.0;

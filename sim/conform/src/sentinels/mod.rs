@@ -12,24 +12,24 @@ mod traced;
 
 use std::sync::Arc;
 
+use rebound_engine::{Duration, Time};
+use rebound_sim::Runner;
+use rebound_sim::scenario::{self, Plan};
+use rebound_sim::sentinel::SentinelConfig;
+use rebound_sim::trace::Record;
+use rebound_sim::valkey::Behaviour;
+
+use crate::agreement::Observation;
+use crate::as_driven::on_one_machine;
+use crate::error::RecordingError;
+use crate::recording::{Event, Line};
+use crate::statistics::Millis;
+
 pub use against::{against, distributions};
 pub(crate) use logs::Names;
 pub use script::Script;
 pub use story::{Client, LIBRARIES, Said, Story, Time as TimeOf};
 pub(crate) use traced::Kept;
-
-use super::agreement::Observation;
-use super::as_driven::on_one_machine;
-use super::error::RecordingError;
-use super::recording::{Event, Line};
-use rebound_engine::{Duration, Time};
-use rebound_sim::scenario::Plan;
-use rebound_sim::sentinel::SentinelConfig;
-use rebound_sim::trace::Record;
-use rebound_sim::valkey::Behaviour;
-use rebound_sim::{Runner, scenario};
-
-type Millis = f64;
 
 /// The initial number of model runs.
 const RUNS: u64 = 20;

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use rebound_engine::Time;
+use rebound_sim::scenario::{MONITORED, quoted};
+use rebound_sim::sentinel::{Note, Release};
 use serde_json::{Value, json};
 
-use super::Millis;
 use super::logs::Names;
 use super::story::LIBRARIES;
 use crate::error::RecordingError;
 use crate::recording::{Event, Line, Way};
-use rebound_engine::Time;
-use rebound_sim::scenario::{MONITORED, quoted};
-use rebound_sim::sentinel::{Note, Release};
+use crate::statistics::Millis;
 
 /// The recorder reacts to an event within this time.
 const AT_ONCE: Millis = 300.0;

@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Millis;
 use rebound_sim::sentinel::Note;
+
+use crate::statistics::Millis;
 
 /// The history of one Sentinel run. Times count from the first action.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -1,13 +1,14 @@
 //! Extraction of a Sentinel history from the trace of a model run or a live run.
 
-use super::Millis;
-use super::story::{LIBRARIES, Said, Story};
 use rebound_engine::Time;
 use rebound_sim::client::{CommandOutcome, Note as ClientNote};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::{Note, Party};
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::NodeId;
+
+use super::story::{LIBRARIES, Said, Story};
+use crate::statistics::Millis;
 
 /// A sink that keeps Sentinel events and command outcomes.
 #[derive(Default)]

@@ -8,7 +8,7 @@
 
 /// A value measured on a busy machine, with bounds on the true value.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Blurred {
+pub(crate) struct Blurred {
     pub least: u64,
     pub measured: u64,
     pub most: u64,
@@ -24,7 +24,7 @@ const BEYOND: f64 = 4.0;
 ///
 /// The result is exact given the ties: it counts all assignments of the pooled values to the two
 /// samples.
-pub(super) fn probability(real: &[Blurred], model: &[u64]) -> f64 {
+pub(crate) fn probability(real: &[Blurred], model: &[u64]) -> f64 {
     let mut pooled: Vec<u64> = real.iter().map(|value| value.measured).collect();
     pooled.extend(model);
     pooled.sort_unstable();
@@ -54,7 +54,7 @@ pub(super) fn probability(real: &[Blurred], model: &[u64]) -> f64 {
 }
 
 /// Returns Kuiper's statistic, multiplied by the sizes of both samples.
-pub(super) fn statistic(real: &[Blurred], model: &[u64]) -> i64 {
+pub(crate) fn statistic(real: &[Blurred], model: &[u64]) -> i64 {
     let sorted = |mut values: Vec<u64>| {
         values.sort_unstable();
         values

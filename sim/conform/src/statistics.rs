@@ -1,0 +1,58 @@
+//! Statistics that the comparators share: ranges, medians and Kuiper's test.
+
+pub(crate) mod kuiper;
+
+use kuiper::{Blurred, probability};
+
+/// The p-value below which two samples count as different.
+pub(crate) const SIGNIFICANCE: f64 = 0.001;
+
+/// After n runs, another may lie outside their range by this many times its width, divided by n.
+const RANGE_PADDING: f64 = 4.0;
+
+/// Returns the range in which further values are expected: that of `values`, padded on both sides.
+pub(crate) fn expected_range(values: &[f64]) -> Option<(f64, f64)> {
+    let (least, most) = range(values.iter().copied())?;
+    let padding = (most - least) * RANGE_PADDING / values.len() as f64;
+    Some((least - padding, most + padding))
+}
+
+/// Returns the minimum and the maximum.
+pub(crate) fn range(values: impl IntoIterator<Item = f64>) -> Option<(f64, f64)> {
+    let points = values.into_iter().map(|value| (value, value));
+    points.reduce(|(least, most), (value, _)| (least.min(value), most.max(value)))
+}
+
+/// Returns the minimum, the upper median and the maximum.
+pub(crate) fn min_median_max(values: &[f64]) -> Option<[f64; 3]> {
+    let mut sorted = values.to_vec();
+    sorted.sort_by(f64::total_cmp);
+    Some([*sorted.first()?, sorted[sorted.len() / 2], *sorted.last()?])
+}
+
+/// Returns the p-value of Kuiper's test. Each `real` value may be off by `blur`.
+pub(crate) fn differ_by_chance(real: &[f64], model: &[f64], blur: f64) -> f64 {
+    let whole = |value: f64| (value.max(0.0) * 1e3).round() as u64;
+    let real = real.iter().map(|value| Blurred {
+        least: whole(value - blur),
+        measured: whole(*value),
+        most: whole(value + blur),
+    });
+    let model: Vec<u64> = model.iter().copied().map(whole).collect();
+    probability(&real.collect::<Vec<_>>(), &model)
+}
+
+/// Returns the two-sided p-value of a binomial test: `seen` successes in `all` trials with
+/// probability `share`.
+pub(crate) fn as_far_off(seen: usize, all: usize, share: f64) -> f64 {
+    let chance = |times: usize| {
+        let ways = (0..times).map(|i| (all - i) as f64 / (i + 1) as f64);
+        ways.product::<f64>() * share.powi(times as i32) * (1.0 - share).powi((all - times) as i32)
+    };
+    let at_most: f64 = (0..=seen).map(chance).sum();
+    let at_least: f64 = (seen..=all).map(chance).sum();
+    2.0 * at_most.min(at_least)
+}
+
+/// A time or duration in milliseconds.
+pub type Millis = f64;
