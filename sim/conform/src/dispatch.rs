@@ -4,9 +4,10 @@ use rebound_sim::scenario::cut;
 use rebound_sim::valkey::Behaviour;
 
 use crate::agreement::Agreement;
-use crate::error::RecordingError;
+use crate::observe::{cluster, sentinels};
+use crate::recording::error::RecordingError;
 use crate::recording::{DRIVEN, Event, Line};
-use crate::{cluster, compare, sentinels};
+use crate::replay::compare;
 
 /// Limit on a scenario name in an error message, in characters.
 const LONGEST_NAME: usize = 80;

@@ -24,10 +24,10 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::AbortHandle;
 
-use super::carry::{collect, hand_over, write_all};
-use super::keys::{Kept, Written};
-use super::ops::Ops;
-use super::stage::Stage;
+use super::command_log::Ops;
+use super::context::Stage;
+use super::lost_writes::{Kept, Written};
+use super::net::relay::{collect, hand_over, write_all};
 use crate::answer::{Resp, answer, topology};
 
 struct Wire {

@@ -15,25 +15,27 @@ use rebound_sim::valkey::{Addr, Belief, Command, NodeId};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::task::{LocalSet, spawn_local};
 
-use super::binary::Binary;
 use super::clients::Clients;
-use super::door::Door;
+use super::context::{Known, Node, Order, Stage, Watcher, letter};
 use super::error::{LiveError, Trouble};
-use super::formation::nodes_conf;
-use super::lateness::Lateness;
-use super::orphans::Folder;
-use super::pops::end_pops;
-use super::ports::{BusPorts, Ports, free_port, free_ports_apart};
-use super::script::Script;
-use super::server::{Begins, Server};
-use super::stage::{Known, Node, Order, Stage, Watcher, letter};
+use super::lag::Lateness;
+use super::net::listener::Door;
+use super::process::binary::Binary;
+use super::process::cleanup::Folder;
+use super::process::cluster_config::nodes_conf;
+use super::process::ports::{BusPorts, Ports, free_port, free_ports_apart};
+use super::process::server::{Begins, Server};
+use super::proxy::{bus, replication};
 use super::stagger::Stagger;
-use super::{bus, operator, pair, poll, proxy, sentinels, views};
-use crate::as_driven::UNPUNCTUAL;
-use crate::distributions::Measured;
+use super::timeline::Script;
+use super::unblock::end_pops;
+use super::{cluster_poll, operator, poll, sentinels, startup};
+use crate::observe::distributions::Measured;
+use crate::observe::findings::{Judged, judge};
+use crate::observe::live_plan::UNPUNCTUAL;
+use crate::observe::observed::Seen;
+use crate::observe::sentinels::Story;
 use crate::recording::{DRIVEN, Event as LineEvent, Line as Recorded};
-use crate::sentinels::Story;
-use crate::{Judged, Seen, judge};
 
 /// The results of a run on real servers.
 pub struct LiveRun {
@@ -62,7 +64,11 @@ impl LiveRun {
     /// Returns the run's Sentinel history, if the plan has Sentinels.
     pub fn sentinels(&self, plan: &Plan) -> Option<Story> {
         let _watching = plan.sentinel.as_ref()?;
-        Some(crate::sentinels::driven(plan, &self.records, self.late))
+        Some(crate::observe::sentinels::driven(
+            plan,
+            &self.records,
+            self.late,
+        ))
     }
 
     /// Returns the measurements for comparing the distributions of several runs.
@@ -156,17 +162,17 @@ async fn attempt(
         stage.start(letter(node), &stage.node(node).server)?;
     }
     for (node, (door, bus)) in stage.ids().zip(doors) {
-        spawn_local(proxy::serve(script.clone(), node, door));
+        spawn_local(replication::serve(script.clone(), node, door));
         if let Some(bus) = bus {
             spawn_local(bus::serve(stage.clone(), node, bus));
         }
     }
-    pair::pair(&stage, patience, stagger.rest).await?;
+    startup::pair(&stage, patience, stagger.rest).await?;
     if !stage.sentinels.is_empty() {
         sentinels::gather(&script, doors_of_sentinels, patience).await?;
         tokio::time::sleep(stagger.rest).await;
     }
-    pair::record_topology(&stage);
+    startup::record_topology(&stage);
     stage.line("lab", LineEvent::Paired);
     for (node, orders) in stage.ids().zip(orders) {
         spawn_local(operator::work(script.clone(), node, orders));
@@ -175,7 +181,7 @@ async fn attempt(
     for node in stage.ids() {
         spawn_local(poll::watch(script.clone(), node));
         if plan.cluster.is_some() {
-            spawn_local(views::watch(stage.clone(), node));
+            spawn_local(cluster_poll::watch(stage.clone(), node));
         }
     }
     clients.begin();

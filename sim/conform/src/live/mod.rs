@@ -8,39 +8,30 @@
     reason = "real servers run by the machine's clock"
 )]
 
-pub mod become_server;
-mod binary;
-mod blind;
-mod bus;
-mod carry;
 mod clients;
-mod door;
+mod cluster_poll;
+mod command_log;
+mod context;
 mod drive;
 mod error;
-mod formation;
-pub mod judge;
-mod keys;
-mod lateness;
-mod line;
+mod lag;
+mod lost_writes;
+mod net;
 mod operator;
-mod ops;
-mod orphans;
-mod pair;
-mod paths;
 mod poll;
-mod pops;
-mod ports;
+mod process;
 mod proxy;
-mod script;
 mod seed;
 mod sentinels;
-mod server;
-mod stage;
 mod stagger;
-mod views;
+mod startup;
+mod timeline;
+pub mod trampoline;
+mod unblock;
+pub mod verdict;
 
-pub use binary::Binary;
 pub use drive::{LiveRun, drive};
 pub use error::LiveError;
-pub use orphans::end_servers_on_signals;
+pub use process::binary::Binary;
+pub use process::cleanup::end_servers_on_signals;
 pub use seed::fixed;

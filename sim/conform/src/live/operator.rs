@@ -14,9 +14,9 @@ use rebound_sim::valkey::{
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
 
-use super::line::Line;
-use super::script::Script;
-use super::stage::{Order, letter};
+use super::context::{Order, letter};
+use super::net::admin_connection::Line;
+use super::timeline::Script;
 use crate::answer::{Resp, answer};
 use crate::recording::Event as LineEvent;
 

@@ -3,8 +3,6 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use crate::answer::Resp;
-use crate::recording::Event as LineEvent;
 use rebound_engine::Time;
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::{
@@ -13,10 +11,12 @@ use rebound_sim::valkey::{
 };
 use serde_json::{Map, Value};
 
-use super::line::Line;
-use super::script::Script;
-use super::stage::{Stage, letter};
-use super::views;
+use super::cluster_poll;
+use super::context::{Stage, letter};
+use super::net::admin_connection::Line;
+use super::timeline::Script;
+use crate::answer::Resp;
+use crate::recording::Event as LineEvent;
 
 const PERIOD: Duration = Duration::from_millis(5);
 /// A slower reply is recorded as a failed poll.
@@ -111,9 +111,9 @@ fn note_log(stage: &Stage, node: NodeId) {
     let lines = stage.node(node).server.borrow_mut().new_log_lines();
     for (ago, text) in lines {
         if stage.plan.cluster.is_some()
-            && let Some(what) = views::logged(&text)
+            && let Some(what) = cluster_poll::logged(&text)
         {
-            let ago = views::written(&what, ago).as_nanos() as u64;
+            let ago = cluster_poll::written(&what, ago).as_nanos() as u64;
             let at = Time(stage.now().0.saturating_sub(ago));
             stage.record(at, Event::Node(node, NodeNote::Cluster(what)));
         }

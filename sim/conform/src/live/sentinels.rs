@@ -12,18 +12,18 @@ use rebound_sim::sentinel::{Note, Party, SentinelId};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::NodeId;
 
-use super::binary::Binary;
-use super::blind::{self, Link};
-use super::door::Door;
+use super::context::{Stage, Watcher, called, letter};
 use super::error::{LiveError, Trouble};
-use super::line::Line;
-use super::ports::Ports;
-use super::script::Script;
-use super::server::Server;
-use super::stage::{Stage, Watcher, called, letter};
+use super::net::admin_connection::Line;
+use super::net::listener::Door;
+use super::process::binary::Binary;
+use super::process::ports::Ports;
+use super::process::server::Server;
+use super::proxy::tcp::{self, Link};
+use super::timeline::Script;
 use crate::answer::{Resp, field};
+use crate::observe::sentinels::Names;
 use crate::recording::Event as LineEvent;
-use crate::sentinels::Names;
 
 /// The interval of log reads and of readiness polls.
 const PERIOD: Duration = Duration::from_millis(5);
@@ -126,7 +126,7 @@ async fn serve(stage: Rc<Stage>, id: SentinelId, door: Door) {
             port: watcher.ports.own,
         })
     };
-    blind::serve(&stage, ("a Sentinel", &watcher.server), door, link_from).await;
+    tcp::serve(&stage, ("a Sentinel", &watcher.server), door, link_from).await;
 }
 
 /// Starts all Sentinels, and waits until they know the nodes and each other.

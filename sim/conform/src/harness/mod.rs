@@ -1,0 +1,484 @@
+//! A test harness that steps the model's servers by hand.
+//!
+//! There is no event queue and no network model: a message arrives at once unless its link is held
+//! or delayed. A test therefore observes only the servers' own rules.
+
+mod bus;
+mod driver;
+mod links;
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rebound_engine::{Calm, Duration, Time};
+use rebound_sim::valkey::{
+    Addr, AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, FailoverState,
+    Input, Message, NodeId, Note, Payloads, Reply, Request, Server, Start, Tag, Topologies, Turn,
+    WriteId,
+};
+
+use links::Link;
+
+pub use links::{Passed, WireEvent};
+
+/// The initial primary.
+pub const A: NodeId = NodeId(0);
+/// The first replica, and the target of failovers.
+pub const B: NodeId = NodeId(1);
+/// A second replica.
+pub const C: NodeId = NodeId(2);
+
+struct Connection {
+    node: NodeId,
+    slot: ConnSlot,
+    replies: VecDeque<Reply>,
+    open: bool,
+}
+
+/// A handle to a client's connection in a [`Bench`].
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Client(usize);
+
+struct Node {
+    server: Server,
+    behaviour: &'static Behaviour,
+    config: Config,
+    primary: Option<Addr>,
+    running: bool,
+    stopped: bool,
+}
+
+/// A set of model servers, with their links and clients, that the caller steps by hand.
+pub struct Bench {
+    /// The current virtual time.
+    pub now: Time,
+    nodes: Vec<Node>,
+    links: Vec<Link>,
+    connections: Vec<Connection>,
+    /// Clients' open connections, by node and slot.
+    by_slot: BTreeMap<(u16, u32), Client>,
+    /// Connections that have received a reply or were closed since the last
+    /// [`Bench::take_readable`].
+    news: Vec<Client>,
+    addresses: AddressBook,
+    payloads: Payloads,
+    /// The nodes' replies to `CLUSTER SLOTS`.
+    pub topologies: Topologies,
+    chance: Dice,
+    bus: bus::Bus,
+    /// Held directions, as (opener, accepter, forward).
+    held: Vec<(NodeId, NodeId, bool)>,
+    /// Latency of each direction that has one, keyed like `held`.
+    delays: BTreeMap<(NodeId, NodeId, bool), Duration>,
+    refused: Vec<NodeId>,
+    /// Nodes whose incoming server connections are reset as soon as they are established.
+    rejected: Vec<NodeId>,
+    /// (opener, accepter) pairs whose handshake is acknowledged early
+    /// ([`Bench::acknowledge_early`]).
+    early: Vec<(NodeId, NodeId)>,
+    writes: u32,
+    /// The commands that nodes have sent to other nodes, except `REPLCONF ACK`.
+    pub handshake: Vec<(NodeId, String)>,
+    /// The events on connections between nodes, except the replication stream and snapshots.
+    pub wire: Vec<Passed>,
+    /// The servers' trace events.
+    pub events: Vec<(NodeId, Note)>,
+}
+
+/// A linear congruential generator, so that every test sees the same random choices.
+struct Dice(u64);
+
+impl Chance for Dice {
+    fn below(&mut self, _: &'static str, n: u64, _: Calm) -> u64 {
+        self.0 = self.0.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
+        (self.0 >> 33) % n
+    }
+}
+
+/// Returns the behaviour called `name`.
+///
+/// # Panics
+/// Panics if there is no such behaviour.
+pub fn behaviour(name: &str) -> &'static Behaviour {
+    Behaviour::named(name).unwrap_or_else(|| panic!("no behaviour {name}"))
+}
+
+impl Bench {
+    /// Starts primary [`A`] and `nodes - 1` replicas, and runs until they are in sync.
+    pub fn new(version: &str, nodes: u16) -> Bench {
+        Bench::with(version, nodes, |_| {})
+    }
+
+    /// Like [`Bench::new`], with `tune` applied to every node's configuration.
+    pub fn with(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Bench {
+        let mut bench = Bench::unstarted(version, nodes, tune);
+        for n in 0..nodes {
+            bench.nodes[usize::from(n)].server.reset(A);
+        }
+        bench.begin();
+        bench
+    }
+
+    /// Starts every node and lets replicas connect.
+    fn begin(&mut self) {
+        for n in 0..self.nodes.len() as u16 {
+            let phase = Duration::millis(100 + 137 * u64::from(n));
+            let clock = Clock::default();
+            self.boot(
+                NodeId(n),
+                Start::Earlier {
+                    phase,
+                    clock,
+                    in_turn: false,
+                },
+            );
+        }
+        self.settle();
+        self.advance(Duration::millis(2_500));
+    }
+
+    fn unstarted(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Bench {
+        let mut config = Config::default();
+        tune(&mut config);
+        let addresses = AddressBook::new((0..nodes).map(|n| (format!("n{n}"), 6379)));
+        let mut bench = Bench::of(behaviour(version), config, addresses);
+        for (n, node) in bench.nodes.iter_mut().enumerate() {
+            node.running = true;
+            node.primary = (n > 0).then_some(AddressBook::of(A));
+        }
+        bench
+    }
+
+    /// Creates one node for each node address, without starting any.
+    fn of(behaviour: &'static Behaviour, config: Config, addresses: AddressBook) -> Bench {
+        let nodes = addresses.nodes().map(|(id, _)| Node {
+            server: Server::new(id),
+            behaviour,
+            config: config.clone(),
+            primary: None,
+            running: false,
+            stopped: false,
+        });
+        Bench {
+            now: Time::ZERO,
+            nodes: nodes.collect(),
+            links: Vec::new(),
+            connections: Vec::new(),
+            by_slot: BTreeMap::new(),
+            news: Vec::new(),
+            addresses,
+            payloads: Payloads::default(),
+            topologies: Topologies::default(),
+            chance: Dice(1),
+            bus: bus::Bus::default(),
+            held: Vec::new(),
+            delays: BTreeMap::new(),
+            refused: Vec::new(),
+            rejected: Vec::new(),
+            early: Vec::new(),
+            writes: 0,
+            handshake: Vec::new(),
+            wire: Vec::new(),
+            events: Vec::new(),
+        }
+    }
+
+    /// Returns a node's server.
+    pub fn server(&self, node: NodeId) -> &Server {
+        &self.nodes[usize::from(node.0)].server
+    }
+
+    /// Returns a node's `master_failover_state`.
+    pub fn state(&self, node: NodeId) -> FailoverState {
+        self.server(node).failover_state()
+    }
+
+    /// Returns whether a node is a primary.
+    pub fn is_primary(&self, node: NodeId) -> bool {
+        self.server(node).primary().is_none()
+    }
+
+    fn boot(&mut self, node: NodeId, start: Start) {
+        self.with_turn(node, |server, turn, primary| {
+            server.boot(primary, start, turn)
+        });
+    }
+
+    /// Kills a node's process, which closes its connections.
+    pub fn kill(&mut self, node: NodeId) {
+        let place = usize::from(node.0);
+        let config = self.nodes[place].config.clone();
+        self.nodes[place].server.crash(&config);
+        self.nodes[place].running = false;
+        self.bus_dies(node);
+        for link in 0..self.links.len() {
+            if self.links[link].from == node || self.links[link].to == node {
+                self.cut_link(link);
+            }
+        }
+        self.links
+            .retain(|link| link.from != node && link.to != node);
+        self.by_slot.retain(|(of, _), _| *of != node.0);
+        for (place, connection) in self.connections.iter_mut().enumerate() {
+            if connection.node == node && connection.open {
+                connection.open = false;
+                self.news.push(Client(place));
+            }
+        }
+    }
+
+    /// Restarts a dead process.
+    pub fn start(&mut self, node: NodeId) {
+        self.nodes[usize::from(node.0)].running = true;
+        self.boot(node, Start::Now);
+        self.settle();
+    }
+
+    /// Sets `replicaof` in the node's configuration file, for its next start.
+    pub fn configure(&mut self, node: NodeId, primary: Option<NodeId>) {
+        self.nodes[usize::from(node.0)].primary = primary.map(AddressBook::of);
+    }
+
+    fn with_turn(
+        &mut self,
+        node: NodeId,
+        act: impl FnOnce(&mut Server, &mut Turn<'_>, Option<Addr>),
+    ) {
+        let mut effects = Vec::new();
+        let place = &mut self.nodes[usize::from(node.0)];
+        let mut turn = self.payloads.turn(
+            self.now,
+            &mut place.config,
+            place.behaviour,
+            &self.addresses,
+            &mut self.chance,
+            &mut effects,
+        );
+        // This table is a public field of the bench.
+        turn.topologies = &mut self.topologies;
+        act(&mut place.server, &mut turn, place.primary);
+        for effect in effects {
+            self.apply(node, effect);
+        }
+    }
+
+    fn apply(&mut self, node: NodeId, effect: Effect) {
+        match effect {
+            Effect::Send(slot, message) => match self.by_slot.get(&(node.0, slot.0)) {
+                Some(client) => {
+                    if let Message::Reply { reply, .. } = message {
+                        self.connections[client.0].replies.push_back(reply);
+                        self.news.push(*client);
+                    }
+                }
+                None => self.link_answers(node, slot, message),
+            },
+            Effect::Close(slot) => match self.by_slot.remove(&(node.0, slot.0)) {
+                Some(client) => {
+                    self.connections[client.0].open = false;
+                    self.news.push(client);
+                }
+                None => self.link_closed_by_accepter(node, slot),
+            },
+            Effect::Dial(number, to) => self.dial(node, number, to),
+            Effect::LinkSend(number, message) => self.link_sends(node, number, message),
+            Effect::LinkClose(number) => self.link_closed_by_opener(node, number),
+            Effect::BusDial(peer) => self.bus_dials(node, peer),
+            Effect::BusSend(peer, way, message) => self.bus_sends(node, peer, way, message),
+            Effect::BusClose(peer, way) => self.bus_closes(node, peer, way),
+            Effect::Note(note) => self.events.push((node, note)),
+            Effect::Panic => self.kill(node),
+            Effect::Exit => {
+                for peer in (0..self.nodes.len() as u16).map(NodeId) {
+                    self.flush(peer, node);
+                }
+                self.kill(node);
+            }
+        }
+    }
+
+    fn server_mut(&mut self, node: NodeId) -> &mut Server {
+        &mut self.nodes[usize::from(node.0)].server
+    }
+
+    /// Runs until nothing more happens at the current time.
+    pub fn settle(&mut self) {
+        for _ in 0..10_000 {
+            let mut busy = self.bus_arrives();
+            for place in 0..self.links.len() {
+                let (from, to) = (self.links[place].from, self.links[place].to);
+                for forward in [true, false] {
+                    if !self.is_held(from, to, forward) {
+                        busy |= self.deliver(place, forward);
+                    }
+                }
+            }
+            self.links.retain(|link| !link.is_over());
+            for n in 0..self.nodes.len() {
+                let node = &self.nodes[n];
+                if !node.running || node.stopped {
+                    continue;
+                }
+                if node.server.has_input() || node.server.next_wake() <= self.now {
+                    busy = true;
+                    self.with_turn(NodeId(n as u16), |server, turn, _| {
+                        server.turn(turn);
+                    });
+                }
+            }
+            if !busy {
+                return;
+            }
+        }
+        panic!("the servers never come to rest");
+    }
+
+    /// Advances virtual time by `span`, running every timer and delivery on the way.
+    pub fn advance(&mut self, span: Duration) {
+        let end = self.now + span;
+        loop {
+            self.settle();
+            let up = self
+                .nodes
+                .iter()
+                .filter(|node| node.running && !node.stopped);
+            let next = up
+                .map(|node| node.server.next_wake())
+                .min()
+                .unwrap_or(Time::NEVER)
+                .min(self.next_on_bus())
+                .min(self.next_on_wire());
+            if next > end {
+                break;
+            }
+            self.now = next;
+        }
+        self.now = end;
+        self.settle();
+    }
+
+    /// Sets whether other servers' connections to `node` are refused.
+    pub fn refuse(&mut self, node: NodeId, yes: bool) {
+        self.refused.retain(|refused| *refused != node);
+        if yes {
+            self.refused.push(node);
+        }
+    }
+
+    /// Sets whether other servers' connections to `node` are reset as soon as they are established,
+    /// as by a proxy in front of it. The node never sees them.
+    pub(crate) fn reject(&mut self, node: NodeId, yes: bool) {
+        self.rejected.retain(|rejected| *rejected != node);
+        if yes {
+            self.rejected.push(node);
+        }
+    }
+
+    /// Stops (SIGSTOP) or continues a process.
+    pub fn stop(&mut self, node: NodeId, yes: bool) {
+        let place = &mut self.nodes[usize::from(node.0)];
+        let goes_on = std::mem::replace(&mut place.stopped, yes) && !yes && place.running;
+        if goes_on {
+            self.with_turn(node, |server, turn, _| {
+                server.turn_without_input(turn);
+            });
+        }
+        self.settle();
+    }
+
+    /// Connects a client.
+    pub fn connect(&mut self, node: NodeId) -> Client {
+        self.try_connect(node).expect("room for a client")
+    }
+
+    /// Connects a client and sends `CLIENT CAPA redirect`.
+    pub fn capa(&mut self, node: NodeId) -> Client {
+        let client = self.connect(node);
+        assert_eq!(self.ask(client, Command::ClientCapa), Some(Reply::Ok));
+        client
+    }
+
+    /// Sends a command, then runs [`Bench::settle`].
+    pub fn send(&mut self, client: Client, command: Command) {
+        let (node, slot) = (
+            self.connections[client.0].node,
+            self.connections[client.0].slot,
+        );
+        let request = Request {
+            tag: Tag::own(0),
+            command,
+        };
+        self.server_mut(node).deliver(Input::Request(slot, request));
+        self.settle();
+    }
+
+    /// Takes the oldest unread reply, if there is one.
+    pub fn reply(&mut self, client: Client) -> Option<Reply> {
+        self.connections[client.0].replies.pop_front()
+    }
+
+    /// Sends a command and takes the oldest unread reply, if there is one.
+    pub fn ask(&mut self, client: Client, command: Command) -> Option<Reply> {
+        self.send(client, command);
+        self.reply(client)
+    }
+
+    /// Returns whether the connection is still open.
+    pub fn is_open(&self, client: Client) -> bool {
+        self.connections[client.0].open
+    }
+
+    /// Returns a `SET` of key 1 with a fresh value.
+    pub fn set(&mut self) -> Command {
+        self.writes += 1;
+        Command::Set(1, WriteId(self.writes))
+    }
+
+    /// Sends `FAILOVER TO` [`B`] to [`A`] on a new connection, and returns the reply.
+    pub fn failover(&mut self, force: bool, timeout_ms: Option<u32>) -> Option<Reply> {
+        let admin = self.connect(A);
+        let to = Some(AddressBook::of(B));
+        self.ask(
+            admin,
+            Command::Failover {
+                to,
+                force,
+                timeout_ms,
+            },
+        )
+    }
+
+    /// Returns a pair in which [`A`] is in `failover-in-progress`, with its connection to [`B`]
+    /// held.
+    pub fn in_progress(version: &str) -> Bench {
+        Bench::in_progress_with(version, 2, |_| {})
+    }
+
+    /// Like [`Bench::in_progress`], with `nodes` nodes and `tune` applied to their configuration.
+    pub fn in_progress_with(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Bench {
+        let mut bench = Bench::with(version, nodes, tune);
+        bench.hold(A, B, true);
+        assert_eq!(bench.failover(false, None), Some(Reply::Ok));
+        assert_eq!(bench.state(A), FailoverState::InProgress);
+        bench
+    }
+
+    /// Releases the held hand-over and asserts that it succeeds.
+    pub fn complete(&mut self) {
+        self.release(A, B, true);
+        assert_eq!(self.state(A), FailoverState::NoFailover);
+        assert!(self.is_primary(B) && !self.is_primary(A));
+    }
+
+    /// Returns a pair in which [`A`] is in `waiting-for-sync`, because [`B`] has not acknowledged a
+    /// write.
+    pub fn waiting(version: &str, timeout_ms: Option<u32>) -> Bench {
+        let mut bench = Bench::new(version, 2);
+        bench.hold(B, A, false);
+        let client = bench.connect(A);
+        let set = bench.set();
+        assert_eq!(bench.ask(client, set), Some(Reply::Ok));
+        assert_eq!(bench.failover(false, timeout_ms), Some(Reply::Ok));
+        assert_eq!(bench.state(A), FailoverState::WaitForSync);
+        bench
+    }
+}

@@ -1,0 +1,242 @@
+//! Polling of each cluster node's `CLUSTER NODES` and `CLUSTER INFO`.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use rebound_sim::scenario::request::cluster_id;
+use rebound_sim::trace::Event;
+use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualEnd, NodeId, Note as NodeNote};
+use serde_json::{Map, Value};
+
+use super::context::{Stage, letter};
+use super::net::admin_connection::Line;
+use crate::answer::Resp;
+use crate::recording::{Event as LineEvent, NodeSeen};
+
+const PERIOD: Duration = Duration::from_millis(20);
+
+/// The fields of `CLUSTER INFO` that are recorded.
+const FIELDS: [&str; 7] = [
+    "cluster_state",
+    "cluster_slots_ok",
+    "cluster_slots_pfail",
+    "cluster_slots_fail",
+    "cluster_size",
+    "cluster_current_epoch",
+    "cluster_my_epoch",
+];
+
+/// Parses `CLUSTER NODES`, with the nodes' letters in place of their IDs.
+pub(super) fn nodes(stage: &Stage, text: &str) -> BTreeMap<String, NodeSeen> {
+    let ids: BTreeMap<String, String> = stage
+        .ids()
+        .map(|node| (cluster_id(node), letter(node)))
+        .collect();
+    read(text, &ids)
+}
+
+fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, NodeSeen> {
+    let lines = text.lines().filter_map(|line| {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let [id, _, flags, primary, _, _, epoch, link, slots @ ..] = words.as_slice() else {
+            return None;
+        };
+        let named = |id: &str| ids.get(id).cloned().unwrap_or_else(|| id.to_owned());
+        let flags = flags.split(',').filter(|flag| *flag != "myself");
+        let view = NodeSeen(
+            flags.collect::<Vec<_>>().join(","),
+            named(primary),
+            epoch.parse().ok()?,
+            (*link).to_owned(),
+            slots.join(" "),
+        );
+        Some((named(id), view))
+    });
+    lines.collect()
+}
+
+/// Parses the recorded fields of `CLUSTER INFO`.
+pub(super) fn info(text: &str) -> Map<String, Value> {
+    let pairs = text
+        .lines()
+        .filter_map(|line| line.trim_end().split_once(':'));
+    let known = pairs.filter(|(name, _)| FIELDS.contains(name));
+    known
+        .map(|(name, value)| (name.to_owned(), Value::from(value)))
+        .collect()
+}
+
+fn health(info: &Map<String, Value>) -> ClusterHealth {
+    let field = |name: &str| info.get(name).and_then(Value::as_str);
+    match (field("cluster_state"), field("cluster_slots_ok")) {
+        (Some("ok"), _) => ClusterHealth::Ok,
+        (_, Some("16384")) => ClusterHealth::InMinority,
+        _ => ClusterHealth::NotCovered,
+    }
+}
+
+/// Parses a log line about the start or end of the write pause of a manual failover, which no poll
+/// shows.
+pub(super) fn logged(text: &str) -> Option<ClusterEvent> {
+    if let Some(rest) = text.strip_prefix("Manual failover requested by replica ") {
+        let id = rest.split([' ', '.']).next()?;
+        let number = u16::from_str_radix(id.trim_start_matches('0'), 16).ok()?;
+        let replica = NodeId(number.checked_sub(1)?);
+        return Some(ClusterEvent::ManualFailoverStarted { replica });
+    }
+    let how = if text.starts_with("Manual failover timed out") {
+        ManualEnd::TimedOut
+    } else if text.starts_with("Before turning into a replica") {
+        ManualEnd::Over
+    } else {
+        return None;
+    };
+    Some(ClusterEvent::ManualFailoverEnded { how })
+}
+
+/// Returns the age to assume for a log line, whose timestamp is truncated to milliseconds. The
+/// start of a pause gets its earliest possible time and the end its latest, so that the trace never
+/// shows two primaries that did not coexist.
+pub(super) fn written(what: &ClusterEvent, ago: Duration) -> Duration {
+    let cut_off = if matches!(what, ClusterEvent::ManualFailoverEnded { .. }) {
+        Duration::from_millis(1)
+    } else {
+        Duration::ZERO
+    };
+    ago.saturating_sub(cut_off)
+}
+
+#[derive(Default)]
+struct Said {
+    nodes: BTreeMap<String, NodeSeen>,
+    info: Map<String, Value>,
+    health: ClusterHealth,
+}
+
+/// Polls a node until the run ends.
+pub(super) async fn watch(stage: Rc<Stage>, node: NodeId) {
+    let mut line: Option<Line> = None;
+    let mut said = Said::default();
+    loop {
+        tokio::time::sleep(PERIOD).await;
+        if !stage.node(node).server.borrow_mut().runs() {
+            line = None;
+            // A restarted process begins in `cluster_state:fail`, which must show as a change.
+            said.health = ClusterHealth::Ok;
+            continue;
+        }
+        if line.is_none() {
+            line = Line::open(stage.node(node).ports.own).await.ok();
+        }
+        let Some(open) = &mut line else { continue };
+        // A stopped process replies when it resumes, but a dead one fails here.
+        let Ok(answers) = ask(open).await else {
+            line = None;
+            continue;
+        };
+        if stage.node(node).server.borrow_mut().runs() {
+            note(&stage, node, &mut said, answers);
+        }
+    }
+}
+
+async fn ask(line: &mut Line) -> std::io::Result<[String; 2]> {
+    let mut texts = [String::new(), String::new()];
+    for (text, what) in texts.iter_mut().zip(["CLUSTER NODES", "CLUSTER INFO"]) {
+        if let Resp::Bulk(bytes) = line.say(what).await? {
+            *text = String::from_utf8_lossy(&bytes).into_owned();
+        }
+    }
+    Ok(texts)
+}
+
+/// Records the changes since the last poll.
+fn note(stage: &Stage, node: NodeId, said: &mut Said, [nodes_text, info_text]: [String; 2]) {
+    let who = letter(node);
+    let now = nodes(stage, &nodes_text);
+    let changed = now
+        .iter()
+        .filter(|(name, view)| said.nodes.get(*name) != Some(view));
+    let changed: BTreeMap<String, NodeSeen> =
+        changed.map(|(n, v)| (n.clone(), v.clone())).collect();
+    if !changed.is_empty() {
+        stage.line(&who, LineEvent::Nodes { d: changed });
+        said.nodes = now;
+    }
+    let now = info(&info_text);
+    let changed = now
+        .iter()
+        .filter(|(name, value)| said.info.get(*name) != Some(value));
+    let changed: Map<String, Value> = changed.map(|(n, v)| (n.clone(), v.clone())).collect();
+    if !changed.is_empty() {
+        stage.line(&who, LineEvent::ClusterInfo { d: changed });
+    }
+    let state = health(&now);
+    if (state == ClusterHealth::Ok) != (said.health == ClusterHealth::Ok) {
+        let event = Event::Node(node, NodeNote::Cluster(ClusterEvent::State { state }));
+        stage.record(stage.now(), event);
+        said.health = state;
+    }
+    said.info = now;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_are_known_by_their_letters() {
+        let ids = [0, 1].map(|n| (cluster_id(NodeId(n)), letter(NodeId(n))));
+        let ids = BTreeMap::from(ids);
+        let (a, b) = (cluster_id(NodeId(0)), cluster_id(NodeId(1)));
+        let text = format!(
+            "{a} 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-99 101 [7->-{b}]\n\
+             {b} 127.0.0.1:3@4,,tls-port=0 slave,fail? {a} 0 5 1 disconnected\n"
+        );
+        let read = read(&text, &ids);
+        let view = |flags: &str, primary: &str, link: &str, slots: &str| {
+            let [flags, primary, link, slots] = [flags, primary, link, slots].map(str::to_owned);
+            NodeSeen(flags, primary, 1, link, slots)
+        };
+        let slots = format!("0-99 101 [7->-{b}]");
+        assert_eq!(read["A"], view("master", "-", "connected", &slots));
+        assert_eq!(read["B"], view("slave,fail?", "A", "disconnected", ""));
+    }
+
+    #[test]
+    fn a_log_says_for_whom_writes_are_held() {
+        let id = cluster_id(NodeId(16));
+        let replica = NodeId(16);
+        for end in [".", " ()."] {
+            let text = format!("Manual failover requested by replica {id}{end}");
+            let started = ClusterEvent::ManualFailoverStarted { replica };
+            assert_eq!(logged(&text), Some(started));
+        }
+        assert_eq!(logged("Ready to accept connections"), None);
+    }
+
+    /// A poll may have come between a log timestamp and the end of its millisecond.
+    #[test]
+    fn writes_are_held_until_the_log_can_have_said_otherwise() {
+        let ago = Duration::from_micros(4_700);
+        let replica = NodeId(1);
+        let started = ClusterEvent::ManualFailoverStarted { replica };
+        assert_eq!(written(&started, ago), ago);
+        let how = ManualEnd::Over;
+        let ended = ClusterEvent::ManualFailoverEnded { how };
+        assert_eq!(written(&ended, ago), Duration::from_micros(3_700));
+    }
+
+    #[test]
+    fn a_cluster_that_is_down_says_why() {
+        let health = |state: &str, served: &str| {
+            health(&info(&format!(
+                "cluster_enabled:1\r\ncluster_state:{state}\r\ncluster_slots_ok:{served}\r\n"
+            )))
+        };
+        assert_eq!(health("ok", "16384"), ClusterHealth::Ok);
+        assert_eq!(health("fail", "16384"), ClusterHealth::InMinority);
+        assert_eq!(health("fail", "10923"), ClusterHealth::NotCovered);
+    }
+}

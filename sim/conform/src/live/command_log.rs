@@ -1,0 +1,146 @@
+//! Assembly of a recording's `op` lines from the clients' trace events.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_engine::Time;
+use rebound_sim::client::{ClientId, CommandOutcome, Note as ClientNote, Policy};
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::{Event, Record};
+use rebound_sim::valkey::{NodeId, RedirectKind};
+use rebound_view::Run;
+use serde_json::Value;
+
+use super::context::{Stage, letter};
+use crate::answer::Resp;
+use crate::recording::{Event as LineEvent, Failure, Hop};
+
+/// A command as it was first sent.
+struct Sent {
+    cmd: String,
+    to: NodeId,
+    /// The redirects that it has received.
+    via: Vec<RedirectKind>,
+}
+
+/// The client commands that have not ended yet.
+pub(crate) struct Ops {
+    run: Run,
+    sent: BTreeMap<(ClientId, u32), Sent>,
+}
+
+impl Ops {
+    pub fn new(plan: &Arc<Plan>) -> Ops {
+        Ops {
+            run: Run::new(plan, plan.behaviour),
+            sent: BTreeMap::new(),
+        }
+    }
+
+    /// Records a request. The first one after a command is issued is that command.
+    pub fn sent(&mut self, id: ClientId, to: NodeId, words: &[String]) {
+        // Skip the setup and topology commands that a library sends by itself.
+        let own = matches!(
+            words.first().map(String::as_str),
+            Some("CLIENT" | "READONLY" | "ROLE" | "ASKING" | "CLUSTER")
+        );
+        if let Some(latest) = self.run.client(id).open().last()
+            && !own
+        {
+            let sent = || Sent {
+                cmd: words.join(" "),
+                to,
+                via: Vec::new(),
+            };
+            self.sent.entry((id, latest.number)).or_insert_with(sent);
+        }
+    }
+
+    /// Handles a client's trace event, and writes an `op` line if a command ends.
+    pub fn note(
+        &mut self,
+        stage: &Stage,
+        policy: &Policy,
+        now: Time,
+        event: &Event,
+        last: Option<&Resp>,
+    ) {
+        self.run.observe(&Record {
+            at: now,
+            event: *event,
+        });
+        match *event {
+            Event::Client(
+                client,
+                ClientNote::Ended {
+                    command,
+                    kind,
+                    outcome,
+                    from,
+                    ..
+                },
+            ) => {
+                let sent = self.sent.remove(&(client, command));
+                let Some(open) = self.run.client(client).command(command) else {
+                    return;
+                };
+                let answered = matches!(
+                    outcome,
+                    CommandOutcome::Served | CommandOutcome::Error(_) | CommandOutcome::Redirect
+                );
+                let failure = outcome.code().filter(|_| !answered);
+                let node = stage.plan.addresses.node(from).unwrap_or(NodeId(0));
+                let errs = failure
+                    .map(|code| Failure(letter(node), stage.millis_at(now), code.to_owned()));
+                let via = sent.iter().flat_map(|sent| &sent.via);
+                let hops: Vec<Hop> = (open.path.iter().zip(via))
+                    .map(|(hop, via)| {
+                        let (host, port) = stage.real_address(hop.to);
+                        let text = format!("-{via} {host}:{port}");
+                        Hop(letter(hop.from), stage.millis_at(hop.at), text)
+                    })
+                    .collect();
+                let first = open.path.first().map(|hop| hop.from);
+                let start = sent.as_ref().map(|sent| sent.to).or(first);
+                let line = LineEvent::Op {
+                    kind: match (policy.capa, policy.readonly) {
+                        (true, true) => "capa+ro",
+                        (true, false) => "capa",
+                        (false, true) if stage.plan.cluster.is_some() => "plain+ro",
+                        (false, _) => "plain",
+                    }
+                    .to_owned(),
+                    cmd: sent.map_or_else(|| kind.name().to_owned(), |sent| sent.cmd),
+                    t0: stage.millis_at(open.issued_at),
+                    start: letter(start.unwrap_or(node)),
+                    node: letter(node),
+                    last: last.filter(|_| answered).map_or(Value::Null, Resp::json),
+                    red: open.hops,
+                    back: open.bounces,
+                    hops,
+                    nerr: u32::from(errs.is_some()),
+                    errs: errs.into_iter().collect(),
+                    lat: now.since(open.issued_at).as_nanos() as f64 / 1e6,
+                };
+                stage.line(stage.plan.client_name(client), line);
+            }
+            Event::Client(client, ClientNote::Hop { command, via, .. }) => {
+                if let Some(sent) = self.sent.get_mut(&(client, command)) {
+                    sent.via.push(via);
+                }
+            }
+            Event::Net(_)
+            | Event::Node(..)
+            | Event::Sentinel { .. }
+            | Event::Client(
+                _,
+                ClientNote::Issued { .. }
+                | ClientNote::Element { .. }
+                | ClientNote::Heard { .. }
+                | ClientNote::SubscriptionLost { .. }
+                | ClientNote::Ignored { .. },
+            )
+            | Event::Fault { .. } => {}
+        }
+    }
+}

@@ -1,0 +1,442 @@
+//! The state that all tasks of a live run share: plan, clock, processes, path faults, recording and
+//! pending triggers.
+
+use std::cell::{Cell, RefCell};
+use std::net::IpAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Instant;
+
+use rebound_engine::Time;
+use rebound_net::HostId;
+use rebound_sim::scenario::{Occasion, Plan, Trigger};
+use rebound_sim::sentinel::SentinelId;
+use rebound_sim::trace::{Event, Record};
+use rebound_sim::valkey::{Addr, Belief, Command, FailoverState, NodeId, Role};
+use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::{Notify, oneshot};
+
+use super::error::LiveError;
+use super::net::faults::Paths;
+use super::net::relay::Road;
+use super::process::ports::Ports;
+use super::process::server::Server;
+use super::timeline::act;
+use crate::observe::observed::Seen;
+use crate::recording::{Event as LineEvent, Line};
+
+/// A node of a live run.
+pub struct Node {
+    pub server: RefCell<Server>,
+    pub ports: Ports,
+    /// Its replication status at the last poll.
+    pub belief: Cell<Belief>,
+    /// Its shard at the last poll, identified by the shard's initial primary.
+    pub shard: Cell<NodeId>,
+    /// Its latest state from any source, for triggers.
+    pub known: Cell<Known>,
+    /// True from sending `FAILOVER` until the hand-over is seen to end.
+    pub ordered: Cell<bool>,
+    /// The time of the last `SIGCONT`. A state change seen since then cannot be earlier.
+    pub went_on: Cell<Time>,
+    /// True from sending `SHUTDOWN` until the process exits.
+    pub told_to_end: Cell<bool>,
+    /// The queue of its operator's commands.
+    pub operator: UnboundedSender<Order>,
+}
+
+/// A node's latest known role and failover state. Each has a timestamp, because a poll's reply may
+/// be older than what a proxy or the operator has seen.
+#[derive(Copy, Clone, Debug)]
+pub struct Known {
+    /// `None` until the process has first reported it.
+    pub role: Option<Role>,
+    role_at: Time,
+    pub failover: FailoverState,
+    failover_at: Time,
+}
+
+impl Known {
+    /// Returns the state of a process that started by `at` and has not reported yet.
+    pub fn nothing(at: Time) -> Known {
+        Known {
+            role: None,
+            role_at: at,
+            failover: FailoverState::NoFailover,
+            failover_at: at,
+        }
+    }
+
+    /// Returns a node's state at the start of the run.
+    pub(crate) fn at_first(replica: bool) -> Known {
+        let role = if replica {
+            Role::Replica
+        } else {
+            Role::Primary
+        };
+        Known {
+            role: Some(role),
+            ..Known::nothing(Time::ZERO)
+        }
+    }
+
+    /// Records that the node had `role` at `asked`, as learned at `now`. Returns false if the role
+    /// is unchanged or the report is stale.
+    pub(crate) fn has_role(&mut self, role: Role, asked: Time, now: Time) -> bool {
+        let news = self.role != Some(role) && asked >= self.role_at;
+        if news {
+            (self.role, self.role_at) = (Some(role), now);
+        }
+        news
+    }
+
+    /// Like [`Known::update_role`], for the failover state.
+    pub(crate) fn has_failover(&mut self, state: FailoverState, asked: Time, now: Time) -> bool {
+        let news = self.failover != state && asked >= self.failover_at;
+        if news {
+            (self.failover, self.failover_at) = (state, now);
+        }
+        news
+    }
+}
+
+/// A timeline item that waits for its trigger.
+struct Waiting {
+    item: usize,
+    trigger: Trigger,
+    not_before: Time,
+}
+
+/// The shared state of a live run.
+pub struct Stage {
+    pub plan: Arc<Plan>,
+    pub nodes: Vec<Node>,
+    pub sentinels: Vec<Watcher>,
+    /// The Sentinel that was elected last.
+    pub leader: Cell<Option<SentinelId>>,
+    pub paths: Paths,
+    /// The handshakes that the proxies have observed.
+    pub seen: RefCell<Seen>,
+    /// Time zero of the recording.
+    pub origin: Instant,
+    began: Cell<Option<Instant>>,
+    lines: RefCell<Vec<Line>>,
+    records: RefCell<Vec<Record>>,
+    waiting: RefCell<Vec<Waiting>>,
+    /// The queue of triggered items that still have a delay.
+    pub due: UnboundedSender<usize>,
+    /// True once all faults have healed.
+    pub healed: Cell<bool>,
+    /// Replies that the model has no equivalent for.
+    pub unknown: RefCell<Vec<(Time, String)>>,
+    /// The first fatal error of the run.
+    pub broken: RefCell<Option<String>>,
+    /// Notified on a fatal error.
+    pub breaks: Notify,
+}
+
+/// Returns a node's name in recordings: `A`, `B`, …
+pub fn letter(node: NodeId) -> String {
+    char::from(b'A' + node.0 as u8).to_string()
+}
+
+impl Stage {
+    pub fn new(
+        plan: Arc<Plan>,
+        (nodes, sentinels): (Vec<Node>, Vec<Watcher>),
+        due: UnboundedSender<usize>,
+        origin: Instant,
+    ) -> Rc<Stage> {
+        Rc::new(Stage {
+            seen: RefCell::new(Seen::new(&plan, Time::ZERO)),
+            plan,
+            nodes,
+            sentinels,
+            leader: Cell::new(None),
+            paths: Paths::default(),
+            origin,
+            began: Cell::new(None),
+            lines: RefCell::new(Vec::new()),
+            records: RefCell::new(Vec::new()),
+            waiting: RefCell::new(Vec::new()),
+            due,
+            healed: Cell::new(false),
+            unknown: RefCell::new(Vec::new()),
+            broken: RefCell::new(None),
+            breaks: Notify::new(),
+        })
+    }
+
+    pub fn node(&self, node: NodeId) -> &Node {
+        &self.nodes[usize::from(node.0)]
+    }
+
+    pub fn sentinel(&self, sentinel: SentinelId) -> &Watcher {
+        &self.sentinels[usize::from(sentinel.0)]
+    }
+
+    /// Returns the host and the process's own port for an address of the plan, or `None` if nothing
+    /// listens there.
+    pub(crate) fn listener(&self, addr: Addr) -> Option<(HostId, u16)> {
+        if let Some(node) = self.plan.addresses.node(addr) {
+            return Some((self.host(node), self.node(node).ports.own));
+        }
+        let sentinel = self.plan.sentinel_listening(addr)?;
+        let port = self.sentinel(sentinel).ports.own;
+        Some((self.plan.sentinel_host(sentinel), port))
+    }
+
+    /// Returns the node that connects to `node` from an address. If several could, each has its own
+    /// source address.
+    pub(crate) fn connecting_node(&self, node: NodeId, from: IpAddr) -> NodeId {
+        let has_address = |id: &NodeId| self.node(*id).ports.from.map(IpAddr::V4) == Some(from);
+        let known = self.ids().find(has_address);
+        known
+            .or_else(|| self.ids().find(|id| *id != node))
+            .unwrap_or(node)
+    }
+
+    /// Returns the Sentinel that connects from this address.
+    pub(crate) fn connecting_sentinel(&self, from: IpAddr) -> Option<SentinelId> {
+        let has_address = |sentinel: &Watcher| sentinel.ports.from.map(IpAddr::V4) == Some(from);
+        let index = self.sentinels.iter().position(has_address)?;
+        Some(SentinelId(index as u8))
+    }
+
+    /// Starts the process of a node or Sentinel, and records that under `name`.
+    pub(crate) fn start(&self, name: String, server: &RefCell<Server>) -> Result<(), LiveError> {
+        let mut server = server.borrow_mut();
+        server.start()?;
+        self.paths.announce();
+        let event = LineEvent::Start {
+            node: name,
+            port: server.ports.own,
+            announced: Some(server.ports.proxy),
+        };
+        self.line("lab", event);
+        Ok(())
+    }
+
+    /// Starts a process unless it is running. A failure aborts the run.
+    pub(crate) fn restart(&self, name: String, server: &RefCell<Server>) {
+        if server.borrow_mut().runs() {
+            return;
+        }
+        if let Err(error) = self.start(name, server) {
+            self.fail(error.to_string());
+        }
+    }
+
+    /// Returns the node IDs in order.
+    pub fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (0..self.nodes.len() as u16).map(NodeId)
+    }
+
+    /// Makes the present the scenario's time zero, and arms the triggers.
+    pub fn begin(&self) {
+        self.began.set(Some(Instant::now()));
+        let items = self.plan.timeline.iter().enumerate();
+        let waiting = items.filter_map(|(item, each)| match each.occasion {
+            Occasion::At(_) => None,
+            Occasion::When {
+                trigger,
+                not_before,
+            } => Some(Waiting {
+                item,
+                trigger,
+                not_before,
+            }),
+        });
+        self.waiting.borrow_mut().extend(waiting);
+    }
+
+    /// Returns the scenario time, or `None` before the timeline starts.
+    pub(crate) fn script_time(&self) -> Option<Time> {
+        let elapsed = self.began.get()?.elapsed().as_nanos();
+        Some(Time(u64::try_from(elapsed).unwrap_or(u64::MAX)))
+    }
+
+    /// Returns the scenario time, or zero before the timeline starts.
+    pub fn now(&self) -> Time {
+        self.script_time().unwrap_or(Time::ZERO)
+    }
+
+    /// Converts a scenario time to a wall-clock instant.
+    pub fn instant(&self, at: Time) -> Instant {
+        let began = self.began.get().unwrap_or(self.origin);
+        began + std::time::Duration::from_nanos(at.0)
+    }
+
+    /// Returns the recording's current time in milliseconds.
+    pub fn millis(&self) -> f64 {
+        self.origin.elapsed().as_nanos() as f64 / 1e6
+    }
+
+    /// Converts a scenario time to the recording's milliseconds.
+    pub(crate) fn millis_at(&self, at: Time) -> f64 {
+        let instant = self.instant(at);
+        instant.saturating_duration_since(self.origin).as_nanos() as f64 / 1e6
+    }
+
+    /// Appends a line to the recording.
+    pub fn line(&self, who: impl Into<String>, event: LineEvent) {
+        self.line_of(std::time::Duration::ZERO, who, event);
+    }
+
+    /// Appends a line about an event that happened `ago`.
+    pub(crate) fn line_of(
+        &self,
+        ago: std::time::Duration,
+        who: impl Into<String>,
+        event: LineEvent,
+    ) {
+        let t = ((self.millis() - ago.as_secs_f64() * 1e3).max(0.0) * 1e3).round() / 1e3;
+        self.lines.borrow_mut().push(Line {
+            t,
+            who: who.into(),
+            event,
+        });
+    }
+
+    /// Appends an event to the trace, once the timeline has started.
+    pub fn record(&self, at: Time, event: Event) {
+        if self.began.get().is_some() {
+            self.records.borrow_mut().push(Record { at, event });
+        }
+    }
+
+    pub(crate) fn take_lines(&self) -> Vec<Line> {
+        self.lines.take()
+    }
+
+    /// Takes the trace, in time order.
+    pub(crate) fn take_records(&self) -> Vec<Record> {
+        let mut records = self.records.take();
+        records.sort_by_key(|record| record.at);
+        records
+    }
+
+    /// Disarms the items that wait for `trigger` and calls `act` on each, synchronously, so that
+    /// they run before the caller continues.
+    pub fn trigger(&self, trigger: Trigger, mut act: impl FnMut(usize)) {
+        let Some(now) = self.script_time() else {
+            return;
+        };
+        let mut due = Vec::new();
+        self.waiting.borrow_mut().retain(|waiting| {
+            let comes = waiting.trigger == trigger && waiting.not_before <= now;
+            if comes {
+                due.push(waiting.item);
+            }
+            !comes
+        });
+        due.into_iter().for_each(&mut act);
+    }
+
+    /// Returns the indices of the items whose trigger has not fired.
+    pub(crate) fn missed(&self) -> Vec<usize> {
+        let waiting = self.waiting.borrow();
+        waiting.iter().map(|waiting| waiting.item).collect()
+    }
+
+    /// Aborts the run with this message, unless it has already failed.
+    pub fn fail(&self, why: String) {
+        self.broken.borrow_mut().get_or_insert(why);
+        self.breaks.notify_one();
+    }
+
+    /// Translates an address of the plan to the one that a real server must be given.
+    pub(crate) fn real_address(&self, addr: Addr) -> (String, u16) {
+        match self.plan.addresses.node(addr) {
+            Some(node) => ("127.0.0.1".to_owned(), self.node(node).ports.proxy),
+            None => {
+                let entry = self.plan.addresses.entry(addr);
+                (entry.host.clone(), entry.port)
+            }
+        }
+    }
+
+    /// Translates an address in a real server's reply to the plan's.
+    pub(crate) fn plan_address(&self, host: &str, port: u16) -> Option<Addr> {
+        let ours = self.ids().find(|id| {
+            let ports = self.node(*id).ports;
+            host == "127.0.0.1" && (ports.proxy == port || ports.own == port)
+        });
+        match ours {
+            Some(node) => Some(Addr(node.0)),
+            None => self
+                .plan
+                .addresses
+                .clone()
+                .intern(host, port)
+                .ok()
+                .filter(|addr| {
+                    // Accept only addresses that the scenario itself names.
+                    usize::from(addr.0) < self.known_addresses()
+                }),
+        }
+    }
+
+    fn known_addresses(&self) -> usize {
+        let mut book = self.plan.addresses.clone();
+        // No scenario can have the empty name, so it gets the first free index.
+        book.intern("", 0).map_or(0, |addr| usize::from(addr.0))
+    }
+
+    /// Returns the emulated path between two hosts.
+    pub(crate) fn road(&self, ends: (HostId, HostId)) -> Road<'_> {
+        Road {
+            plan: &self.plan,
+            paths: &self.paths,
+            ends,
+        }
+    }
+
+    pub fn host(&self, node: NodeId) -> HostId {
+        self.plan.node_host(node)
+    }
+}
+
+/// Commands that an operator sends as one pipeline.
+pub struct Order {
+    pub commands: Vec<Command>,
+    /// Dropped when the last command has its reply, or can no longer get one.
+    pub answered: oneshot::Sender<()>,
+}
+
+/// A Sentinel of a live run.
+pub struct Watcher {
+    pub server: RefCell<Server>,
+    pub ports: Ports,
+    /// The number of active pauses.
+    pub stopped: Cell<u32>,
+}
+
+/// Returns a Sentinel's name in recordings.
+pub(crate) fn called(id: SentinelId) -> String {
+    format!("s{}", id.0 + 1)
+}
+
+/// Returns the name of a node's bus proxy in recordings.
+pub(crate) fn bus_of(node: NodeId) -> String {
+    format!("bus{}", letter(node))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A poll's reply may be in flight while another source reports a newer state.
+    #[test]
+    fn an_older_answer_is_no_news() {
+        let at = |ms| Time(rebound_engine::Duration::millis(ms).0);
+        let mut known = Known::nothing(Time::ZERO);
+        assert!(known.has_role(Role::Primary, at(1), at(2)));
+        assert!(known.has_failover(FailoverState::WaitForSync, at(10), at(10)));
+        assert!(!known.has_failover(FailoverState::NoFailover, at(9), at(11)));
+        assert!(known.has_role(Role::Replica, at(12), at(12)));
+        assert!(!known.has_role(Role::Primary, at(9), at(13)));
+        assert!(known.has_failover(FailoverState::NoFailover, at(14), at(15)));
+        assert!(!known.has_failover(FailoverState::NoFailover, at(16), at(17)));
+    }
+}

@@ -1,0 +1,125 @@
+//! A proxy's listening port, which can refuse connections while it stays reserved.
+
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::{Duration, Instant};
+
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
+
+use super::faults::Paths;
+use crate::live::error::LiveError;
+use crate::live::process::ports::free_port;
+
+/// The length of the kernel's accept queue.
+const BACKLOG: u32 = 1024;
+
+pub(crate) struct Door {
+    port: u16,
+    state: State,
+}
+
+enum State {
+    Open(TcpListener),
+    /// The socket is bound but not listening, so connections are refused and the port stays ours.
+    Shut(TcpSocket),
+    /// The socket is being replaced.
+    Nowhere,
+}
+
+/// Time for which binding a port that should be free is retried. A forked child holds copies of all
+/// our sockets until it execs, including those that we have just closed.
+const PATIENCE: Duration = Duration::from_secs(2);
+
+fn shut(port: u16) -> std::io::Result<TcpSocket> {
+    let until = Instant::now() + PATIENCE;
+    loop {
+        let socket = TcpSocket::new_v4()?;
+        // Sockets in `TIME_WAIT` must not block the port.
+        socket.set_reuseaddr(true)?;
+        match socket.bind(SocketAddr::from((Ipv4Addr::LOCALHOST, port))) {
+            Err(error) if error.kind() == ErrorKind::AddrInUse && Instant::now() < until => {
+                std::thread::sleep(Duration::from_millis(1));
+            }
+            bound => return bound.map(|()| socket),
+        }
+    }
+}
+
+impl Door {
+    /// Reserves a free port, without listening yet.
+    ///
+    /// # Errors
+    /// Fails if no port is free.
+    pub(crate) fn new() -> Result<Door, LiveError> {
+        let port = free_port()?;
+        let taken = |error| LiveError::new(format!("port {port}: {error}"));
+        let socket = shut(port).map_err(taken)?;
+        Ok(Door {
+            port,
+            state: State::Shut(socket),
+        })
+    }
+
+    pub(crate) fn port(&self) -> u16 {
+        self.port
+    }
+
+    fn listener(&self) -> Option<&TcpListener> {
+        match &self.state {
+            State::Open(listener) => Some(listener),
+            State::Shut(_) | State::Nowhere => None,
+        }
+    }
+
+    /// Waits for the next connection. Returns `None` if the path faults change first.
+    pub(crate) async fn guest(&self, paths: &Paths) -> Option<(TcpStream, SocketAddr)> {
+        let Some(listener) = self.listener() else {
+            paths.change().await;
+            return None;
+        };
+        tokio::select! {
+            biased;
+            () = paths.change() => None,
+            accepted = listener.accept() => accepted.ok(),
+        }
+    }
+
+    /// Starts or stops listening, and returns whether that was a change.
+    ///
+    /// # Errors
+    /// Fails if another process took the port while it was briefly unbound.
+    pub(crate) fn set(&mut self, open: bool) -> std::io::Result<bool> {
+        if open == self.listener().is_some() {
+            return Ok(false);
+        }
+        self.state = match std::mem::replace(&mut self.state, State::Nowhere) {
+            State::Shut(socket) => State::Open(socket.listen(BACKLOG)?),
+            State::Open(listener) => {
+                drop(listener);
+                State::Shut(shut(self.port)?)
+            }
+            State::Nowhere => State::Shut(shut(self.port)?),
+        };
+        Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::net::TcpStream;
+
+    #[tokio::test]
+    async fn a_port_that_is_shut_refuses() {
+        let mut door = Door::new().expect("a port");
+        let at = (Ipv4Addr::LOCALHOST, door.port());
+        for _ in 0..2 {
+            let refused = TcpStream::connect(at).await.expect_err("nobody listens");
+            assert_eq!(refused.kind(), std::io::ErrorKind::ConnectionRefused);
+            assert!(door.set(true).expect("a port"));
+            assert!(!door.set(true).expect("a port"));
+            TcpStream::connect(at).await.expect("somebody listens");
+            assert!(door.set(false).expect("a port"));
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! Relay of bytes along an emulated path: delayed if it is slow, held if it is clogged, and
+//! delivered with the next retransmission if it is cut.
+//!
+//! The real connections run over a healthy loopback, so this module emulates TCP's behaviour on a
+//! faulty path, by the same rules as the model's network.
+
+use std::time::Duration;
+
+use rebound_engine::Duration as Span;
+use rebound_net::{Direction, HostId};
+use rebound_sim::scenario::Plan;
+use tokio::net::TcpStream;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::faults::{Paths, duration};
+
+/// Bytes in flight, with an annotation of type `T`.
+pub struct Parcel<T> {
+    sent: Instant,
+    delay: Duration,
+    /// True if the path was cut at the time of sending.
+    lost: bool,
+    /// Empty for the end of the connection.
+    pub bytes: Vec<u8>,
+    pub note: T,
+}
+
+/// The emulated path of the connections that one host opens to another.
+#[derive(Copy, Clone)]
+pub struct Road<'a> {
+    /// The source of the base latencies and of TCP's timers.
+    pub plan: &'a Plan,
+    pub paths: &'a Paths,
+    /// The connecting host and the accepting host.
+    pub ends: (HostId, HostId),
+}
+
+/// One direction of a [`Road`].
+#[derive(Copy, Clone)]
+pub struct Lane<'a> {
+    pub road: Road<'a>,
+    pub way: Direction,
+}
+
+/// Converts a wall-clock duration to a model duration.
+fn span(time: Duration) -> Span {
+    Span(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
+}
+
+impl<'a> Road<'a> {
+    /// Returns the forward and the backward direction.
+    pub fn lanes(self) -> [Lane<'a>; 2] {
+        Direction::BOTH.map(|way| Lane { road: self, way })
+    }
+
+    /// Waits for one round trip.
+    pub(crate) async fn round_trip(&self) {
+        for lane in self.lanes() {
+            lane.pass().await;
+        }
+    }
+
+    /// Waits until a TCP handshake that starts now would succeed.
+    pub(crate) async fn shake_hands(&self) {
+        let began = Instant::now();
+        let lanes = self.lanes();
+        while lanes.iter().any(Lane::is_cut) {
+            for lane in &lanes {
+                self.paths.whole(self.ends, lane.way).await;
+            }
+            let tcp = &self.plan.network.tcp;
+            match tcp.syn_retransmission_after(span(began.elapsed())) {
+                Some(again) => sleep_until(began + duration(again)).await,
+                // The connecting side gives up before the next SYN.
+                None => std::future::pending().await,
+            }
+        }
+        self.round_trip().await;
+    }
+}
+
+impl Lane<'_> {
+    fn is_cut(&self) -> bool {
+        self.road.paths.cut(self.road.ends, self.way)
+    }
+
+    /// Stamps `bytes` with the current time and the current state of the path.
+    pub fn send<T>(&self, bytes: Vec<u8>, note: T) -> Parcel<T> {
+        let Road { plan, paths, ends } = self.road;
+        Parcel {
+            sent: Instant::now(),
+            delay: paths.delay(plan, ends, self.way),
+            lost: self.is_cut(),
+            bytes,
+            note,
+        }
+    }
+
+    /// Waits until a chunk arrives, and returns whether it was delayed. `resumed` is the time of
+    /// the last successful retransmission, which also carries every chunk sent before it.
+    async fn arrival<T>(&self, parcel: &Parcel<T>, resumed: &mut Option<Instant>) -> bool {
+        let Road { plan, paths, ends } = self.road;
+        let mut late = false;
+        if parcel.lost && resumed.is_none_or(|resumed| resumed < parcel.sent) {
+            late = true;
+            let (tcp, latency) = (&plan.network.tcp, span(parcel.delay));
+            loop {
+                paths.whole(ends, self.way).await;
+                let again = tcp.retransmission_after(latency, span(parcel.sent.elapsed()));
+                sleep_until(parcel.sent + duration(again)).await;
+                if !self.is_cut() {
+                    break;
+                }
+            }
+            *resumed = Some(Instant::now());
+            sleep(parcel.delay).await;
+        }
+        let due = parcel.sent + parcel.delay;
+        if due > Instant::now() {
+            late = true;
+            sleep_until(due).await;
+        }
+        if paths.held(ends, self.way) {
+            late = true;
+            paths.clear(ends, self.way).await;
+        }
+        late
+    }
+
+    /// Waits for one one-way trip.
+    pub async fn pass(&self) {
+        let parcel = self.send(Vec::new(), ());
+        self.arrival(&parcel, &mut None).await;
+    }
+}
+
+/// Reads `from` until it closes, and queues each chunk, followed by an empty one. `note` annotates
+/// each chunk and may delay it. `first` holds bytes that were already read.
+pub async fn collect<T: Default>(
+    lane: Lane<'_>,
+    (first, from): (Vec<u8>, &TcpStream),
+    to: UnboundedSender<Parcel<T>>,
+    mut note: impl AsyncFnMut(&[u8]) -> T,
+) {
+    let mut bytes = first;
+    let mut buffer = vec![0; 64 * 1024];
+    loop {
+        if bytes.is_empty() {
+            let Ok(length @ 1..) = read(from, &mut buffer).await else {
+                break;
+            };
+            bytes.extend_from_slice(&buffer[..length]);
+        }
+        let bytes = std::mem::take(&mut bytes);
+        let note = note(&bytes).await;
+        if to.send(lane.send(bytes, note)).is_err() {
+            return;
+        }
+    }
+    // The receiver may be gone too.
+    let _ = to.send(lane.send(Vec::new(), T::default()));
+}
+
+/// Passes each queued chunk to `arrived` at its arrival time, until the connection ends.
+pub async fn hand_over<T>(
+    lane: Lane<'_>,
+    mut from: UnboundedReceiver<Parcel<T>>,
+    mut arrived: impl AsyncFnMut(Parcel<T>, bool) -> std::io::Result<()>,
+) {
+    let mut resumed = None;
+    while let Some(parcel) = from.recv().await {
+        let late = lane.arrival(&parcel, &mut resumed).await;
+        if parcel.bytes.is_empty() || arrived(parcel, late).await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Waits for data and reads it. Returns zero at the end of the stream.
+pub async fn read(from: &TcpStream, buffer: &mut [u8]) -> std::io::Result<usize> {
+    loop {
+        from.readable().await?;
+        match from.try_read(buffer) {
+            Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {}
+            other => return other,
+        }
+    }
+}
+
+pub async fn write_all(to: &TcpStream, mut bytes: &[u8]) -> std::io::Result<()> {
+    while !bytes.is_empty() {
+        to.writable().await?;
+        match to.try_write(bytes) {
+            Ok(written) => bytes = &bytes[written..],
+            Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rebound_sim::scenario::{PathFault, parse};
+
+    const ENDS: (HostId, HostId) = (HostId(0), HostId(1));
+    const SCENARIO: &str =
+        r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
+
+    /// Returns the virtual milliseconds that `what` takes under a fault that ends after `lasts`.
+    async fn takes(fault: PathFault, lasts: u64, what: impl AsyncFnOnce(Road<'_>)) -> u128 {
+        let plan = parse(SCENARIO, "two.json").expect("a scenario");
+        let paths = Paths::default();
+        let number = paths.spoil(vec![ENDS], fault);
+        let mend = async {
+            sleep(Duration::from_millis(lasts)).await;
+            paths.mend(number);
+        };
+        let begins = Instant::now();
+        let road = Road {
+            plan: &plan,
+            paths: &paths,
+            ends: ENDS,
+        };
+        let (ended, ()) = tokio::join!(
+            async {
+                what(road).await;
+                begins.elapsed()
+            },
+            mend
+        );
+        ended.as_millis()
+    }
+
+    async fn there(road: Road<'_>) {
+        road.lanes()[0].pass().await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn what_a_cut_loses_comes_with_a_retransmission() {
+        let cut = PathFault::Cut(Some(Direction::Forward));
+        assert_eq!(takes(cut, 500, there).await, 800);
+        let back = async |road: Road<'_>| road.lanes()[1].pass().await;
+        assert_eq!(takes(cut, 500, back).await, 0);
+        assert_eq!(takes(PathFault::Clog(None), 500, there).await, 500);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn what_was_lost_later_comes_along() {
+        let cut = PathFault::Cut(None);
+        let three = async |road: Road<'_>| {
+            let (sender, receiver) = tokio::sync::mpsc::unbounded_channel();
+            let lane = road.lanes()[0];
+            for text in ["one", "two", ""] {
+                let sent = sender.send(lane.send(text.into(), ()));
+                sent.unwrap_or_else(|_| panic!("the receiver is there"));
+                sleep(Duration::from_millis(150)).await;
+            }
+            hand_over(lane, receiver, async |_, _| Ok(())).await;
+        };
+        // Retransmitted separately, the chunks would arrive up to 300 ms later.
+        assert_eq!(takes(cut, 500, three).await, 800);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_connection_takes_a_round_trip_and_a_lost_one_a_second() {
+        let shake = async |road: Road<'_>| road.shake_hands().await;
+        let slow = PathFault::Spike(Span::millis(150));
+        assert_eq!(takes(slow, 5_000, shake).await, 300);
+        assert_eq!(takes(PathFault::Cut(None), 300, shake).await, 1_000);
+    }
+}

@@ -1,0 +1,122 @@
+//! Identification of a server binary: its version, and the model's behaviour for that version.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use rebound_sim::valkey::Behaviour;
+
+use super::cleanup;
+use crate::live::error::LiveError;
+
+/// A Valkey or Redis server binary.
+#[derive(Clone, Debug)]
+pub struct Binary {
+    /// The canonical path.
+    pub path: PathBuf,
+    /// The output of `--version`, such as `Valkey server v=9.1.2 …`.
+    pub version: String,
+    /// The version number alone.
+    pub label: String,
+    /// The behaviour of the model that the binary is compared with.
+    pub behaviour: &'static Behaviour,
+}
+
+const PATIENCE: Duration = Duration::from_secs(5);
+
+impl Binary {
+    /// Runs the binary with `--version` and selects its behaviour, unless one is `forced`.
+    ///
+    /// # Errors
+    /// Fails if the binary cannot be run, is not a server, or has a version without a behaviour.
+    pub fn find(path: &Path, forced: Option<&'static Behaviour>) -> Result<Binary, LiveError> {
+        let shown = path.display();
+        let data = std::fs::metadata(path)
+            .map_err(|error| LiveError::new(format!("server {shown}: {error}")))?;
+        if !data.is_file() {
+            let message = format!("server {shown}: is not a file; expected a valkey-server binary");
+            return Err(LiveError::new(message));
+        }
+        // A relative path without a slash would be looked up in `PATH`.
+        let path = std::fs::canonicalize(path)
+            .map_err(|error| LiveError::new(format!("server {shown}: {error}")))?;
+        let said =
+            version(&path).map_err(|why| LiveError::new(format!("server {shown}: {why}")))?;
+        let first = said.lines().next().unwrap_or("").trim().to_owned();
+        let label = first
+            .split_whitespace()
+            .find_map(|word| word.strip_prefix("v="));
+        let is_server = first.contains("server v=");
+        let (true, Some(label)) = (is_server, label) else {
+            let quoted = first.chars().take(80).collect::<String>();
+            return Err(LiveError::new(format!(
+                "server {shown}: --version says \"{quoted}\"; expected the version line of a Valkey or Redis server, such as \"Valkey server v=8.0.1 …\""
+            )));
+        };
+        let behaviour = forced.or_else(|| Behaviour::of_server(&first));
+        let Some(behaviour) = behaviour else {
+            let known: Vec<&str> = rebound_sim::valkey::BEHAVIOURS
+                .iter()
+                .map(|one| one.name)
+                .collect();
+            return Err(LiveError::new(format!(
+                "server {shown}: the model has no behaviour for version {label}; there are {}; \
+                 --behaviour NAME compares it with one of them anyway",
+                known.join(", ")
+            )));
+        };
+        Ok(Binary {
+            label: label.to_owned(),
+            path,
+            version: first,
+            behaviour,
+        })
+    }
+
+    /// Returns whether the binary's own version is at least `major.minor`, whatever behaviour is
+    /// forced.
+    pub(crate) fn is_at_least(&self, major: u32, minor: u32) -> bool {
+        let mut parts = self.label.split('.').map_while(|part| part.parse().ok());
+        let own: (u32, u32) = (parts.next().unwrap_or(0), parts.next().unwrap_or(0));
+        own >= (major, minor)
+    }
+}
+
+/// Returns the binary's output for `--version`.
+fn version(path: &Path) -> Result<String, String> {
+    let spool = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
+    let out = spool.reopen().map_err(|error| error.to_string())?;
+    let mut command = Command::new(path);
+    command.arg("--version");
+    command
+        .stdin(Stdio::null())
+        .stdout(out)
+        .stderr(Stdio::null());
+    let mut child = cleanup::spawn(&mut command)
+        .map_err(|error| format!("cannot be run: {error}; expected a valkey-server binary"))?;
+    let process = cleanup::pid(&child);
+    let started = Instant::now();
+    let ended = loop {
+        match child.try_wait() {
+            Ok(Some(_)) => break true,
+            Ok(None) if started.elapsed() < PATIENCE => {
+                std::thread::sleep(Duration::from_millis(5));
+            }
+            Ok(None) | Err(_) => break false,
+        }
+    };
+    if !ended {
+        // It may have exited in the meantime.
+        let _ = child.kill();
+        let _ = child.wait();
+    }
+    cleanup::ended(process);
+    if !ended {
+        return Err(format!(
+            "does not answer --version within {} s; expected a valkey-server binary",
+            PATIENCE.as_secs()
+        ));
+    }
+    let bytes = std::fs::read(spool.path()).map_err(|error| error.to_string())?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}

@@ -1,0 +1,412 @@
+//! A real server's process, directory, configuration file and log.
+
+use std::fmt::Write;
+use std::fs::File;
+use std::io::Read;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+use std::process::{Child, Stdio};
+use std::time::SystemTime;
+
+use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_sim::valkey::{Command, NodeId, Persistence};
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::binary::Binary;
+use super::ports::Ports;
+use super::{cleanup, cluster_config};
+use crate::live::error::LiveError;
+use crate::live::trampoline;
+
+/// A server's place in the topology at its first start.
+#[derive(Clone, Debug)]
+pub enum Begins {
+    /// The port of its primary, or `None` if it is a primary.
+    Following(Option<u16>),
+    /// The content of its `nodes.conf`.
+    InCluster(String),
+}
+
+/// A real server or Sentinel. Dropping this kills the process.
+#[derive(Debug)]
+pub struct Server {
+    /// The node's name.
+    pub name: String,
+    pub ports: Ports,
+    binary: PathBuf,
+    folder: PathBuf,
+    persistence: Persistence,
+    child: Option<Child>,
+    /// Arguments for the first start only.
+    at_first: Vec<String>,
+    /// Arguments for every start.
+    always: Vec<String>,
+    /// True if the last process exited without being killed.
+    died: bool,
+    read: u64,
+}
+
+impl Server {
+    /// Creates a server's directory and configuration, without starting it.
+    pub fn new(
+        binary: &Binary,
+        (plan, node): (&Plan, NodeId),
+        root: &std::path::Path,
+        ports: Ports,
+        begins: Begins,
+    ) -> Result<Server, LiveError> {
+        let saves = is_told_to_end(plan);
+        let plan = &plan.nodes[usize::from(node.0)];
+        let folder = root.join(&plan.name);
+        let failed = |error: std::io::Error| {
+            LiveError::new(format!("cannot write {}: {error}", folder.display()))
+        };
+        std::fs::create_dir_all(&folder).map_err(failed)?;
+        let mut lines = configuration(plan, &folder, ports, binary.is_at_least(7, 0));
+        if saves && plan.config.persistence != Persistence::None {
+            // This save point is never reached, but having one makes `SHUTDOWN` save.
+            lines.push("save 1000000000 1000000000".to_owned());
+        }
+        // Speed up the initial sync. The configured delay is set afterwards.
+        let mut at_first = vec!["--repl-diskless-sync-delay".to_owned(), "0".to_owned()];
+        match (begins, ports.bus) {
+            (Begins::Following(Some(primary)), _) => {
+                lines.push(format!("replicaof 127.0.0.1 {primary}"));
+            }
+            (Begins::InCluster(nodes), Some(bus)) => {
+                lines.extend(cluster_config::directives(&plan.config, ports, bus, binary));
+                at_first.extend(cluster_config::patience(&plan.config));
+                std::fs::write(folder.join("nodes.conf"), nodes).map_err(failed)?;
+            }
+            (Begins::Following(None), _) | (Begins::InCluster(_), None) => {}
+        }
+        let text = lines.join("\n") + "\n";
+        std::fs::write(folder.join("server.conf"), text).map_err(failed)?;
+        Ok(Server {
+            name: plan.name.clone(),
+            ports,
+            binary: binary.path.clone(),
+            folder,
+            persistence: plan.config.persistence,
+            child: None,
+            at_first,
+            always: Vec::new(),
+            died: false,
+            read: 0,
+        })
+    }
+
+    /// Creates a Sentinel's directory with this configuration, without starting it.
+    pub(crate) fn sentinel(
+        binary: &Binary,
+        name: String,
+        root: &std::path::Path,
+        ports: Ports,
+        lines: &[String],
+    ) -> Result<Server, LiveError> {
+        let folder = root.join(&name);
+        let mut text = lines.join("\n") + "\n";
+        let _ = writeln!(text, "dir {}", quoted(&folder));
+        let made = std::fs::create_dir_all(&folder)
+            .and_then(|()| std::fs::write(folder.join("server.conf"), text));
+        made.map_err(|error| {
+            LiveError::new(format!("cannot write {}: {error}", folder.display()))
+        })?;
+        Ok(Server {
+            name,
+            ports,
+            binary: binary.path.clone(),
+            folder,
+            persistence: Persistence::None,
+            child: None,
+            at_first: Vec::new(),
+            always: vec!["--sentinel".to_owned()],
+            died: false,
+            read: 0,
+        })
+    }
+
+    /// Starts the process.
+    pub fn start(&mut self) -> Result<(), LiveError> {
+        let failed = |error: std::io::Error| {
+            LiveError::new(format!(
+                "server {} cannot be started: {error}",
+                self.binary.display()
+            ))
+        };
+        if self.persistence == Persistence::None {
+            // The file does not exist at the first start.
+            let _ = std::fs::remove_file(self.folder.join("dump.rdb"));
+        }
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(self.log_path())
+            .map_err(failed)?;
+        let errors = log.try_clone().map_err(failed)?;
+        let mut arguments = vec![self.folder.join("server.conf").into_os_string()];
+        arguments.extend(self.at_first.drain(..).map(Into::into));
+        arguments.extend(self.always.iter().map(Into::into));
+        let mut command = trampoline::command(&self.binary, &arguments).map_err(failed)?;
+        command.stdin(Stdio::null()).stdout(log).stderr(errors);
+        self.child = Some(cleanup::spawn(&mut command).map_err(failed)?);
+        self.died = false;
+        Ok(())
+    }
+
+    fn log_path(&self) -> PathBuf {
+        self.folder.join("log")
+    }
+
+    fn process(&self) -> Option<Pid> {
+        self.child.as_ref().map(cleanup::pid)
+    }
+
+    /// Returns whether the process exists, even if it is stopped.
+    pub fn runs(&mut self) -> bool {
+        let ended = match &mut self.child {
+            None => return false,
+            Some(child) => !matches!(child.try_wait(), Ok(None)),
+        };
+        if ended && let Some(process) = self.process() {
+            cleanup::ended(process);
+            self.child = None;
+            self.died = true;
+        }
+        !ended
+    }
+
+    /// Returns true once after the process has exited without being killed.
+    pub(crate) fn died(&mut self) -> bool {
+        !self.runs() && std::mem::take(&mut self.died)
+    }
+
+    /// Sends `SIGSTOP` or `SIGCONT`.
+    pub fn stop(&mut self, stopped: bool) {
+        let signal = if stopped { Signal::STOP } else { Signal::CONT };
+        if self.runs()
+            && let Some(process) = self.process()
+        {
+            // The process may have died, which is reported elsewhere.
+            let _ = kill_process(process, signal);
+        }
+    }
+
+    /// Kills and reaps the process.
+    pub fn kill(&mut self) {
+        if let Some(mut child) = self.child.take() {
+            let process = cleanup::pid(&child);
+            // It may have exited already.
+            let _ = child.kill();
+            let _ = child.wait();
+            cleanup::ended(process);
+        }
+    }
+
+    /// Returns the log lines since the last call, each with its age.
+    pub(crate) fn new_log_lines(&mut self) -> Vec<(std::time::Duration, String)> {
+        let text = self.log_from(self.read);
+        let Some(end) = text.rfind('\n') else {
+            return Vec::new();
+        };
+        self.read += end as u64 + 1;
+        let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
+        let now = now.unwrap_or_default();
+        text[..end]
+            .lines()
+            .map(|line| match stamped(line) {
+                Some((at, text)) => (since(at, now), text.to_owned()),
+                None => (std::time::Duration::ZERO, line.to_owned()),
+            })
+            .filter(|(_, line)| !line.is_empty())
+            .collect()
+    }
+
+    fn log_from(&self, from: u64) -> String {
+        use std::io::{Seek, SeekFrom};
+        let mut text = Vec::new();
+        if let Ok(mut file) = File::open(self.log_path())
+            && file.seek(SeekFrom::Start(from)).is_ok()
+        {
+            let _ = file.read_to_end(&mut text);
+        }
+        String::from_utf8_lossy(&text).into_owned()
+    }
+
+    /// Returns the last lines of the log, for error messages.
+    pub(crate) fn last_words(&self) -> String {
+        let text = self.log_from(0);
+        let lines: Vec<&str> = text
+            .lines()
+            .filter(|line| !line.trim().is_empty())
+            .collect();
+        let last = &lines[lines.len().saturating_sub(8)..];
+        if last.is_empty() {
+            return format!("{} has written no log", self.name);
+        }
+        let mut told = format!("the last lines of {}'s log:", self.name);
+        for line in last {
+            let _ = write!(told, "\n  {line}");
+        }
+        told
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+/// Seconds in a quarter of an hour. Logs use local time, and all time zones agree modulo this.
+const QUARTER: u64 = 15 * 60;
+
+/// Splits a log line such as `12:M 24 Nov 2026 18:00:00.123 * Ready` into its time within the
+/// quarter of an hour and its text.
+fn stamped(line: &str) -> Option<(std::time::Duration, &str)> {
+    let mut parts = line.splitn(7, ' ');
+    parts.next().filter(|first| first.contains(':'))?;
+    let (time, text) = (parts.nth(3)?, parts.nth(1)?);
+    let (seconds, millis) = time.split_once('.')?;
+    let mut seconds = seconds.rsplit(':').map(|part| part.parse::<u64>().ok());
+    let (seconds, minutes) = (seconds.next()??, seconds.next()??);
+    let at = (minutes * 60 + seconds) % QUARTER;
+    let at = std::time::Duration::from_millis(at * 1_000 + millis.parse::<u64>().ok()?);
+    Some((at, text))
+}
+
+/// Returns the age of the timestamp `at`, given the time since the Unix epoch.
+fn since(at: std::time::Duration, now: std::time::Duration) -> std::time::Duration {
+    let quarter = std::time::Duration::from_secs(QUARTER);
+    let now = now.as_nanos() % quarter.as_nanos();
+    let ago = (now + quarter.as_nanos() - at.as_nanos()) % quarter.as_nanos();
+    // A timestamp slightly in the future, after the clock was set back, counts as new.
+    let ago = u64::try_from(ago).map_or(quarter, std::time::Duration::from_nanos);
+    if ago > quarter / 2 {
+        std::time::Duration::ZERO
+    } else {
+        ago
+    }
+}
+
+/// Returns whether the operator sends `SHUTDOWN` to any server.
+fn is_told_to_end(plan: &Plan) -> bool {
+    plan.operators_commands()
+        .any(|command| matches!(command, Command::Shutdown(_)))
+}
+
+/// Returns a server's configuration, except `replicaof`. Redis 6.2 lacks some options of 7.0 and
+/// exits on an unknown option.
+fn configuration(
+    plan: &NodePlan,
+    folder: &std::path::Path,
+    ports: Ports,
+    since_7_0: bool,
+) -> Vec<String> {
+    let mut lines = vec![
+        match ports.from {
+            // Before 7.0, the first bound address is also the source address.
+            Some(from) if !since_7_0 => format!("bind {from} 127.0.0.1"),
+            Some(_) | None => "bind 127.0.0.1".to_owned(),
+        },
+        format!("port {}", ports.own),
+        "protected-mode no".to_owned(),
+        "save \"\"".to_owned(),
+        "appendonly no".to_owned(),
+        format!("dir {}", quoted(folder)),
+        "replica-announce-ip 127.0.0.1".to_owned(),
+        format!("replica-announce-port {}", ports.proxy),
+    ];
+    lines.extend(rebound_host::config_files::node_settings(
+        &plan.config,
+        since_7_0,
+    ));
+    if since_7_0 {
+        lines.push("enable-debug-command no".to_owned());
+        lines.extend(ports.from.map(|from| format!("bind-source-addr {from}")));
+    }
+    lines
+}
+
+/// Quotes a path for a configuration file.
+fn quoted(path: &std::path::Path) -> String {
+    format!(
+        "\"{}\"",
+        path.display()
+            .to_string()
+            .replace('\\', "\\\\")
+            .replace('"', "\\\"")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rebound_engine::Duration;
+    use rebound_sim::valkey::Config;
+
+    fn written(config: Config, since_7_0: bool) -> Vec<String> {
+        let plan = NodePlan {
+            name: "a".to_owned(),
+            replica_of: None,
+            behaviour: None,
+            config,
+        };
+        let ports = Ports {
+            own: 7001,
+            proxy: 7002,
+            from: Some(Ipv4Addr::new(127, 0, 0, 2)),
+            bus: None,
+        };
+        configuration(&plan, std::path::Path::new("/tmp/a"), ports, since_7_0)
+    }
+
+    /// Logs use local time, which may differ from the driver's.
+    #[test]
+    fn a_line_of_the_log_says_when_it_was_written() {
+        let line = "12:M 24 Nov 2026 18:16:01.250 * Ready to accept connections";
+        let (at, text) = stamped(line).expect("a stamp");
+        assert_eq!(text, "Ready to accept connections");
+        let millis = std::time::Duration::from_millis;
+        assert_eq!(at, millis(61_250));
+        let five_hours = 5 * 3_600_000;
+        assert_eq!(since(at, millis(five_hours + 61_300)), millis(50));
+        assert_eq!(since(millis(899_990), millis(five_hours + 10)), millis(20));
+        assert_eq!(since(at, millis(five_hours + 61_240)), millis(0));
+        assert_eq!(stamped("no stamp"), None);
+    }
+
+    /// The file holds the scenario's settings from the start, because a restarted server reads it.
+    #[test]
+    fn a_server_is_configured_as_the_scenario_says() {
+        let config = Config {
+            repl_diskless_sync_delay: Duration::secs(3),
+            timeout: Duration::secs(7),
+            replica_read_only: false,
+            ..Config::default()
+        };
+        let lines = written(config, true);
+        for line in [
+            "repl-diskless-sync-delay 3",
+            "timeout 7",
+            "replica-read-only no",
+            "port 7001",
+            "replica-announce-port 7002",
+        ] {
+            assert!(
+                lines.iter().any(|own| own == line),
+                "no `{line}` in {lines:#?}"
+            );
+        }
+    }
+
+    /// An old server exits on an unknown option.
+    #[test]
+    fn an_old_server_gets_no_newer_options() {
+        let lines = written(Config::default(), false);
+        assert!(lines.iter().any(|own| own == "bind 127.0.0.2 127.0.0.1"));
+        let newer = ["enable-debug-command", "shutdown-timeout", "bind-source"];
+        let found = |own: &&String| newer.iter().any(|option| own.starts_with(option));
+        assert_eq!(lines.iter().find(found), None);
+    }
+}

@@ -1,0 +1,308 @@
+//! The startup of a live run, which waits until all servers respond and all replicas are in sync.
+
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use rebound_sim::scenario::request::cluster_id;
+use rebound_sim::valkey::{NodeId, Persistence};
+
+use super::cluster_poll;
+use super::context::{Stage, letter};
+use super::error::Trouble;
+use super::net::admin_connection::Line;
+use super::process::cluster_config::{self, millis, patience};
+use crate::answer::Resp;
+use crate::recording::{Event as LineEvent, NodeSeen};
+
+/// Waits until all servers respond and all replicas are in sync, then for `rest`.
+pub(super) async fn pair(
+    stage: &Rc<Stage>,
+    patience: Duration,
+    rest: Duration,
+) -> Result<(), Trouble> {
+    let limit = Instant::now() + patience;
+    let mut lines: Vec<Option<Line>> = stage.ids().map(|_| None).collect();
+    let mut wanted = vec![None; lines.len()];
+    let mut unready = String::new();
+    while Instant::now() < limit {
+        unready.clear();
+        for node in stage.ids() {
+            let index = usize::from(node.0);
+            {
+                let mut server = stage.node(node).server.borrow_mut();
+                if !server.runs() {
+                    let words = server.last_words();
+                    let why = format!("server {} exited during startup; {words}", server.name);
+                    let taken = words.contains("Address already in use");
+                    return Err(if taken {
+                        Trouble::PortTaken(why)
+                    } else {
+                        Trouble::Other(why)
+                    });
+                }
+            }
+            let step = Duration::from_millis(200);
+            let ready = ready(stage, node, &mut lines[index], &mut wanted[index]);
+            let ready = tokio::time::timeout(step, ready).await;
+            if ready.is_err() {
+                // Reconnect, so that a late reply is not taken for the next command's.
+                lines[index] = None;
+            }
+            if !matches!(ready, Ok(Some(true))) {
+                let name = &stage.plan.nodes[index].name;
+                let what = match ready {
+                    Ok(Some(_)) if stage.plan.cluster.is_some() => {
+                        "is not synchronized, or does not see the whole cluster"
+                    }
+                    Ok(Some(_)) => "is not synchronized",
+                    Ok(None) | Err(_) => "does not answer",
+                };
+                unready = format!("server {name} {what}");
+            }
+        }
+        if unready.is_empty() {
+            settle(stage, lines, limit).await?;
+            tokio::time::sleep(cluster_config::calm(&stage.plan) + rest).await;
+            return Ok(());
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    let words: Vec<String> = stage
+        .ids()
+        .map(|node| stage.node(node).server.borrow().last_words())
+        .collect();
+    let why = format!(
+        "{unready} within {} s; {}",
+        patience.as_secs(),
+        words.join("\n")
+    );
+    Err(Trouble::Unready(why))
+}
+
+/// Returns whether a node's replication is in sync, or `None` if the node does not respond.
+async fn ready(
+    stage: &Stage,
+    node: NodeId,
+    line: &mut Option<Line>,
+    wanted: &mut Option<u64>,
+) -> Option<bool> {
+    if line.is_none() {
+        *line = Line::open(stage.node(node).ports.own).await.ok();
+    }
+    let Resp::Bulk(info) = line.as_mut()?.say("INFO replication").await.ok()? else {
+        return None;
+    };
+    let info = String::from_utf8_lossy(&info);
+    let plan = &stage.plan.nodes;
+    let in_cluster = stage.plan.cluster.is_some();
+    if in_cluster && !sees_all(stage, node, line.as_mut()?).await? {
+        return Some(false);
+    }
+    if plan[usize::from(node.0)].replica_of.is_some() {
+        return Some(field(&info, "master_link_status") == Some("up"));
+    }
+    let replicas = plan.iter().filter(|other| other.replica_of == Some(node));
+    let replicas = replicas.count();
+    if replicas > 0 && field(&info, "master_repl_offset") == Some("0") {
+        // The model's nodes start with a nonzero offset. With an empty stream, 9.1 would send a
+        // PING of its own, possibly in the middle of the run.
+        let written = if in_cluster {
+            // In a cluster, `PUBLISH` uses the bus and not the replication stream.
+            "FLUSHALL"
+        } else {
+            "PUBLISH rebound begins"
+        };
+        line.as_mut()?.say(written).await.ok()?;
+        return Some(false);
+    }
+    acknowledged(&info, replicas, wanted)
+}
+
+/// Returns whether a node considers the cluster healthy, is connected to every node that it should
+/// know, and sees each in its planned role. Returns `None` if it does not respond.
+async fn sees_all(stage: &Stage, node: NodeId, line: &mut Line) -> Option<bool> {
+    let text = |reply| match reply {
+        Resp::Bulk(bytes) => Some(String::from_utf8_lossy(&bytes).into_owned()),
+        Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Nil | Resp::Array(_) => None,
+    };
+    let info = text(line.say("CLUSTER INFO").await.ok()?)?;
+    let seen = cluster_poll::nodes(stage, &text(line.say("CLUSTER NODES").await.ok()?)?);
+    let cluster = stage.plan.cluster.as_ref()?;
+    let mut known = stage
+        .ids()
+        .filter(|other| cluster.are_acquainted(node, *other));
+    let as_planned = known.all(|other| {
+        let root = stage.plan.root_of(other);
+        let (role, primary) = if root == other {
+            ("master", "-".to_owned())
+        } else {
+            ("slave", letter(root))
+        };
+        let seen = seen.get(&letter(other));
+        seen.is_some_and(|NodeSeen(flags, its, _, link, _)| {
+            let mut flags = flags.split(',');
+            // `nofailover` is the only other flag that a healthy node may have.
+            let is_well = flags.next() == Some(role) && flags.all(|flag| flag == "nofailover");
+            is_well && *its == primary && (link == "connected" || other == node)
+        })
+    });
+    let is_up = cluster.is_alone(node) || field(&info, "cluster_state") == Some("ok");
+    Some(as_planned && is_up)
+}
+
+fn field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
+    info.lines()
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+}
+
+/// Returns whether all replicas in a primary's `INFO` are online and have acknowledged `wanted`,
+/// the primary's offset when they were first all online. The current offset is no use: it is never
+/// acknowledged if each `PING` leaves just before the previous ACK arrives.
+fn acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option<bool> {
+    let written = field(info, "master_repl_offset")?.parse().ok()?;
+    let offsets: Option<Vec<u64>> = (0..replicas)
+        .map(|number| {
+            let (_, rest) = field(info, &format!("slave{number}"))?.split_once("state=online,")?;
+            let offset = rest.strip_prefix("offset=")?.split(',').next()?;
+            offset.parse().ok()
+        })
+        .collect();
+    Some(offsets.is_some_and(|offsets| {
+        let wanted = *wanted.get_or_insert(written);
+        offsets.iter().all(|offset| *offset >= wanted)
+    }))
+}
+
+/// Applies the settings that had to wait for the initial sync: the scenario's
+/// `repl-diskless-sync-delay` and node timeout, and the snapshot that a restart will load.
+async fn settle(
+    stage: &Rc<Stage>,
+    lines: Vec<Option<Line>>,
+    limit: Instant,
+) -> Result<(), Trouble> {
+    for (node, line) in stage.plan.nodes.iter().zip(lines) {
+        let Some(mut line) = line else { continue };
+        let delay = node.config.repl_diskless_sync_delay.as_nanos() / 1_000_000_000;
+        let mut asked = vec![format!("CONFIG SET repl-diskless-sync-delay {delay}")];
+        if stage.plan.cluster.is_some() {
+            asked.push(cluster_config::own_timeout(&node.config));
+        }
+        if node.config.persistence == Persistence::LastSync {
+            asked.push("SAVE".to_owned());
+        }
+        for text in asked {
+            if let Err(found) = obeyed(&mut line, &text, limit).await {
+                let why = format!(
+                    "server {} answers {text} with {found}, expected OK",
+                    node.name
+                );
+                return Err(Trouble::Other(why));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Sends a command and expects `OK`. Retries while the snapshot for a resync is being written,
+/// because a server writes only one at a time.
+async fn obeyed(line: &mut Line, text: &str, limit: Instant) -> Result<(), String> {
+    loop {
+        match line.say(text).await {
+            Ok(Resp::Simple(ok)) if ok == "OK" => return Ok(()),
+            Ok(Resp::Error(why))
+                if why.contains("save already in progress") && Instant::now() < limit =>
+            {
+                tokio::time::sleep(Duration::from_millis(20)).await;
+            }
+            Ok(reply) => return Err(reply.json().to_string()),
+            Err(error) => return Err(error.to_string()),
+        }
+    }
+}
+
+/// Records the cluster's topology, if the plan has a cluster.
+pub(crate) fn record_topology(stage: &Stage) {
+    let plan = &stage.plan;
+    let Some(cluster) = &plan.cluster else { return };
+    let longest = plan
+        .nodes
+        .iter()
+        .map(|node| millis(node.config.cluster_node_timeout));
+    let node_timeout = longest.max().unwrap_or(0) as u32;
+    stage.line("lab", LineEvent::Config { node_timeout });
+    for node in stage.ids() {
+        // Discard the log so far: startup is not part of the run.
+        stage.node(node).server.borrow_mut().new_log_lines();
+        let root = plan.root_of(node);
+        let slots = &cluster.slots[usize::from(node.0)];
+        let slots = slots.iter().flat_map(|(first, last)| [first.0, last.0]);
+        let event = LineEvent::Node {
+            node: letter(node),
+            id: cluster_id(node),
+            primary: (root != node).then(|| letter(root)),
+            slots: (root == node).then(|| slots.collect()),
+        };
+        stage.line("lab", event);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::live::net::relay::{read, write_all};
+    use std::net::Ipv4Addr;
+    use tokio::net::TcpListener;
+
+    /// Runs `expect_ok` against a server that sends these replies in order.
+    async fn answered(replies: &[&str]) -> Result<(), String> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;
+        let listener = listener.expect("a port");
+        let port = listener.local_addr().expect("an address").port();
+        let server = async {
+            let (stream, _) = listener.accept().await.expect("a connection");
+            for reply in replies {
+                read(&stream, &mut [0; 512]).await.expect("a command");
+                let reply = format!("{reply}\r\n");
+                write_all(&stream, reply.as_bytes())
+                    .await
+                    .expect("a reader");
+            }
+        };
+        let client = async {
+            let mut line = Line::open(port).await.expect("a connection");
+            let limit = Instant::now() + Duration::from_secs(60);
+            obeyed(&mut line, "SAVE", limit).await
+        };
+        tokio::join!(server, client).1
+    }
+
+    #[tokio::test]
+    async fn a_snapshot_that_is_being_written_is_waited_for() {
+        let busy = "-ERR Background save already in progress";
+        assert_eq!(answered(&[busy, busy, "+OK"]).await, Ok(()));
+        let other = answered(&["-ERR unknown command"]).await;
+        assert!(other.is_err_and(|found| found.contains("unknown command")));
+    }
+
+    /// Replicas count as in sync even if they always trail the primary by one `PING`.
+    #[test]
+    fn replicas_that_follow_are_synchronized() {
+        let info = |state: &str, offset: u64, written: u64| {
+            format!(
+                "role:master\r\nconnected_slaves:1\r\n\
+                 slave0:ip=127.0.0.1,port=7001,state={state},offset={offset},lag=0,type=replica\r\n\
+                 master_repl_offset:{written}\r\n"
+            )
+        };
+        let mut wanted = None;
+        let mut ready = |info: &str| acknowledged(info, 1, &mut wanted);
+        assert_eq!(
+            ready("role:master\r\nmaster_repl_offset:0\r\n"),
+            Some(false)
+        );
+        assert_eq!(ready(&info("wait_bgsave", 0, 0)), Some(false));
+        assert_eq!(ready(&info("online", 0, 14)), Some(false));
+        assert_eq!(ready(&info("online", 0, 28)), Some(false));
+        assert_eq!(ready(&info("online", 14, 28)), Some(true));
+    }
+}

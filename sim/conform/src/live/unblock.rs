@@ -1,0 +1,69 @@
+//! Release of `BLPOP` calls without a timeout when the load ends. The model's servers answer them
+//! as if they had timed out, and `CLIENT UNBLOCK` does the same on real servers.
+
+use std::time::Duration;
+
+use rebound_sim::client::Workload;
+use rebound_sim::valkey::NodeId;
+
+use super::context::Stage;
+use super::net::admin_connection::Line;
+use crate::answer::Resp;
+
+/// Timeout for each server, because a stopped one does not reply.
+const PATIENCE: Duration = Duration::from_millis(200);
+
+/// Unblocks every `BLPOP`, if the workload has any without a timeout.
+pub(crate) async fn end_pops(stage: &Stage) {
+    let endless = |workload: &Workload| workload.mix.blpop > 0 && workload.blpop_timeout.0 == 0;
+    if !stage
+        .plan
+        .groups
+        .iter()
+        .any(|group| endless(&group.workload))
+    {
+        return;
+    }
+    for node in stage.ids() {
+        if stage.node(node).server.borrow_mut().runs() {
+            // The caller retries, so a server that does not reply now is asked again.
+            let _ = tokio::time::timeout(PATIENCE, unblock(stage, node)).await;
+        }
+    }
+}
+
+async fn unblock(stage: &Stage, node: NodeId) -> std::io::Result<()> {
+    let mut line = Line::open(stage.node(node).ports.own).await?;
+    let Resp::Bulk(clients) = line.say("CLIENT LIST").await? else {
+        return Ok(());
+    };
+    for id in popping(&String::from_utf8_lossy(&clients)) {
+        line.say(&format!("CLIENT UNBLOCK {id} TIMEOUT")).await?;
+    }
+    Ok(())
+}
+
+/// Returns the IDs of the clients in `CLIENT LIST` that are blocked in `BLPOP`.
+fn popping(clients: &str) -> impl Iterator<Item = &str> {
+    clients.lines().filter_map(|client| {
+        let field = |name: &str| {
+            let mut fields = client.split(' ').filter_map(|field| field.split_once('='));
+            fields.find(|(key, _)| *key == name).map(|(_, value)| value)
+        };
+        let blocked = field("flags")?.contains('b') && field("cmd")? == "blpop";
+        blocked.then(|| field("id")).flatten()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_blocked_pops_are_let_go() {
+        let clients = "id=3 addr=1:2 flags=b cmd=blpop user=default\n\
+                       id=4 addr=1:3 flags=N cmd=blpop user=default\n\
+                       id=5 addr=1:4 flags=b cmd=xread user=default\n";
+        assert_eq!(popping(clients).collect::<Vec<_>>(), ["3"]);
+    }
+}

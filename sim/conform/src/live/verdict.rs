@@ -1,0 +1,107 @@
+//! Verdicts on the model's findings, based on a live run.
+
+use std::collections::BTreeMap;
+
+use rebound_sim::results::{CheckId, RunReport};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::drive::LiveRun;
+use super::error::LiveError;
+use crate::agreement::observation;
+use crate::observe::findings::{Judged, judged_live};
+use crate::{Difference, Observation};
+
+/// The verdict of real servers on a finding of the model.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Verdict {
+    /// The real servers have the finding too.
+    Confirmed,
+    /// The real servers do not have the finding.
+    Refuted,
+    /// The finding cannot be observed from outside the servers.
+    CannotBeJudged,
+}
+
+/// One check's findings in a model run, with the verdict of real servers.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct FindingJudged {
+    /// The check.
+    pub check: CheckId,
+    /// The verdict of the real servers.
+    pub verdict: Verdict,
+    /// The number of findings in the model, and the first of them.
+    pub model: String,
+    /// The result on the real servers, or the reason that it cannot be observed.
+    pub seen: String,
+}
+
+/// Returns a verdict for each check that has findings in the model's run.
+pub fn findings(model: &RunReport, judged: &Judged) -> Vec<FindingJudged> {
+    let mut found = Vec::new();
+    let totals: &BTreeMap<String, u64> = &model.findings_total;
+    for check in CheckId::ALL {
+        let Some(total) = totals.get(check.name()) else {
+            continue;
+        };
+        let first = model.findings.iter().find(|finding| finding.check == check);
+        let first = first.map_or("", |finding| finding.why.as_str());
+        let (verdict, seen) = verdict(check, judged);
+        found.push(FindingJudged {
+            check,
+            verdict,
+            model: format!("{total}, the first: {first}"),
+            seen,
+        });
+    }
+    found
+}
+
+fn verdict(check: CheckId, judged: &Judged) -> (Verdict, String) {
+    if let Err(why) = judged_live(check) {
+        return (Verdict::CannotBeJudged, why.to_owned());
+    }
+    match judged.totals.get(&check) {
+        Some(total) => {
+            let first = judged
+                .found
+                .iter()
+                .find(|found| found.cause.check() == check);
+            let first = first.map_or("", |found| found.why.as_str());
+            (Verdict::Confirmed, format!("{total}, the first: {first}"))
+        }
+        // Later writes to the same keys can hide a lost write.
+        None if check == CheckId::LostWrite => (
+            Verdict::CannotBeJudged,
+            "no key shows that its last write is lost".to_owned(),
+        ),
+        None => (Verdict::Refuted, "no finding".to_owned()),
+    }
+}
+
+/// Checks that the model has an equivalent for every reply of the real servers.
+pub fn sound(run: &LiveRun) -> Vec<Observation> {
+    let unknown = run.unknown.iter().map(|(at, what)| Difference {
+        at_ms: at.0 as f64 / 1e6,
+        recorded: what.clone(),
+        model: "has no such reply".to_owned(),
+    });
+    vec![observation(
+        "replies known to the model".to_owned(),
+        1,
+        unknown.collect(),
+    )]
+}
+
+/// Returns the difference for a run that a server's exit or hang has ended. The model's servers do
+/// neither.
+pub fn no_end(error: &LiveError) -> Observation {
+    let difference = Difference {
+        at_ms: 0.0,
+        recorded: error.to_string(),
+        model: "they do".to_owned(),
+    };
+    let what = "whether the servers run to the end".to_owned();
+    observation(what, 1, vec![difference])
+}

@@ -1,0 +1,429 @@
+//! Statistical comparison of real cluster histories with the model's.
+//!
+//! Real servers make their own random choices, so no model run equals a recorded one. Instead,
+//! everything recorded must occur in some model run, and everything that occurs in all model runs
+//! must have been recorded.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::history::{Milestone, POLL, Story, What};
+use crate::agreement::{Difference, Observation, difference, observation};
+use crate::observe::statistics::{
+    Millis, SIGNIFICANCE, as_far_off, differ_by_chance, expected_range, min_median_max,
+};
+
+/// Resolution of log timestamps.
+const CLOCK: Millis = 1.0;
+/// Linux may delay a bus packet until the previous one is acknowledged, which takes up to 40 ms.
+const KEPT_BACK: Millis = 45.0;
+/// Uncertainty of the time at which a client is served again, given its think time and pauses.
+const CLIENTS: Millis = 150.0;
+/// Extra outage of a client that retries at a node which considers the cluster down. After a
+/// failure a recorded client picks any node and stays with it, and that node reports `CLUSTERDOWN`
+/// for about two seconds after the cluster has recovered.
+const ASTRAY: Millis = 2_200.0;
+
+/// Compares histories of real clusters with the model's histories of the same script.
+pub fn against(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
+    let model: Vec<Known<'_>> = model.iter().map(Known::of).collect();
+    let recorded: Vec<Known<'_>> = recorded.iter().map(Known::of).collect();
+    vec![
+        happenings(&recorded, &model),
+        order(&recorded, &model),
+        takeovers(&recorded, &model),
+        phases(&recorded, &model),
+        delays(&recorded, &model),
+        endings(&recorded, &model),
+        replies(&recorded, &model),
+        answers(&recorded, &model),
+        redirects(&recorded, &model),
+        outages(&recorded, &model),
+    ]
+}
+
+/// Compares the properties that need several real runs: the distribution of election delays, and
+/// the frequency of events that occur only in some runs.
+pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
+    let model: Vec<Known<'_>> = model.iter().map(Known::of).collect();
+    let recorded: Vec<Known<'_>> = recorded.iter().map(Known::of).collect();
+    let told = |mut observation: Observation| {
+        observation.what = format!("{} recordings: {}", recorded.len(), observation.what);
+        observation
+    };
+    [delays(&recorded, &model), often(&recorded, &model)]
+        .map(told)
+        .into()
+}
+
+/// A history with its milestones indexed by description.
+struct Known<'a> {
+    story: &'a Story,
+    keyed: Vec<(String, &'a Milestone)>,
+    at: BTreeMap<String, &'a Milestone>,
+}
+
+impl Known<'_> {
+    fn of(story: &Story) -> Known<'_> {
+        let keyed = story.keyed();
+        Known {
+            story,
+            at: keyed.iter().cloned().collect(),
+            keyed,
+        }
+    }
+}
+
+/// Reports recorded events that no model run has, and missing events that every model run has.
+fn happenings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let shown: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
+    let always = shown.iter().filter(|key| {
+        let mut runs = model.iter();
+        runs.all(|run| run.at.contains_key(**key))
+    });
+    // The latest time at which each of these events occurs in any model run.
+    let always: Vec<(&String, Millis)> = always
+        .map(|key| {
+            let at = model.iter().map(|run| run.at[*key].at);
+            (*key, at.fold(0.0, Millis::max))
+        })
+        .collect();
+    let mut differ = Vec::new();
+    let mut compared = 0;
+    for run in recorded {
+        compared += run.at.len();
+        for (key, milestone) in &run.keyed {
+            if !shown.contains(key) {
+                differ.push(difference(milestone.at, key, "never"));
+            }
+        }
+        for (key, latest) in &always {
+            let slack = run.story.late + POLL + KEPT_BACK;
+            if !run.at.contains_key(*key) && latest + slack < run.story.end {
+                let seen = format!("not that {key}");
+                differ.push(difference(*latest, seen, "always, by then"));
+            }
+        }
+    }
+    observation("node events".to_owned(), compared, differ)
+}
+
+/// Compares the share of runs in which each event occurs.
+fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let keys: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
+    let count = |runs: &[Known<'_>], key: &String| {
+        let with = runs.iter().filter(|run| run.at.contains_key(key));
+        with.count()
+    };
+    let all = recorded.len();
+    let mut differ = Vec::new();
+    for key in &keys {
+        let (seen, shown) = (count(recorded, key), count(model, key));
+        let share = (shown as f64 + 1.0) / (model.len() as f64 + 2.0);
+        if as_far_off(seen, all, share) * (keys.len() as f64) < SIGNIFICANCE {
+            let seen = format!("{key}: in {seen} of {all}");
+            differ.push(difference(
+                0.0,
+                seen,
+                format!("in {shown} of {}", model.len()),
+            ));
+        }
+    }
+    observation("event frequencies".to_owned(), keys.len(), differ)
+}
+
+/// Returns the largest gap at which two milestones may have been recorded in the wrong order.
+fn leeway(one: &Milestone, other: &Milestone, late: Millis) -> Millis {
+    match (one.is_logged(), other.is_logged()) {
+        (true, true) if one.node == other.node => CLOCK,
+        (true, true) => KEPT_BACK + late,
+        (true, false) | (false, true) | (false, false) => KEPT_BACK + POLL + late,
+    }
+}
+
+/// Reports pairs of events that were recorded in an order that no model run has.
+fn order(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let mut differ = Vec::new();
+    let mut compared = 0;
+    for run in recorded {
+        for (place, (then, later)) in run.keyed.iter().enumerate() {
+            for (first, earlier) in &run.keyed[..place] {
+                let between = |run: &Known<'_>| Some(run.at.get(then)?.at - run.at.get(first)?.at);
+                compared += 1;
+                // `then` was recorded this long after `first`. Some model run must have that order.
+                let recorded = later.at - earlier.at;
+                if recorded <= leeway(earlier, later, run.story.late) {
+                    continue;
+                }
+                let most = model.iter().filter_map(between).reduce(Millis::max);
+                if most.is_some_and(|most| most < 0.0) {
+                    let seen = format!("{first}, then {then} {recorded:.0} ms later");
+                    let always = format!(
+                        "the other way round, {:.1} ms at least",
+                        -most.unwrap_or(0.0)
+                    );
+                    differ.push(difference(later.at, seen, always));
+                }
+            }
+        }
+    }
+    observation("order of events".to_owned(), compared, differ)
+}
+
+/// Checks that each node's sequence of failover steps occurs in some model run.
+fn takeovers(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let steps = |run: &Known<'_>, node: &str| {
+        let steps = run
+            .keyed
+            .iter()
+            .filter(|(_, milestone)| milestone.node == node && milestone.is_of_takeover());
+        let steps = steps.map(|(key, _)| key.strip_prefix(node).unwrap_or(key).trim_start());
+        Vec::from_iter(steps).join(", ")
+    };
+    let (mut compared, mut differ) = (0, Vec::new());
+    for run in recorded {
+        for node in run.story.nodes.keys() {
+            let of = |run: &Known<'_>| steps(run, node);
+            let what = format!("{node} ");
+            let (one, more) = among(&what, std::slice::from_ref(run), model, of);
+            compared += one;
+            differ.extend(more);
+        }
+    }
+    observation("steps of each takeover".to_owned(), compared, differ)
+}
+
+/// The time from a cause to the milestone that it leads to.
+struct Phase {
+    what: String,
+    at: Millis,
+    took: Millis,
+    /// Measurement error of `took` on a machine without lag.
+    slack: Millis,
+}
+
+/// Returns the time from its cause for each milestone that has one.
+fn phases_of(run: &Known<'_>) -> Vec<Phase> {
+    let mut phases = Vec::new();
+    for (place, (then, later)) in run.keyed.iter().enumerate() {
+        let since = |cause: &dyn Fn(&Milestone) -> bool| {
+            let before = run.keyed[..place].iter().rev();
+            let mut before = before.map(|(_, milestone)| *milestone);
+            before.find(|milestone| cause(milestone)).map(|m| m.at)
+        };
+        let here = |milestone: &Milestone| milestone.node == later.node;
+        let (from, slack) = match &later.what {
+            What::Suspects(_) => (Some(0.0), POLL),
+            What::Fails(peer) => (
+                since(&|m| matches!(&m.what, What::Suspects(of) if of == peer)),
+                POLL,
+            ),
+            What::Plans { .. } => (
+                since(&|m| here(m) && matches!(m.what, What::Fails(_) | What::Accepts)),
+                KEPT_BACK,
+            ),
+            What::Asks(_) => {
+                let planned = run.keyed[..place].iter().rev().find_map(|(_, m)| {
+                    if let What::Plans { delay, .. } = m.what
+                        && here(m)
+                    {
+                        Some(m.at + delay)
+                    } else {
+                        None
+                    }
+                });
+                (planned, CLOCK)
+            }
+            What::Wins(epoch) => (
+                since(&|m| here(m) && matches!(m.what, What::Asks(of) if of == *epoch)),
+                2.0 * KEPT_BACK,
+            ),
+            What::Pauses(replica) => (
+                since(&|m| m.node == *replica && m.what == What::Accepts),
+                KEPT_BACK,
+            ),
+            What::Demoted => (since(&|m| m.what == What::Promoted), KEPT_BACK),
+            What::GoesOn | What::StartsOver => {
+                (since(&|m| here(m) && m.what == What::Demoted), KEPT_BACK)
+            }
+            What::Learns(owner) => (
+                since(&|m| m.node == *owner && m.what == What::Promoted),
+                POLL + KEPT_BACK,
+            ),
+            What::Up => (since(&|m| here(m) && m.what == What::Down), CLOCK),
+            What::Down | What::TakesBack(_) | What::TimesOut | What::Expires => (Some(0.0), POLL),
+            What::Moves
+            | What::Votes(..)
+            | What::Refuses(..)
+            | What::TakesEpoch(_)
+            | What::GivesUp(_)
+            | What::Accepts
+            | What::Promoted => (None, 0.0),
+        };
+        phases.extend(from.map(|from| Phase {
+            what: then.clone(),
+            at: later.at,
+            took: later.at - from,
+            slack: slack + CLOCK,
+        }));
+    }
+    phases
+}
+
+fn phases(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let mut modelled: BTreeMap<String, Vec<Millis>> = BTreeMap::new();
+    for phase in model.iter().flat_map(phases_of) {
+        modelled.entry(phase.what).or_default().push(phase.took);
+    }
+    let mut differ = Vec::new();
+    let mut compared = 0;
+    for run in recorded {
+        for phase in phases_of(run) {
+            let Some((least, most)) = modelled
+                .get(&phase.what)
+                .and_then(|all| expected_range(all))
+            else {
+                continue;
+            };
+            compared += 1;
+            let slack = phase.slack + run.story.late;
+            if phase.took < least - slack || phase.took > most + slack {
+                let seen = format!("{} after {:.0} ms", phase.what, phase.took);
+                let shown = format!("after {least:.0} to {most:.0} ms");
+                differ.push(difference(phase.at, seen, shown));
+            }
+        }
+    }
+    observation("how long each step takes".to_owned(), compared, differ)
+}
+
+/// Returns the election delays that replicas chose, by replica rank and failed primary rank.
+fn delays_of(runs: &[Known<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
+    let mut delays: BTreeMap<(u64, u64), Vec<Millis>> = BTreeMap::new();
+    for milestone in runs.iter().flat_map(|run| &run.story.milestones) {
+        if let What::Plans {
+            delay,
+            rank,
+            primaries,
+        } = milestone.what
+        {
+            delays.entry((rank, primaries)).or_default().push(delay);
+        }
+    }
+    delays
+}
+
+fn delays(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let modelled = delays_of(model);
+    let mut differ = Vec::new();
+    let mut compared = 0;
+    for ((rank, primaries), seen) in delays_of(recorded) {
+        let Some(shown) = modelled.get(&(rank, primaries)) else {
+            // `compare_events` reports a rank that the model never has.
+            continue;
+        };
+        compared += seen.len();
+        let Some((least, most)) = expected_range(shown) else {
+            continue;
+        };
+        let outside = |delay: &&Millis| **delay < least - CLOCK || **delay > most + CLOCK;
+        let told = |delays: &[Millis]| {
+            let [first, middle, last] = min_median_max(delays).unwrap_or_default();
+            format!("{first:.0} to {last:.0} ms, median {middle:.0}")
+        };
+        if seen.iter().any(|delay| outside(&delay))
+            || differ_by_chance(&seen, shown, CLOCK) < SIGNIFICANCE
+        {
+            let of = format!("rank {rank}, primary rank {primaries}");
+            differ.push(difference(
+                0.0,
+                format!("{of}: {}", told(&seen)),
+                told(shown),
+            ));
+        }
+    }
+    observation("delays of elections".to_owned(), compared, differ)
+}
+
+/// Checks that the value of `of` for each recorded run is also its value for some model run.
+fn among(
+    what: &str,
+    recorded: &[Known<'_>],
+    model: &[Known<'_>],
+    of: impl Fn(&Known<'_>) -> String,
+) -> (usize, Vec<Difference>) {
+    let shown: BTreeSet<String> = model.iter().map(&of).collect();
+    let differ = recorded.iter().filter_map(|run| {
+        let seen = of(run);
+        let all = Vec::from_iter(shown.iter().take(3).map(String::as_str)).join(" | ");
+        (!shown.contains(&seen)).then(|| difference(run.story.end, format!("{what}{seen}"), all))
+    });
+    (recorded.len(), differ.collect())
+}
+
+fn endings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let owners = |run: &Known<'_>| Vec::from_iter(run.story.owners()).join(", ");
+    let (one, mut differ) = among("", recorded, model, owners);
+    let winners = |run: &Known<'_>| run.story.winners();
+    let (other, more) = among("by epoch: ", recorded, model, winners);
+    differ.extend(more);
+    observation("final slot owners".to_owned(), one + other, differ)
+}
+
+fn replies(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let replies = |run: &Known<'_>| {
+        let replies = run.story.replies.iter();
+        Vec::from_iter(replies.map(|(node, reply)| format!("{node}: {reply}"))).join(", ")
+    };
+    let (compared, differ) = among("", recorded, model, replies);
+    observation("replies to CLUSTER FAILOVER".to_owned(), compared, differ)
+}
+
+fn answers(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let shown = model.iter().flat_map(|run| &run.story.words);
+    let shown: BTreeSet<&(String, String)> = shown.collect();
+    let seen = recorded.iter().flat_map(|run| &run.story.words);
+    let seen: BTreeSet<&(String, String)> = seen.collect();
+    let differ = seen.difference(&shown).map(|(node, said)| {
+        let others = shown.iter().filter(|(by, _)| by == node);
+        let others: Vec<&str> = others.map(|(_, said)| said.as_str()).collect();
+        difference(0.0, format!("{node}, {said}"), others.join(" | "))
+    });
+    observation(
+        "answers to clients".to_owned(),
+        seen.len(),
+        differ.collect(),
+    )
+}
+
+fn redirects(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let most = |runs: &[Known<'_>]| runs.iter().map(|run| run.story.redirects).max();
+    let (seen, shown) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
+    let told = |most: u32| format!("{most} at most");
+    let differ = (seen > shown).then(|| difference(0.0, told(seen), told(shown)));
+    let differ = Vec::from_iter(differ);
+    observation("redirects in a row".to_owned(), recorded.len(), differ)
+}
+
+fn outages(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+    let mut differ = Vec::new();
+    let mut compared = 0;
+    for run in recorded {
+        for (shard, took) in &run.story.outages {
+            let all = model.iter().filter_map(|run| run.story.outages.get(shard));
+            let all: Vec<Millis> = all.copied().collect();
+            let Some((least, most)) = expected_range(&all) else {
+                continue;
+            };
+            compared += 1;
+            let slack = CLIENTS + 2.0 * run.story.late;
+            let astray = run.story.milestones.iter().any(|m| m.what == What::Down);
+            let longer = if astray { ASTRAY } else { 0.0 };
+            if *took < least - slack || *took > most + slack + longer {
+                let seen = format!("no write to {shard}'s slots for {took:.0} ms");
+                let shown = format!("for {least:.0} to {most:.0} ms");
+                differ.push(difference(0.0, seen, shown));
+            }
+        }
+    }
+    observation("how long writes fail".to_owned(), compared, differ)
+}

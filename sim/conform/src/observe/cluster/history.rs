@@ -1,0 +1,392 @@
+//! The history of a cluster run: the events at each node and their effect on clients, in one form
+//! for real and modelled runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_sim::valkey::{ElectionReset, VoteRefusal};
+
+use crate::observe::statistics::Millis;
+
+/// Longest delay, on a busy machine, until a poll shows a change in a node's view of the others.
+pub(super) const POLL: Millis = 250.0;
+
+/// A server logs the events of one event loop iteration within this time.
+const AT_A_TIME: Millis = 2.0;
+
+/// The history of one cluster run. Times count from the first action on the cluster.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Story {
+    /// The name of the run in reports.
+    pub name: String,
+    /// The machine's largest lag. Zero for the model.
+    pub late: Millis,
+    /// The time at which clients stop issuing commands.
+    pub end: Millis,
+    /// Each node, with its initial primary if it is a replica.
+    pub nodes: BTreeMap<String, Option<String>>,
+    /// The events at the nodes, in time order.
+    pub milestones: Vec<Milestone>,
+    /// Each reply to `CLUSTER FAILOVER`, as (node, reply).
+    pub replies: Vec<(String, String)>,
+    /// The kinds of reply that clients received, as (node, description such as `SET: MOVED`).
+    pub words: BTreeSet<(String, String)>,
+    /// The longest redirect chain of any command.
+    pub redirects: u32,
+    /// For each initial primary, the longest time without a successful write to its slots.
+    pub outages: BTreeMap<String, Millis>,
+}
+
+/// An event at a cluster node.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Milestone {
+    /// Milliseconds since the first action.
+    pub at: Millis,
+    /// The node's name.
+    pub node: String,
+    /// The event.
+    pub what: What,
+}
+
+/// The kinds of event at a cluster node. A `String` field names another node.
+#[derive(Clone, Debug, PartialEq)]
+pub enum What {
+    /// The node marks a peer `PFAIL`, or `FAIL` if that comes first.
+    Suspects(String),
+    /// The node marks a peer `FAIL`.
+    Fails(String),
+    /// The node clears a peer's `PFAIL` or `FAIL` flag.
+    TakesBack(String),
+    /// The node's `cluster_state` becomes `fail`.
+    Down,
+    /// The node's `cluster_state` becomes `ok`.
+    Up,
+    /// The replica schedules an election.
+    Plans {
+        /// The time until the election starts.
+        delay: Millis,
+        /// The replica's rank among the replicas of its primary.
+        rank: u64,
+        /// The rank of its primary among the failed primaries. Servers before 8.1 do not log it.
+        primaries: u64,
+    },
+    /// The replica reschedules its election.
+    Moves,
+    /// The replica requests votes for this epoch.
+    Asks(u64),
+    /// The primary votes for a replica in this epoch.
+    Votes(String, u64),
+    /// The primary denies a replica its vote.
+    Refuses(String, VoteRefusal),
+    /// The replica wins the election of this epoch.
+    Wins(u64),
+    /// The node takes this config epoch without a vote.
+    TakesEpoch(u64),
+    /// The replica abandons an election in order to start another.
+    GivesUp(ElectionReset),
+    /// The replica's election times out.
+    Expires,
+    /// The replica accepts `CLUSTER FAILOVER`.
+    Accepts,
+    /// The primary pauses writes for a replica's manual failover.
+    Pauses(String),
+    /// A manual failover times out.
+    TimesOut,
+    /// The node becomes a primary.
+    Promoted,
+    /// The node becomes a replica.
+    Demoted,
+    /// The node resyncs partially with its new primary.
+    GoesOn,
+    /// The node starts a full resync with its new primary.
+    StartsOver,
+    /// The node learns that a peer has taken over slots.
+    Learns(String),
+}
+
+impl Milestone {
+    /// Describes the milestone without its times. An election is numbered by its position in
+    /// `epochs`, because a real cluster may start at any epoch.
+    fn key(&self, epochs: &BTreeSet<u64>) -> String {
+        let node = &self.node;
+        let nth = |epoch: &u64| epochs.iter().position(|e| e == epoch).unwrap_or(0) + 1;
+        match &self.what {
+            What::Suspects(peer) => format!("{node} marks {peer} PFAIL"),
+            What::Fails(peer) => format!("{node} marks {peer} FAIL"),
+            What::TakesBack(peer) => format!("{node} marks {peer} healthy again"),
+            What::Down => format!("{node} considers the cluster down"),
+            What::Up => format!("{node} considers the cluster healthy"),
+            What::Plans {
+                rank, primaries, ..
+            } => format!("{node} plans an election (rank {rank}, primary rank {primaries})"),
+            What::Moves => format!("{node} moves its election"),
+            What::Asks(epoch) => format!("{node} asks for votes in election {}", nth(epoch)),
+            What::Votes(to, epoch) => format!("{node} votes for {to} in election {}", nth(epoch)),
+            What::Refuses(to, why) => format!("{node} refuses {to} its vote: {}", why.in_words()),
+            What::Wins(epoch) => format!("{node} wins election {}", nth(epoch)),
+            What::TakesEpoch(_) => format!("{node} takes an epoch without a vote"),
+            What::GivesUp(why) => format!("{node} gives up an election: {}", why.in_words()),
+            What::Expires => format!("{node} has no time left to be elected"),
+            What::Accepts => format!("{node} is told to take over"),
+            What::Pauses(replica) => format!("{node} pauses writes for {replica}"),
+            What::TimesOut => format!("{node} gives up a manual failover"),
+            What::Promoted => format!("{node} becomes a primary"),
+            What::Demoted => format!("{node} becomes a replica"),
+            What::GoesOn => format!("{node} resyncs partially with its new primary"),
+            What::StartsOver => format!("{node} resyncs fully with its new primary"),
+            What::Learns(owner) => format!("{node} learns that {owner} has slots"),
+        }
+    }
+
+    /// Returns whether servers log this milestone. The others are seen only by periodic polls.
+    pub(super) fn is_logged(&self) -> bool {
+        !matches!(
+            self.what,
+            What::Suspects(_) | What::TakesBack(_) | What::Learns(_)
+        )
+    }
+
+    /// Returns whether the milestone is a step in the node's own promotion or demotion.
+    pub(super) fn is_of_takeover(&self) -> bool {
+        match self.what {
+            What::Plans { .. }
+            | What::Asks(_)
+            | What::Wins(_)
+            | What::GivesUp(_)
+            | What::Expires
+            | What::Accepts
+            | What::TimesOut
+            | What::Promoted
+            | What::Demoted => true,
+            What::Suspects(_)
+            | What::Fails(_)
+            | What::TakesBack(_)
+            | What::Down
+            | What::Up
+            | What::Moves
+            | What::Votes(..)
+            | What::Refuses(..)
+            | What::TakesEpoch(_)
+            | What::Pauses(_)
+            | What::GoesOn
+            | What::StartsOver
+            | What::Learns(_) => false,
+        }
+    }
+}
+
+impl Story {
+    /// Sorts the milestones, which come from several sources, and drops those that repeat a state
+    /// which the node already had.
+    pub(super) fn put_in_order(&mut self) {
+        self.milestones.sort_by(|a, b| a.at.total_cmp(&b.at));
+        let end = self.end;
+        self.milestones.retain(|milestone| milestone.at <= end);
+        let mut suspected = BTreeSet::new();
+        let mut trusted: BTreeMap<(String, String), Millis> = BTreeMap::new();
+        let mut moved: BTreeMap<String, Millis> = BTreeMap::new();
+        let mut last: BTreeMap<String, What> = BTreeMap::new();
+        let mut owners = BTreeMap::new();
+        let nodes = &self.nodes;
+        let at_first = nodes.iter().filter(|(_, primary)| primary.is_some());
+        let mut replicas: BTreeSet<String> = at_first.map(|(node, _)| node.clone()).collect();
+        self.milestones.retain(|milestone| {
+            let by = milestone.node.clone();
+            match &milestone.what {
+                What::Suspects(peer) => {
+                    let place = (by, peer.clone());
+                    // A poll's reply may be older than a log line that was already read.
+                    let since = trusted.get(&place).map(|trusted| milestone.at - trusted);
+                    since.is_none_or(|since| since > POLL) && suspected.insert(place)
+                }
+                What::TakesBack(peer) => {
+                    let place = (by, peer.clone());
+                    let was = suspected.remove(&place);
+                    if was {
+                        trusted.insert(place, milestone.at);
+                    }
+                    was
+                }
+                What::Learns(owner) => {
+                    let shard = shard(nodes, owner).to_owned();
+                    let before = owners.insert((by, shard.clone()), owner.clone());
+                    before.unwrap_or(shard) != *owner
+                }
+                // The server logs this again after each other reason why it cannot fail over.
+                What::Expires => {
+                    let before = last.insert(by, milestone.what.clone());
+                    before != Some(What::Expires)
+                }
+                // 8.0 also logs this for an election that was won, and does nothing (until PR
+                // 1711).
+                What::GivesUp(ElectionReset::EpochTaken) => {
+                    !matches!(last.get(&by), Some(What::Wins(_)))
+                }
+                What::Asks(_) | What::Wins(_) | What::Plans { .. } => {
+                    last.insert(by, milestone.what.clone());
+                    true
+                }
+                // Two simultaneous reasons yield two log lines for one rescheduling.
+                What::Moves => {
+                    let before = moved.insert(by, milestone.at);
+                    before.is_none_or(|before| milestone.at - before > AT_A_TIME)
+                }
+                What::Fails(_)
+                | What::Down
+                | What::Up
+                | What::Votes(..)
+                | What::Refuses(..)
+                | What::TakesEpoch(_)
+                | What::GivesUp(ElectionReset::ManualFailover | ElectionReset::Refused)
+                | What::Accepts
+                | What::Pauses(_)
+                | What::TimesOut
+                | What::GoesOn
+                | What::StartsOver => true,
+                What::Promoted => {
+                    replicas.remove(&by);
+                    true
+                }
+                // A restarted replica logs this too, twice.
+                What::Demoted => replicas.insert(by),
+            }
+        });
+    }
+
+    /// Returns whether a milestone depends only on network timing: the vote of the primary that is
+    /// being replaced. Linux may delay the request until that primary knows the result, and no
+    /// majority needs its vote.
+    fn is_by_chance(&self, milestone: &Milestone) -> bool {
+        match &milestone.what {
+            What::Votes(to, _) | What::Refuses(to, _) => {
+                shard(&self.nodes, to) == shard(&self.nodes, &milestone.node)
+            }
+            What::Suspects(_)
+            | What::Fails(_)
+            | What::TakesBack(_)
+            | What::Down
+            | What::Up
+            | What::Plans { .. }
+            | What::Moves
+            | What::Asks(_)
+            | What::Wins(_)
+            | What::TakesEpoch(_)
+            | What::GivesUp(_)
+            | What::Expires
+            | What::Accepts
+            | What::Pauses(_)
+            | What::TimesOut
+            | What::Promoted
+            | What::Demoted
+            | What::GoesOn
+            | What::StartsOver
+            | What::Learns(_) => false,
+        }
+    }
+
+    /// Returns the milestones with their descriptions. Repeated descriptions are numbered.
+    pub(super) fn keyed(&self) -> Vec<(String, &Milestone)> {
+        let epochs = self.epochs();
+        let mut times: BTreeMap<String, u32> = BTreeMap::new();
+        let milestones = self.milestones.iter();
+        let milestones = milestones.filter(|milestone| !self.is_by_chance(milestone));
+        let keyed = milestones.map(|milestone| {
+            let key = milestone.key(&epochs);
+            let time = times.entry(key.clone()).or_default();
+            *time += 1;
+            match *time {
+                1 => (key, milestone),
+                time => (format!("{key} ({time})"), milestone),
+            }
+        });
+        keyed.collect()
+    }
+
+    /// Returns the epochs in which votes were requested.
+    fn epochs(&self) -> BTreeSet<u64> {
+        let asked = self.milestones.iter().filter_map(|milestone| {
+            if let What::Asks(epoch) = milestone.what {
+                Some(epoch)
+            } else {
+                None
+            }
+        });
+        asked.collect()
+    }
+
+    /// Describes each node's final view of the slots that changed owner.
+    pub(super) fn owners(&self) -> BTreeSet<String> {
+        let mut owners: BTreeMap<(&str, &str), &str> = BTreeMap::new();
+        for milestone in &self.milestones {
+            if let What::Learns(owner) = &milestone.what {
+                owners.insert((&milestone.node, shard(&self.nodes, owner)), owner);
+            }
+        }
+        let told = owners
+            .iter()
+            .map(|((by, of), owner)| format!("{by}: {owner} has the slots of {of}"));
+        told.collect()
+    }
+
+    /// Lists the nodes that took a new config epoch, ordered by their final epoch.
+    pub(super) fn winners(&self) -> String {
+        let mut epochs: BTreeMap<&str, u64> = BTreeMap::new();
+        for milestone in &self.milestones {
+            if let What::Wins(epoch) | What::TakesEpoch(epoch) = milestone.what {
+                epochs.insert(&milestone.node, epoch);
+            }
+        }
+        let mut nodes: Vec<&str> = epochs.keys().copied().collect();
+        nodes.sort_by_key(|node| epochs[node]);
+        nodes.join(" < ")
+    }
+}
+
+/// Returns the initial primary of the node's shard.
+pub(super) fn shard<'a>(nodes: &'a BTreeMap<String, Option<String>>, node: &'a str) -> &'a str {
+    match nodes.get(node) {
+        Some(Some(primary)) => primary,
+        Some(None) | None => node,
+    }
+}
+
+/// The times of successful writes, grouped by the initial owner of their slot.
+pub(super) struct Writes<'a> {
+    slots: &'a [((u16, u16), String)],
+    at: BTreeMap<&'a str, Vec<Millis>>,
+    last: Millis,
+}
+
+impl<'a> Writes<'a> {
+    pub(super) fn new(slots: &'a [((u16, u16), String)]) -> Writes<'a> {
+        Writes {
+            slots,
+            at: BTreeMap::new(),
+            last: 0.0,
+        }
+    }
+
+    pub(super) fn took(&mut self, slot: u16, at: Millis) {
+        let has = |((first, last), _): &&((u16, u16), String)| (*first..=*last).contains(&slot);
+        if let Some((_, owner)) = self.slots.iter().find(has) {
+            self.at.entry(owner).or_default().push(at);
+            self.last = self.last.max(at);
+        }
+    }
+
+    /// Returns each shard's longest gap between successful writes, from the first action to the
+    /// last write to any shard.
+    pub(super) fn outages(
+        mut self,
+        nodes: &BTreeMap<String, Option<String>>,
+    ) -> BTreeMap<String, Millis> {
+        let last = self.last;
+        let longest = self.at.iter_mut().map(|(owner, at)| {
+            at.retain(|at| *at > 0.0);
+            at.extend([0.0, last]);
+            at.sort_by(f64::total_cmp);
+            let gaps = at.windows(2).map(|pair| pair[1] - pair[0]);
+            (shard(nodes, owner).to_owned(), gaps.fold(0.0, Millis::max))
+        });
+        longest.collect()
+    }
+}

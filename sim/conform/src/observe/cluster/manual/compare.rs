@@ -1,0 +1,317 @@
+//! Comparison of recorded manual failovers with the model's.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_sim::valkey::ClusterFailover;
+
+use super::run::{Op, Run};
+use crate::agreement::{Observation, difference, not_compared, observation};
+use crate::observe::statistics::{Millis, range};
+
+/// The share of real behaviour that a set of recorded runs is assumed to cover.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum Known {
+    /// A single run. Anything missing from it may be missing by chance.
+    OneRun,
+    /// The runs show the latest time of each event, but not the earliest.
+    UpperBounds,
+    /// The runs show every possible event, with its earliest and latest time.
+    All,
+}
+
+/// The values observed for each named fact.
+pub type Sets = BTreeMap<String, BTreeSet<String>>;
+
+/// Collects the values that `of` yields for each fact over all runs.
+pub fn sets(runs: &[Run], of: impl Fn(&Run) -> Vec<(String, String)>) -> Sets {
+    let mut sets = Sets::new();
+    for (key, value) in runs.iter().flat_map(of) {
+        sets.entry(key).or_default().insert(value);
+    }
+    sets
+}
+
+/// Returns the facts that do not depend on timing: reply texts, offsets and epochs.
+pub fn facts(run: &Run) -> Vec<(String, String)> {
+    let fact = |what: &str, is: String| (what.to_owned(), is);
+    let epochs: BTreeSet<u64> = ["b election", "b epoch", "a voted", "c voted", "d voted"]
+        .iter()
+        .flat_map(|what| run.numbers(what))
+        .collect();
+    let handed_over = run.numbers("b takes-over-from");
+    let ends = run.ops.iter().flat_map(|op| op.steps.last());
+    let ends: BTreeSet<&str> = ends.map(|step| &*step.answer).collect();
+    let goes_on = match run.how {
+        ClusterFailover::Agreed => {
+            handed_over == run.numbers("a asks-from") && handed_over.len() == 1
+        }
+        // The old primary may or may not have accepted further writes.
+        ClusterFailover::Force | ClusterFailover::Takeover => true,
+    };
+    vec![
+        fact("the reply", run.reply.clone()),
+        fact("a redirect", run.redirect.clone()),
+        fact("epochs of the election", format!("{epochs:?}")),
+        fact(
+            "delay of the election",
+            format!("{:?}", run.numbers("b planned")),
+        ),
+        fact("a goes on where b took over", goes_on.to_string()),
+        fact("how commands end", format!("{ends:?}")),
+    ]
+}
+
+/// Returns the route of each write that the old primary held.
+fn ways(run: &Run) -> Vec<(String, String)> {
+    let way = |op: &Op| ("the ways of held writes".to_owned(), op.path());
+    run.held().map(way).collect()
+}
+
+/// Intervals of the failover, as (from, to, number of bus packets in between).
+const STEPS: [(&str, &str, u8); 5] = [
+    ("b accepted", "a paused", 1),
+    ("a paused", "b election", 1),
+    ("b election", "b won", 2),
+    ("b won", "a demoted", 1),
+    ("a paused", "a demoted", 4),
+];
+
+/// The causal chain of a manual failover.
+const CAUSES: [&str; 11] = [
+    "b accepted",
+    "a paused",
+    "b told-offset",
+    "b caught-up",
+    "b planned",
+    "b election",
+    "b won",
+    "b takes-over-from",
+    "a demoted",
+    "a asks-from",
+    "a continued",
+];
+
+/// Allowance for each packet: processing beyond the path's latency, and timestamp error.
+const PER_PACKET: Millis = 2.0;
+
+/// Extra time that a real packet may take because its sender first saves `nodes.conf`.
+const SAVING: Millis = 45.0;
+
+/// The clients' think time, by which the first command may trail the start of the pause.
+const THINKING: Millis = 10.0;
+
+/// Compares recorded manual failovers with runs of the model.
+pub fn observations(recorded: &[Run], model: &[Run], known: Known) -> Vec<Observation> {
+    let both = |of: fn(&Run) -> Vec<(String, String)>| [sets(recorded, of), sets(model, of)];
+    let one = known == Known::OneRun;
+    let when = recorded.first().map_or(0.0, |run| run.start);
+    let mut told = Vec::new();
+    let [seen, modelled] = both(facts);
+    let differ = side_by_side(&seen, &modelled, Match::Equal);
+    told.push(row("facts of the failover", seen.len(), differ, when));
+    let [seen, modelled] = both(ways);
+    let matching = if one { Match::Within } else { Match::Equal };
+    let differ = side_by_side(&seen, &modelled, matching);
+    told.push(row(
+        "ways of writes that A held",
+        count(&seen),
+        differ,
+        when,
+    ));
+    let [seen, modelled] = both(Run::answers);
+    let matching = match known {
+        // Few requests reach a given node during a given phase.
+        Known::OneRun | Known::UpperBounds => Match::WithinWhereAsked,
+        Known::All => Match::Equal,
+    };
+    let differ = side_by_side(&seen, &modelled, matching);
+    told.push(row("answers in each phase", count(&seen), differ, when));
+    told.push(longest_chain(recorded, model, known, when));
+    told.push(order(recorded, model, known, when));
+    for (from, to, packets) in STEPS {
+        let packets = Millis::from(packets);
+        let slack = PER_PACKET * packets;
+        let bounds = match known {
+            Known::OneRun => Bounds::Within(slack + SAVING * packets),
+            Known::UpperBounds => Bounds::NotLater(slack),
+            Known::All => Bounds::Same(slack),
+        };
+        let of = |run: &Run| run.between(from, to);
+        told.push(bound(
+            &format!("from `{from}` to `{to}`"),
+            recorded,
+            model,
+            of,
+            bounds,
+            when,
+        ));
+    }
+    let bounds = match known {
+        Known::OneRun => Bounds::Within(THINKING + 4.0 * SAVING),
+        Known::UpperBounds => Bounds::NotLater(THINKING),
+        Known::All => Bounds::Same(THINKING),
+    };
+    let of = |run: &Run| Some(run.longest_hold());
+    told.push(bound(
+        "the longest that a write is held",
+        recorded,
+        model,
+        of,
+        bounds,
+        when,
+    ));
+    told
+}
+
+fn count(sets: &Sets) -> usize {
+    sets.values().map(BTreeSet::len).sum()
+}
+
+fn row(what: &str, compared: usize, differ: Vec<(String, String)>, at_ms: Millis) -> Observation {
+    if compared == 0 && differ.is_empty() {
+        return not_compared(what, "the recording has nothing of it");
+    }
+    let differ = differ
+        .into_iter()
+        .map(|(recorded, model)| difference(at_ms, recorded, model));
+    observation(what.to_owned(), compared, differ.collect())
+}
+
+/// The rule by which a recorded set of values matches the model's.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Match {
+    /// The recorded values are a subset of the model's.
+    Within,
+    /// Like `Within`, but an empty set in the model also matches. The model does not wait for a
+    /// disk, so some phases end before any request arrives.
+    WithinWhereAsked,
+    Equal,
+}
+
+fn side_by_side(recorded: &Sets, model: &Sets, matching: Match) -> Vec<(String, String)> {
+    let nothing = BTreeSet::new();
+    let mut differ = Vec::new();
+    for (key, seen) in recorded {
+        let modelled = model.get(key).unwrap_or(&nothing);
+        let same = match matching {
+            Match::Within => seen.is_subset(modelled),
+            Match::WithinWhereAsked => modelled.is_empty() || seen.is_subset(modelled),
+            Match::Equal => seen == modelled,
+        };
+        if !same {
+            let told = |set: &BTreeSet<String>| {
+                if set.is_empty() {
+                    "nothing".to_owned()
+                } else {
+                    Vec::from_iter(set.iter().map(String::as_str)).join(" | ")
+                }
+            };
+            differ.push((format!("{key}: {}", told(seen)), told(modelled)));
+        }
+    }
+    differ
+}
+
+/// Returns the longest redirect chain of any command, capped at three.
+fn longest(run: &Run) -> usize {
+    let met = run.redirects.iter().rposition(|commands| *commands > 0);
+    met.unwrap_or(0)
+}
+
+fn longest_chain(recorded: &[Run], model: &[Run], known: Known, when: Millis) -> Observation {
+    let most = |runs: &[Run]| runs.iter().map(longest).max().unwrap_or(0);
+    let (seen, modelled) = (most(recorded), most(model));
+    // Few commands can meet the longest chain, so a single run may miss it.
+    let same = match known {
+        Known::OneRun => (seen..=seen.max(2)).contains(&modelled),
+        Known::UpperBounds | Known::All => seen == modelled,
+    };
+    let told = |most: usize| match most {
+        3 => "three redirects or more in a row".to_owned(),
+        _ => format!("{most} redirects in a row at most"),
+    };
+    let differ = (!same).then(|| (told(seen), told(modelled)));
+    row(
+        "redirects in a row",
+        recorded.len(),
+        Vec::from_iter(differ),
+        when,
+    )
+}
+
+/// Returns the pairs of events that have the same order in every run, by more than the timestamp
+/// error. For a single run only the causal chain counts, because any other order may be accidental.
+fn ordered(recorded: &[Run], known: Known) -> Vec<(&str, &str)> {
+    let mut kinds: BTreeSet<&str> = BTreeSet::new();
+    if let Some(run) = recorded.first() {
+        kinds.extend(run.marks.iter().map(|mark| &*mark.what));
+    }
+    kinds.retain(|kind| recorded.iter().all(|run| run.at(kind).is_some()));
+    if known == Known::OneRun {
+        kinds.retain(|kind| CAUSES.contains(kind));
+    }
+    let pairs = kinds
+        .iter()
+        .flat_map(|a| kinds.iter().map(move |b| (*a, *b)));
+    let apart = |a, b| move |run: &Run| run.between(a, b).is_some_and(|d| d > run.clock);
+    pairs
+        .filter(|(a, b)| recorded.iter().all(apart(a, b)))
+        .collect()
+}
+
+fn order(recorded: &[Run], model: &[Run], known: Known, when: Millis) -> Observation {
+    let mut compared = 0;
+    let mut differ = Vec::new();
+    for (first, then) in ordered(recorded, known) {
+        let mut both = model.iter().filter_map(|run| {
+            let apart = run.between(first, then)?;
+            compared += 1;
+            Some((run, apart))
+        });
+        if let Some((run, apart)) = both.find(|(_, apart)| *apart < 0.0) {
+            differ.push((
+                format!("`{then}` after `{first}`"),
+                format!("`{then}` {:.2} ms before it ({})", -apart, run.name),
+            ));
+        }
+    }
+    row("order of the failover's steps", compared, differ, when)
+}
+
+/// The tolerance between recorded and modelled durations, in milliseconds.
+#[derive(Copy, Clone)]
+enum Bounds {
+    /// A recorded duration may exceed the model's by this much, and may not be shorter.
+    Within(Millis),
+    /// The model's longest duration may exceed the recorded longest by this much.
+    NotLater(Millis),
+    /// Like `NotLater`, and the same bound applies to the shortest durations.
+    Same(Millis),
+}
+
+fn bound(
+    what: &str,
+    recorded: &[Run],
+    model: &[Run],
+    of: impl Fn(&Run) -> Option<Millis>,
+    bounds: Bounds,
+    when: Millis,
+) -> Observation {
+    let [seen, modelled] = [recorded, model].map(|runs| range(runs.iter().filter_map(&of)));
+    let told = |spread: Option<(Millis, Millis)>| match spread {
+        Some((low, high)) => format!("{low:.1} to {high:.1} ms"),
+        None => "never".to_owned(),
+    };
+    let same = match (seen, modelled) {
+        (Some((least, most)), Some((low, high))) => match bounds {
+            Bounds::Within(slower) => low <= least + PER_PACKET && most <= high + slower,
+            Bounds::NotLater(slack) => high <= most + slack,
+            Bounds::Same(slack) => high <= most + slack && low >= least - slack,
+        },
+        (None, _) => true,
+        (Some(_), None) => false,
+    };
+    let differ = (!same).then(|| (told(seen), told(modelled)));
+    let compared = recorded.iter().filter_map(&of).count();
+    row(what, compared, Vec::from_iter(differ), when)
+}

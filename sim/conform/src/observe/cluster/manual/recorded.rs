@@ -1,0 +1,251 @@
+//! Extraction of a manual failover from a recording's logs and client commands.
+
+use rebound_sim::scenario::quoted;
+use rebound_sim::valkey::{ClusterFailover, HashSlot};
+use serde_json::Value;
+
+use super::run::{Mark, Op, Run, Step};
+use crate::observe::statistics::Millis;
+use crate::recording::error::RecordingError;
+use crate::recording::{Event, Line, run_name};
+
+/// Log lines as (prefix, text before the number, mark). The texts are from `cluster_legacy.c` and
+/// `replication.c`, 8.0 to 9.1.
+const LOG: [(&str, &str, &str); 16] = [
+    ("Manual failover user request accepted", "", "accepted"),
+    ("Forced failover user request accepted", "", "accepted"),
+    ("Taking over the primary", "", "won"),
+    ("Manual failover requested by replica", "", "paused"),
+    (
+        "Received replication offset for paused primary manual failover",
+        "failover: ",
+        "told-offset",
+    ),
+    ("All primary replication stream processed", "", "caught-up"),
+    ("Start of election delayed for", "delayed for ", "planned"),
+    (
+        "Starting a failover election for epoch",
+        "election for epoch ",
+        "election",
+    ),
+    ("Failover auth granted to", "for epoch ", "voted"),
+    ("Failover election won", "", "won"),
+    ("configEpoch set to", "set to ", "epoch"),
+    ("New configEpoch set to", "set to ", "epoch"),
+    (
+        "Setting secondary replication ID to",
+        "up to offset: ",
+        "takes-over-from",
+    ),
+    ("Before turning into a replica", "", "demoted"),
+    ("Trying a partial resynchronization", ":", "asks-from"),
+    ("Successful partial resynchronization", "", "continued"),
+];
+
+/// Returns the marks without which a recording cannot be compared.
+fn needed(how: ClusterFailover) -> &'static [&'static str] {
+    match how {
+        ClusterFailover::Agreed => &["a paused", "b won", "a demoted"],
+        ClusterFailover::Force | ClusterFailover::Takeover => &["b won", "a demoted"],
+    }
+}
+
+/// Returns whether the operator sends `CLUSTER FAILOVER` in the recording.
+pub(crate) fn is_cluster(recording: &[Line]) -> bool {
+    failover(recording).is_some()
+}
+
+/// Returns the time, target and mode of the operator's `CLUSTER FAILOVER`.
+fn failover(recording: &[Line]) -> Option<(Millis, &str, ClusterFailover)> {
+    recording.iter().find_map(|line| {
+        let Event::Tx { node, cmd } = &line.event else {
+            return None;
+        };
+        let how = match cmd.strip_prefix("CLUSTER FAILOVER")?.trim_start() {
+            "" => ClusterFailover::Agreed,
+            "FORCE" => ClusterFailover::Force,
+            "TAKEOVER" => ClusterFailover::Takeover,
+            _ => return None,
+        };
+        (line.who == "admin").then_some((line.t, node.as_str(), how))
+    })
+}
+
+/// Reads a manual failover from a recording.
+///
+/// # Errors
+/// Fails unless the recording has primaries A, C and D and a replica B of A that receives `CLUSTER
+/// FAILOVER`, and its logs mention the failover.
+pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
+    let Some((start, target, how)) = failover(recording) else {
+        let expected = "the operator's CLUSTER FAILOVER";
+        return Err(RecordingError::whole("no such command", expected));
+    };
+    let ports = ports(recording);
+    let mut nodes: Vec<&str> = ports.iter().map(|(node, _)| *node).collect();
+    nodes.sort_unstable();
+    if nodes != ["A", "B", "C", "D"] || target != "B" {
+        let (nodes, target) = (quoted(&nodes.join(", ")), quoted(target));
+        let found = format!("nodes {nodes} and a failover to {target}");
+        let expected = "primaries A, C and D, and B, a replica of A, that takes over";
+        return Err(RecordingError::whole(found, expected));
+    }
+    let mut run = Run {
+        name: run_name(recording),
+        how,
+        start,
+        reply: String::new(),
+        redirect: String::new(),
+        redirects: [0; 4],
+        marks: Vec::new(),
+        ops: Vec::new(),
+        blur: 3.0,
+        clock: 1.0,
+    };
+    let end = end(recording);
+    for (index, line) in recording.iter().enumerate() {
+        let at = line.t - start;
+        if let Event::Log { line: text } = &line.event
+            && at > -BEFORE
+        {
+            run.marks.extend(mark(at, &line.who, text));
+        }
+        if let Event::Rx { node, reply } = &line.event
+            && line.who == "admin"
+            && node == target
+            && at >= 0.0
+        {
+            run.reply = reply.as_str().unwrap_or_default().to_owned();
+        }
+        if !is_cut_short(line, end) {
+            let expected = "SET or GET of one key, at four nodes";
+            command(&mut run, &ports, &line.event)
+                .map_err(|found| RecordingError::at(index, found, expected))?;
+        }
+    }
+    for what in needed(how) {
+        if run.at(what).is_none() {
+            let found = format!("no line in a log that says `{what}`");
+            let expected = "logs that mention the failover";
+            return Err(RecordingError::whole(found, expected));
+        }
+    }
+    Ok(run)
+}
+
+/// Time by which a log timestamp may precede the command that caused the line.
+const BEFORE: Millis = 10.0;
+
+/// The recorder stops its clients at most this long before the end.
+const STOPPING: Millis = 100.0;
+
+fn end(recording: &[Line]) -> Millis {
+    let end = (recording.iter()).find(|line| matches!(line.event, Event::End { .. }));
+    end.map_or(Millis::INFINITY, |line| line.t)
+}
+
+/// Returns whether a command has no reply only because its client was stopped.
+fn is_cut_short(line: &Line, end: Millis) -> bool {
+    let Event::Op { last, lat, .. } = &line.event else {
+        return false;
+    };
+    last.is_null() && line.t > end - STOPPING && *lat < STOPPING
+}
+
+/// Returns each node with the port on which clients reach it.
+fn ports(recording: &[Line]) -> Vec<(&str, u16)> {
+    let told = recording.iter().filter_map(|line| {
+        let Event::Start { node, port, .. } = &line.event else {
+            return None;
+        };
+        Some((node.as_str(), *port))
+    });
+    told.collect()
+}
+
+fn mark(at: Millis, who: &str, text: &str) -> Option<Mark> {
+    let (_, before, what) = LOG.iter().find(|(start, _, _)| text.starts_with(start))?;
+    let node = who.to_lowercase();
+    Some(Mark {
+        at,
+        what: format!("{node} {what}"),
+        number: number(text, before),
+    })
+}
+
+/// Returns the number after the last occurrence of `before`.
+fn number(text: &str, before: &str) -> Option<u64> {
+    if before.is_empty() {
+        return None;
+    }
+    let (_, rest) = text.rsplit_once(before)?;
+    let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
+    digits.parse().ok()
+}
+
+/// Adds the command of an `op` line. The error describes the part that is not supported.
+fn command(run: &mut Run, ports: &[(&str, u16)], event: &Event) -> Result<(), String> {
+    let Event::Op {
+        cmd,
+        t0,
+        node,
+        last,
+        red,
+        hops,
+        lat,
+        ..
+    } = event
+    else {
+        return Ok(());
+    };
+    let mut words = cmd.split(' ');
+    let command = match words.next() {
+        Some("SET") => "SET",
+        Some("GET") => "GET",
+        Some(_) | None => return Err(format!("the command {cmd:?}")),
+    };
+    let slot = HashSlot::of(words.next().unwrap_or_default().as_bytes());
+    let mut steps = Vec::new();
+    for hop in hops {
+        let (redirect, to) = hop.2.rsplit_once(' ').unwrap_or((&hop.2, ""));
+        let port = to.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+        let to = ports.iter().find(|(_, its)| Some(*its) == port);
+        let Some((to, _)) = to else {
+            return Err(format!("the redirect {:?}", hop.2));
+        };
+        let redirect = redirect.trim_start_matches('-');
+        run.redirect = redirect.replace(&format!("MOVED {}", slot.0), "MOVED SLOT");
+        steps.push(Step {
+            node: letter(&hop.0),
+            answer: format!("moved {}", letter(to)),
+            at: hop.1 - run.start,
+        });
+    }
+    let sent = t0 - run.start;
+    steps.push(Step {
+        node: letter(node),
+        answer: answer(command, last),
+        at: sent + lat,
+    });
+    run.redirects[(*red).min(3) as usize] += 1;
+    run.ops.push(Op {
+        command,
+        sent,
+        steps,
+    });
+    Ok(())
+}
+
+fn letter(node: &str) -> char {
+    node.chars().next().map_or('?', |c| c.to_ascii_lowercase())
+}
+
+fn answer(command: &str, last: &Value) -> String {
+    match last.as_str() {
+        Some("+OK") if command == "SET" => "ok".to_owned(),
+        Some(text) if text.starts_with('$') && command == "GET" => "value".to_owned(),
+        Some(text) => text.trim_start_matches('-').to_owned(),
+        None if last.is_null() => "nothing".to_owned(),
+        None => last.to_string(),
+    }
+}

@@ -1,0 +1,454 @@
+//! Conversion of any cluster recording to a scenario with the same topology, actions and client
+//! load.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_sim::scenario::quoted;
+use serde_json::{Value, json};
+
+use crate::observe::statistics::{Millis, min_median_max};
+use crate::recording::error::RecordingError;
+use crate::recording::{Event, Line};
+
+/// The script of a cluster recording.
+pub struct Script {
+    /// The time of the first action, in milliseconds since the start of the recording.
+    pub begins: Millis,
+    /// The time and description of each line that is unknown or cannot be reproduced.
+    pub left_out: Vec<(Millis, String)>,
+    /// False if a skipped line affects the cluster.
+    pub is_whole: bool,
+    nodes: Vec<Value>,
+    timeline: Vec<(Millis, Value)>,
+    /// Extra bus latency towards one node or towards all.
+    delays: Vec<(String, Millis)>,
+    clients: Vec<Value>,
+    config: Value,
+    /// `cluster-node-timeout`.
+    timeout: Millis,
+    /// The time from the first action to the end.
+    lasts: Millis,
+}
+
+/// Latency of loopback.
+const LATENCY: Millis = 0.05;
+/// The longest time that a recorded node took to save `nodes.conf`.
+const SAVING: Millis = 40.0;
+/// Minimum uptime of the model's cluster at the first action.
+const UP: Millis = 3_000.0;
+/// Limit on the one-shot clients that stand in for one recorded client.
+const ARRIVALS: usize = 200;
+/// A client with a shorter think time sends so much that one model client is enough.
+const BUSY: Millis = 5.0;
+/// Time within which the recorder closes the connections of a server that it has killed.
+const SOON: Millis = 50.0;
+/// A server's startup time, if the recording does not show it.
+const BOOT: Millis = 25.0;
+
+/// Returns whether a recording describes its cluster's topology in `node` lines.
+pub fn describes_itself(recording: &[Line]) -> bool {
+    let mut lines = recording.iter();
+    lines.any(|line| matches!(line.event, Event::Node { .. }))
+}
+
+impl Script {
+    /// Reads the script of a recording.
+    ///
+    /// # Errors
+    /// Fails if the recording has no action on the cluster.
+    pub fn of(recording: &[Line]) -> Result<Script, RecordingError> {
+        let paired = recording.iter().find(|line| line.event == Event::Paired);
+        let paired = paired.map_or(0.0, |line| line.t);
+        let Some(begins) = recording
+            .iter()
+            .find(|line| line.t >= paired && is_done(line))
+        else {
+            return Err(RecordingError::whole(
+                "nothing that is done to the cluster",
+                "a signal to a server, or the operator's CLUSTER FAILOVER",
+            ));
+        };
+        let begins = begins.t;
+        let end = recording
+            .iter()
+            .find(|l| matches!(l.event, Event::End { .. }));
+        let lasts = end.map_or(0.0, |line| line.t) - begins;
+        let mut script = Script {
+            begins,
+            left_out: Vec::new(),
+            is_whole: true,
+            nodes: Vec::new(),
+            timeline: Vec::new(),
+            delays: Vec::new(),
+            clients: Vec::new(),
+            config: Value::Null,
+            timeout: 15_000.0,
+            lasts,
+        };
+        for (place, line) in recording.iter().enumerate() {
+            script.read(recording, place, line.t >= paired);
+        }
+        script.configure(recording);
+        script.clients = clients(recording, begins, begins + lasts);
+        Ok(script)
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "of many kinds of lines a few belong to the script"
+    )]
+    fn read(&mut self, recording: &[Line], place: usize, running: bool) {
+        let line = &recording[place];
+        let at = line.t - self.begins;
+        match &line.event {
+            Event::Config { node_timeout } => self.timeout = Millis::from(*node_timeout),
+            Event::Node {
+                node,
+                primary,
+                slots,
+                ..
+            } => {
+                let ranges = slots.iter().flat_map(|slots| slots.chunks_exact(2));
+                let ranges: Vec<String> = ranges.map(|r| format!("{}-{}", r[0], r[1])).collect();
+                self.nodes.push(match primary {
+                    Some(primary) => json!({
+                        "name": node.to_lowercase(), "replica_of": primary.to_lowercase(),
+                    }),
+                    None => json!({"name": node.to_lowercase(), "slots": ranges}),
+                });
+            }
+            Event::Signal { node, sig } if running => {
+                let node = node.to_lowercase();
+                match &**sig {
+                    "SIGKILL" => self.does(at, json!({"crash": {"node": node}})),
+                    "SIGSTOP" => {
+                        let continued = |line: &&Line| {
+                            let going_on =
+                                |to: &str, sig: &str| to.to_lowercase() == node && sig == "SIGCONT";
+                            matches!(&line.event, Event::Signal { node, sig } if going_on(node, sig))
+                        };
+                        let until = recording[place..].iter().find(continued);
+                        let lasts = until.map_or(self.lasts - at, |until| until.t - line.t);
+                        let lasts = lasts.min(self.lasts - at);
+                        self.does(at, json!({"pause": {"node": node, "lasts": time(lasts)}}));
+                    }
+                    "SIGCONT" => {}
+                    other => {
+                        let what = format!("the signal {}", quoted(other));
+                        self.leaves_out(line, what, true);
+                    }
+                }
+            }
+            Event::Start { node, .. } if running => {
+                self.does(at, json!({"restart": {"node": node.to_lowercase()}}));
+            }
+            Event::Tx { node, cmd } if running && line.who == "admin" => {
+                if is_failover(cmd) || cmd == "CLUSTER BUMPEPOCH" {
+                    let node = node.to_lowercase();
+                    self.does(at, json!({"command": {"node": node, "run": [cmd]}}));
+                } else {
+                    let what = format!("the operator's {}", quoted(cmd));
+                    self.leaves_out(line, what, cmd.starts_with("CLUSTER"));
+                }
+            }
+            Event::PxDelay { ms, .. } => {
+                let to = match line.who.strip_prefix("bus") {
+                    Some("*") => Some("bus".to_owned()),
+                    Some(node) if !node.is_empty() => Some(format!("{}@bus", node.to_lowercase())),
+                    Some(_) | None => None,
+                };
+                match to {
+                    Some(to) if at <= 0.0 => self.delays.push((to, *ms)),
+                    Some(_) | None => {
+                        self.leaves_out(line, "a delay that begins later".to_owned(), true);
+                    }
+                }
+            }
+            Event::Probe { .. } => {
+                let what = "commands whose redirects are not followed (`probe`)".to_owned();
+                self.leaves_out(line, what, false);
+            }
+            Event::PxHold {
+                from: Some(from),
+                dirs,
+            } if dirs.len() == 2 => {
+                self.holds(at, from, &recording[place..]);
+            }
+            Event::PxRelease { from: Some(_), .. } => {}
+            // These follow from the crash of the server behind the proxy.
+            Event::PxCut { .. } | Event::PxRefuse if is_consequence(&recording[..place]) => {}
+            Event::PxHold { .. }
+            | Event::PxRelease { .. }
+            | Event::PxReject { .. }
+            | Event::PxRefuse
+            | Event::PxListen
+            | Event::PxCut { .. } => {
+                let what = format!("what the proxy {} does", quoted(&line.who));
+                self.leaves_out(line, what, true);
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds a clog for the `px_hold` in `lines[0]`, by which a bus proxy holds both directions of
+    /// the connections that `from` opens.
+    fn holds(&mut self, at: Millis, from: &str, lines: &[Line]) {
+        let Some(to) = lines[0].who.strip_prefix("bus") else {
+            let what = format!("what the proxy {} does", quoted(&lines[0].who));
+            return self.leaves_out(&lines[0], what, true);
+        };
+        let released = lines.iter().find(|line| {
+            let of = |whose: &Option<String>| whose.as_deref() == Some(from);
+            let released = matches!(&line.event, Event::PxRelease { from, .. } if of(from));
+            released && line.who == lines[0].who
+        });
+        let lasts = released.map_or(Millis::INFINITY, |line| line.t - lines[0].t);
+        let [from, to] = [from, to].map(|node| format!("{}@bus", node.to_lowercase()));
+        let lasts = time(lasts.min(self.lasts - at));
+        self.does(
+            at,
+            json!({"clog": {"from": from, "to": to, "lasts": lasts}}),
+        );
+    }
+
+    fn does(&mut self, at: Millis, what: Value) {
+        self.timeline.push((at, what));
+    }
+
+    /// Records a skipped line. `matters` means that the line affects the cluster.
+    fn leaves_out(&mut self, line: &Line, what: String, matters: bool) {
+        self.left_out.push((line.t, what));
+        self.is_whole &= !matters;
+    }
+
+    /// Infers the servers' configuration from their behaviour. For example, a node that reports
+    /// `cluster_state:ok` while slots have failed does not require full coverage.
+    fn configure(&mut self, recording: &[Line]) {
+        let mut known: BTreeMap<&str, BTreeMap<&str, &Value>> = BTreeMap::new();
+        let mut partly = false;
+        for line in recording {
+            let Event::ClusterInfo { d } = &line.event else {
+                continue;
+            };
+            let info = known.entry(&line.who).or_default();
+            info.extend(d.iter().map(|(field, value)| (field.as_str(), value)));
+            let is = |field: &str, value: &str| info.get(field).is_some_and(|v| **v == value);
+            partly |= is("cluster_state", "ok") && !is("cluster_slots_fail", "0");
+        }
+        let starts = recording.iter().filter_map(|line| {
+            let Event::Start { node, .. } = &line.event else {
+                return None;
+            };
+            let answers = |other: &&Line| {
+                other.t > line.t
+                    && other.who == *node
+                    && matches!(other.event, Event::Info { .. } | Event::Nodes { .. })
+            };
+            let first = recording.iter().find(answers)?;
+            (line.t > self.begins).then_some(first.t - line.t)
+        });
+        let boot = starts.reduce(Millis::max).unwrap_or(BOOT);
+        self.config = json!({
+            "cluster-node-timeout": time(self.timeout),
+            "cluster-require-full-coverage": !partly,
+            "persistence": "none",
+            "boot": time(boot),
+        });
+    }
+
+    /// Returns the time of the first action in a model run. Nodes ping each other in turn, so this
+    /// time matters. It differs between runs, spread evenly over at least one node timeout.
+    pub(crate) fn start(&self, run: u64) -> Millis {
+        let part = (run * 618 % 1_000) as Millis / 1e3;
+        UP.max(self.timeout) + part * self.timeout.max(1_000.0)
+    }
+
+    /// Returns whether bus packets went through delaying proxies.
+    pub(crate) fn is_proxied(&self) -> bool {
+        !self.delays.is_empty()
+    }
+
+    /// Returns the bus paths of a run. Every other run delays the packets to one node or to all,
+    /// because real nodes save `nodes.conf` before they send.
+    fn paths(&self, run: u64) -> Vec<Value> {
+        let mut paths = Vec::new();
+        let mut slowest: Millis = 0.0;
+        for (to, delay) in &self.delays {
+            slowest = slowest.max(*delay);
+            paths.push(json!({"from": "bus", "to": to, "latency": time(delay + LATENCY)}));
+        }
+        if run % 2 == 1 {
+            let names = self.nodes.iter().map(|node| node["name"].as_str());
+            let names: Vec<&str> = names.flatten().collect();
+            let to = names.get(run as usize / 2 % (names.len() + 1));
+            let (least, most) = (time(slowest + LATENCY), time(slowest + SAVING));
+            paths.push(json!({
+                "from": "bus",
+                "to": to.map_or("bus".to_owned(), |node| format!("{node}@bus")),
+                "latency": {"uniform": {"low": least, "high": most}},
+                "backward": {"latency": least},
+            }));
+        }
+        paths
+    }
+
+    /// Returns the scenario of a run as JSON.
+    pub(crate) fn scenario(&self, run: u64) -> String {
+        let start = self.start(run);
+        let end = time(start + self.lasts);
+        let timeline = self.timeline.iter();
+        let timeline = timeline.map(|(at, what)| json!({"at": time(start + at), "do": what}));
+        let mut clients = self.clients.clone();
+        for group in &mut clients {
+            if let Some(from) = group["arrive"].get("from").and_then(Value::as_f64) {
+                group["arrive"] = json!({"from": time(start + from), "to": end});
+            }
+        }
+        json!({
+            "name": "recorded",
+            "cluster": {},
+            "allow_several_primaries": true,
+            "config": self.config,
+            "nodes": self.nodes,
+            "network": {"latency": time(LATENCY), "paths": self.paths(run)},
+            "clients": clients,
+            "timeline": timeline.collect::<Vec<Value>>(),
+            "phases": {"faults_until": end, "load_until": end, "settle_within": "1s"},
+        })
+        .to_string()
+    }
+}
+
+fn time(millis: Millis) -> String {
+    format!("{}us", (millis * 1e3).round().max(0.0))
+}
+
+/// Returns whether a server was killed just before.
+fn is_consequence(before: &[Line]) -> bool {
+    let now = before.last().map_or(0.0, |line| line.t);
+    let lately = before.iter().rev().take_while(|line| line.t > now - SOON);
+    let mut lately = lately.map(|line| &line.event);
+    lately.any(|event| matches!(event, Event::Signal { sig, .. } if sig == "SIGKILL"))
+}
+
+fn is_failover(command: &str) -> bool {
+    command.starts_with("CLUSTER FAILOVER")
+}
+
+/// Returns whether a line is an action on a server.
+fn is_done(line: &Line) -> bool {
+    if let Event::Tx { cmd, .. } = &line.event {
+        return line.who == "admin" && is_failover(cmd);
+    }
+    matches!(line.event, Event::Signal { .. })
+}
+
+/// Returns client groups that imitate the recorded clients. A client that stays where it was served
+/// becomes a closed-loop group. A client that sends every command to the same node first becomes
+/// one one-shot client for each command.
+fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
+    struct Client<'a> {
+        readonly: bool,
+        starts: BTreeSet<&'a str>,
+        redirected: usize,
+        commands: usize,
+        thought: Vec<Millis>,
+        last: Millis,
+    }
+    let mut known: BTreeMap<&str, Client<'_>> = BTreeMap::new();
+    for line in recording {
+        let Event::Op {
+            kind,
+            start,
+            t0,
+            lat,
+            red,
+            ..
+        } = &line.event
+        else {
+            continue;
+        };
+        if line.t < begins || line.t > end {
+            continue;
+        }
+        let client = known.entry(&line.who).or_insert(Client {
+            readonly: kind.ends_with("+ro"),
+            starts: BTreeSet::new(),
+            redirected: 0,
+            commands: 0,
+            thought: Vec::new(),
+            last: Millis::NAN,
+        });
+        client.starts.insert(start);
+        client.redirected += usize::from(*red > 0);
+        client.commands += 1;
+        client.thought.push(t0 - client.last);
+        client.last = t0 + lat;
+    }
+    // After a failure, a recorded client continues at any node.
+    let nodes = recording.iter().filter_map(|line| {
+        let Event::Node { node, .. } = &line.event else {
+            return None;
+        };
+        Some(node.to_lowercase())
+    });
+    let anywhere = json!({
+        "name": "anywhere",
+        "count": ARRIVALS,
+        "start": nodes.collect::<Vec<String>>(),
+        "arrive": {"from": -100.0},
+        "policy": once(),
+        "workload": {"keys": 1, "own_keys": true, "commands": 1},
+    });
+    let groups = known.into_iter().map(|(name, mut client)| {
+        client.thought.retain(|thought| !thought.is_nan());
+        let think = min_median_max(&client.thought).map(|[_, median, _]| median);
+        let first = client
+            .starts
+            .first()
+            .map_or(String::new(), |node| node.to_lowercase());
+        let always_there = client.starts.len() == 1;
+        if always_there && (client.readonly || client.redirected > 0) {
+            let mix = if client.readonly {
+                json!({"get": 1})
+            } else {
+                json!({"get": 1, "set": 1})
+            };
+            json!({
+                "name": name,
+                "count": client.commands.clamp(1, ARRIVALS),
+                "start": first,
+                "arrive": {"from": -100.0},
+                "readonly": client.readonly,
+                "policy": once(),
+                "workload": {"keys": 1, "own_keys": true, "commands": 1, "mix": mix},
+            })
+        } else {
+            let think = think.unwrap_or(20.0).max(0.5);
+            json!({
+                "name": name,
+                // Each client has one key, so several are needed to cover whichever slots fail.
+                "count": if think < BUSY { 1 } else { 6 },
+                "start": first,
+                "policy": {"preset": "warm-cluster", "command_timeout": "1s"},
+                "workload": {
+                    "keys": 1,
+                    "own_keys": true,
+                    "pace": {"closed": {"workers": 1, "think": time(think)}},
+                },
+            })
+        }
+    });
+    groups.chain([anywhere]).collect()
+}
+
+/// Returns the policy of a client that follows redirects and never retries.
+fn once() -> Value {
+    json!({
+        "preset": "valkey-cli-cluster",
+        "max_redirects": 16,
+        "dial_attempts": 1,
+        "command_timeout": "1s",
+        "timeout_resends": 0,
+    })
+}

@@ -1,0 +1,301 @@
+//! Extraction of a cluster history from the trace of a model run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::Time;
+use rebound_sim::client::{CommandOutcome, Note as ClientNote};
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::valkey::{
+    ClusterEvent, ClusterHealth, CommandKind, GateVerdict, HashSlot, ManualEnd, NodeId,
+    Note as NodeNote, Reply, Resync, Role,
+};
+
+use super::history::{Milestone, Story, What, Writes};
+use crate::observe::statistics::Millis;
+
+/// A sink that keeps all trace records except the network's.
+#[derive(Default)]
+pub struct Kept(Vec<Record>);
+
+impl Sink for Kept {
+    fn record(&mut self, record: &Record) {
+        if !matches!(record.event, Event::Net(_)) {
+            self.0.push(*record);
+        }
+    }
+}
+
+impl Kept {
+    /// Returns the records in time order.
+    pub fn records(&self) -> &[Record] {
+        &self.0
+    }
+}
+
+/// Longest gap between two redirects of one chain. A longer gap means that an attempt failed and
+/// the client backed off.
+const IN_A_ROW: Millis = 15.0;
+
+#[derive(Copy, Clone)]
+struct Open {
+    write: bool,
+    slot: HashSlot,
+    hop: Millis,
+    row: u32,
+}
+
+/// The state of the nodes at the current position in the trace.
+#[derive(Default)]
+struct Known {
+    roles: BTreeMap<NodeId, Role>,
+    /// Nodes that have joined another shard and have not sent `PSYNC` yet.
+    joined: BTreeSet<NodeId>,
+}
+
+impl Story {
+    /// Builds the history of a model run of `plan` from `since` on.
+    pub(crate) fn modelled<'a>(
+        name: String,
+        plan: &Plan,
+        since: Time,
+        records: impl IntoIterator<Item = &'a Record>,
+    ) -> Story {
+        let called = |node: NodeId| plan.node_name(node).to_lowercase();
+        let mut story = Story {
+            name,
+            end: plan.limits.load_until.since(since).as_nanos() as f64 / 1e6,
+            ..Story::default()
+        };
+        for (node, its) in (0..).map(NodeId).zip(&plan.nodes) {
+            (story.nodes).insert(called(node), its.replica_of.map(called));
+        }
+        let owners = plan.cluster.iter().flat_map(|cluster| &cluster.slots);
+        let slots: Vec<((u16, u16), String)> = (0..)
+            .map(NodeId)
+            .zip(owners)
+            .flat_map(|(node, ranges)| {
+                let range =
+                    move |(first, last): &(HashSlot, HashSlot)| ((first.0, last.0), called(node));
+                ranges.iter().map(range)
+            })
+            .collect();
+        let keys_per_tag = plan.cluster.as_ref().map_or(1, |c| c.keys_per_tag);
+        let mut served = Writes::new(&slots);
+        let mut open = BTreeMap::new();
+        let mut known = Known::default();
+        for record in records {
+            let at = (record.at.0 as f64 - since.0 as f64) / 1e6;
+            #[expect(
+                clippy::wildcard_enum_match_arm,
+                reason = "of many kinds of records a few tell of the cluster"
+            )]
+            match record.event {
+                Event::Node(node, note) => {
+                    let what = story.notes(plan, &mut known, at, node, note);
+                    story.milestones.extend(what.map(|what| Milestone {
+                        at,
+                        node: called(node),
+                        what,
+                    }));
+                }
+                Event::Client(
+                    client,
+                    ClientNote::Issued {
+                        command,
+                        kind,
+                        keys,
+                        ..
+                    },
+                ) => {
+                    let its = Open {
+                        write: kind == CommandKind::Set,
+                        slot: HashSlot::of_key(keys.key(0), keys_per_tag),
+                        hop: Millis::NEG_INFINITY,
+                        row: 0,
+                    };
+                    open.insert((client, command), its);
+                }
+                Event::Client(client, ClientNote::Hop { command, .. }) => {
+                    if let Some(its) = open.get_mut(&(client, command)) {
+                        its.row = if at - its.hop > IN_A_ROW {
+                            1
+                        } else {
+                            its.row + 1
+                        };
+                        its.hop = at;
+                        if at > 0.0 {
+                            story.redirects = story.redirects.max(its.row);
+                        }
+                    }
+                }
+                Event::Client(
+                    client,
+                    ClientNote::Ended {
+                        command, outcome, ..
+                    },
+                ) => {
+                    if let Some(its) = open.remove(&(client, command))
+                        && its.write
+                        && outcome == CommandOutcome::Served
+                    {
+                        served.took(its.slot.0, at);
+                    }
+                }
+                _ => {}
+            }
+        }
+        story.milestones.retain(|milestone| milestone.at >= 0.0);
+        story.outages = served.outages(&story.nodes);
+        story.put_in_order();
+        story
+    }
+
+    /// Removes the node's last demotion. A real server logs a demotion only if it keeps its
+    /// replication ID for a partial resync, and a node that joins another shard does not.
+    fn forget_demotion(&mut self, node: &str) {
+        let demoted = |m: &Milestone| m.node == node && m.what == What::Demoted;
+        if let Some(last) = self.milestones.iter().rposition(demoted) {
+            self.milestones.remove(last);
+        }
+    }
+
+    /// Handles a server's trace event, and returns the milestone if it is one of that server.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "of many kinds of notes and replies a few tell of the cluster"
+    )]
+    fn notes(
+        &mut self,
+        plan: &Plan,
+        known: &mut Known,
+        at: Millis,
+        node: NodeId,
+        note: NodeNote,
+    ) -> Option<What> {
+        let called = |node: NodeId| plan.node_name(node).to_lowercase();
+        match note {
+            NodeNote::Cluster(event) => {
+                if matches!(event, ClusterEvent::ShardJoined { .. }) {
+                    known.joined.insert(node);
+                }
+                cluster(node, event, &called)
+            }
+            NodeNote::Role { role, .. } => {
+                let first = match plan.nodes[usize::from(node.0)].replica_of {
+                    Some(_) => Role::Replica,
+                    None => Role::Primary,
+                };
+                let before = known.roles.insert(node, role).unwrap_or(first);
+                (before != role).then_some(match role {
+                    Role::Primary => What::Promoted,
+                    Role::Replica => What::Demoted,
+                })
+            }
+            NodeNote::Resync { peer, how } => {
+                if let Some(replica) = plan.node_at(peer) {
+                    if how == Resync::NoHistory && known.joined.remove(&replica) {
+                        self.forget_demotion(&called(replica));
+                    }
+                    self.milestones.push(Milestone {
+                        at,
+                        node: called(replica),
+                        what: match how {
+                            Resync::Partial => What::GoesOn,
+                            Resync::NoHistory
+                            | Resync::OtherHistory
+                            | Resync::AheadOfHistory
+                            | Resync::NoBacklog
+                            | Resync::NotInBacklog => What::StartsOver,
+                        },
+                    });
+                }
+                None
+            }
+            NodeNote::Gate {
+                peer,
+                command: kind @ (CommandKind::Get | CommandKind::Set),
+                verdict,
+                ..
+            } if at > 0.0 => {
+                let readonly = plan
+                    .client_at(peer)
+                    .is_some_and(|client| plan.groups[plan.group_of(client.0).0].policy.readonly);
+                if let Some(said) = said(verdict) {
+                    let after = if readonly { " after READONLY" } else { "" };
+                    let said = format!("{}{after}: {said}", kind.name());
+                    self.words.insert((called(node), said));
+                }
+                None
+            }
+            NodeNote::Operator { reply, .. } if at >= 0.0 => {
+                let reply = match reply {
+                    Reply::Ok => "+OK",
+                    Reply::Error(error) => error.text(),
+                    _ => "another reply",
+                };
+                self.replies.push((called(node), reply.to_owned()));
+                None
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Describes the reply to a client, or returns `None` if the command is postponed.
+fn said(verdict: GateVerdict) -> Option<&'static str> {
+    match verdict {
+        GateVerdict::Passed => Some("served"),
+        GateVerdict::Redirected(..) => Some("MOVED"),
+        GateVerdict::Postponed(_) => None,
+        GateVerdict::Rejected(_, error) => Some(error.code()),
+    }
+}
+
+fn cluster(node: NodeId, event: ClusterEvent, called: &impl Fn(NodeId) -> String) -> Option<What> {
+    Some(match event {
+        ClusterEvent::PossiblyFailing { peer } => What::Suspects(called(peer)),
+        ClusterEvent::Failed { peer } => What::Fails(called(peer)),
+        ClusterEvent::Reachable { peer } => What::TakesBack(called(peer)),
+        ClusterEvent::State { state } => match state {
+            ClusterHealth::Ok => What::Up,
+            ClusterHealth::Starting | ClusterHealth::NotCovered | ClusterHealth::InMinority => {
+                What::Down
+            }
+        },
+        ClusterEvent::CannotFailOver { why } => match why {
+            rebound_sim::valkey::CannotFailOver::Expired => What::Expires,
+            // No recording has such a replica.
+            rebound_sim::valkey::CannotFailOver::DataTooOld => return None,
+        },
+        ClusterEvent::ElectionPlanned {
+            delay,
+            rank,
+            primaries,
+        } => What::Plans {
+            delay: (delay.0 / 1_000_000) as Millis,
+            rank,
+            primaries,
+        },
+        ClusterEvent::ElectionMoved { .. } => What::Moves,
+        ClusterEvent::ElectionReset { why, .. } => What::GivesUp(why),
+        ClusterEvent::ElectionStarted { epoch } => What::Asks(epoch),
+        ClusterEvent::ElectionWon { epoch } => What::Wins(epoch),
+        ClusterEvent::Voted { to, epoch } => What::Votes(called(to), epoch),
+        ClusterEvent::VoteRefused { to, why, .. } => What::Refuses(called(to), why),
+        ClusterEvent::ManualFailoverStarted { replica } if replica == node => What::Accepts,
+        ClusterEvent::ManualFailoverStarted { replica } => What::Pauses(called(replica)),
+        ClusterEvent::ManualFailoverEnded { how } => match how {
+            ManualEnd::Over => return None,
+            ManualEnd::TimedOut => What::TimesOut,
+        },
+        ClusterEvent::EpochTaken { epoch, .. } => What::TakesEpoch(epoch),
+        ClusterEvent::SlotsMoved { to, .. } => What::Learns(called(to)),
+        // A recording shows this only as a change of the node's primary.
+        ClusterEvent::ShardJoined { .. } => return None,
+        // A recording shows these only as a change in `CLUSTER NODES`.
+        ClusterEvent::NodeMet { .. } | ClusterEvent::NodeForgotten { .. } => return None,
+        // No recording has a slot migration.
+        ClusterEvent::SlotMigration { .. } => return None,
+    })
+}

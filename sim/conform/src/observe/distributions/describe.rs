@@ -1,0 +1,99 @@
+//! Descriptions of metrics and of their differences.
+
+use rebound_sim::scenario::Plan;
+
+use super::Compared;
+use super::measurements::{Counted, Measure, TO_THE_END};
+use crate::Difference;
+
+impl Measure {
+    /// Returns the title of the table row that the metric belongs to.
+    pub(super) fn row(&self, plan: &Plan) -> String {
+        match self {
+            Measure::Phase(node, ..) => {
+                format!("{}: time spent in each state", plan.node_name(*node))
+            }
+            Measure::Tries(from, to) => {
+                let (from, to) = (plan.node_name(*from), plan.node_name(*to));
+                format!("{from} to {to}: number of handshakes")
+            }
+            Measure::Clients(group, _) => {
+                let name = &plan.groups[*group].name;
+                format!("{name}: numbers of redirects and errors")
+            }
+        }
+    }
+
+    /// Returns the metric's name within its row.
+    fn name(&self) -> String {
+        match self {
+            Measure::Phase(_, state, 1) => state.clone(),
+            Measure::Phase(_, state, time) => format!("{state}, time {time}"),
+            Measure::Tries(..) => "handshakes".to_owned(),
+            Measure::Clients(_, Counted::Redirects) => "redirects".to_owned(),
+            Measure::Clients(_, Counted::Errors) => "errors".to_owned(),
+        }
+    }
+}
+
+impl Compared<'_> {
+    /// Describes both distributions and the p-value.
+    pub(super) fn difference(&self) -> Difference {
+        let by_chance = match self.probability {
+            Some(probability) if probability >= LEAST => format!("p = {}", rounded(probability)),
+            _ => format!("p < {LEAST}"),
+        };
+        let (name, model) = (self.measure.name(), self.measure.told(&self.model));
+        Difference {
+            at_ms: 0.0,
+            recorded: format!("{name}: {}", self.measure.told(&self.real)),
+            model: format!("{model}, {by_chance}"),
+        }
+    }
+}
+
+/// Smaller p-values are reported only as below this.
+const LEAST: f64 = 0.000_001;
+
+/// Formats a probability with one significant digit.
+fn rounded(probability: f64) -> String {
+    let digits = (-probability.log10()).ceil().max(1.0);
+    format!("{probability:.0$}", digits as usize)
+}
+
+impl Measure {
+    /// Describes a sample: its range and median, and the runs in which a phase is absent or never
+    /// ends.
+    fn told(&self, values: &[u64]) -> String {
+        let Measure::Phase(..) = self else {
+            return range(values.to_vec(), 1, "");
+        };
+        let often = |wanted: u64| values.iter().filter(|value| **value == wanted).count();
+        let lasting = values.iter().copied();
+        let lasting: Vec<u64> = lasting.filter(|v| *v != 0 && *v != TO_THE_END).collect();
+        let mut told = Vec::new();
+        if !lasting.is_empty() {
+            told.push(range(lasting, 1_000_000, " ms"));
+        }
+        for (often, what) in [(often(0), "not at all"), (often(TO_THE_END), "to the end")] {
+            if often == values.len() {
+                told.push(what.to_owned());
+            } else if often > 0 {
+                told.push(format!("{what} in {often} of {} runs", values.len()));
+            }
+        }
+        told.join(", ")
+    }
+}
+
+fn range(mut values: Vec<u64>, per: u64, unit: &str) -> String {
+    values.sort_unstable();
+    let shown = |value: Option<&u64>| value.map_or(0, |value| value / per);
+    let (least, most) = (shown(values.first()), shown(values.last()));
+    let median = shown(values.get(values.len() / 2));
+    if least == most {
+        format!("{least}{unit} each time")
+    } else {
+        format!("{least} to {most}{unit} (median {median})")
+    }
+}

@@ -1,0 +1,118 @@
+//! The durations and counts that are measured in each run.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::NodeId;
+
+use crate::observe::live_plan::START;
+use crate::observe::observed::{NOT_RUNNING, Seen};
+
+/// Thresholds below which a state is merged into the state before it. Polls miss short states and
+/// then see their neighbours as one, so the model's runs are treated alike. A phase near a
+/// threshold is seen only in some runs; there are two thresholds, and a difference must show with
+/// both.
+pub(super) const BRIEF: [Duration; 2] = [Duration::millis(10), Duration::millis(50)];
+
+/// A quantity that has one value in each run.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Measure {
+    /// The time that a node spends in a state on its nth visit.
+    Phase(NodeId, String, u32),
+    /// The number of handshakes that one node starts with another.
+    Tries(NodeId, NodeId),
+    /// A count over the clients of a group.
+    Clients(usize, Counted),
+}
+
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Counted {
+    /// Redirects followed, at most three for each command, because the speed of a bounce depends on
+    /// the machine.
+    Redirects,
+    /// Failed commands.
+    Errors,
+}
+
+/// The duration of a phase that lasts until the end of the load.
+pub(super) const TO_THE_END: u64 = u64::MAX;
+
+/// The values of a run, in nanoseconds or as counts. An absent value is zero.
+pub(super) type Values = BTreeMap<Measure, u64>;
+
+/// The phase durations and event counts of one run.
+#[derive(Clone, Debug)]
+pub struct Measured {
+    /// One set for each threshold in [`BRIEF`].
+    pub(super) values: [Values; BRIEF.len()],
+    /// The error of the durations.
+    pub(super) late: Duration,
+}
+
+impl Measured {
+    /// Measures a finished run on a machine whose largest lag was `late`.
+    pub(crate) fn of(plan: &Plan, seen: &Seen, late: Duration) -> Measured {
+        let mut counts = Values::new();
+        for (from, to, _) in seen.exchanges.keys() {
+            *counts.entry(Measure::Tries(*from, *to)).or_default() += 1;
+        }
+        let mut count = |group, counted, count| {
+            *counts.entry(Measure::Clients(group, counted)).or_default() += count;
+        };
+        for ((group, _), often) in &seen.commands {
+            count(*group, Counted::Redirects, often.redirects);
+        }
+        for (client, _) in seen.run().clients() {
+            let failed = seen.run().client_state(client).failed;
+            count(plan.group_of(client.0).0, Counted::Errors, failed);
+        }
+        let values = BRIEF.map(|brief| {
+            let mut values = counts.clone();
+            for (node, states) in (0..).map(NodeId).zip(&seen.states) {
+                let mut times: BTreeMap<&str, u32> = BTreeMap::new();
+                for (state, lasts) in phases(states, seen.begins..plan.limits.load_until, brief) {
+                    if state != NOT_RUNNING {
+                        let time = times.entry(state).or_default();
+                        *time += 1;
+                        values.insert(Measure::Phase(node, state.to_owned(), *time), lasts);
+                    }
+                }
+            }
+            values
+        });
+        let states = seen.states.iter().flatten();
+        let starts = states.filter(|(_, state)| state == NOT_RUNNING).count();
+        Measured {
+            values,
+            late: Duration(late.0 + START.times(starts as u64).0),
+        }
+    }
+}
+
+/// Returns a node's states with their durations, merging those shorter than `brief`. Only `all`
+/// counts, because some runs last longer than others.
+pub(super) fn phases(
+    states: &[(Time, String)],
+    all: Range<Time>,
+    brief: Duration,
+) -> Vec<(&str, u64)> {
+    let mut phases: Vec<(&str, u64)> = Vec::new();
+    // The node was in its first state before the run started.
+    let mut since = all.start;
+    for (place, (_, state)) in states.iter().enumerate() {
+        let next = states.get(place + 1).map_or(all.end, |(at, _)| *at);
+        let next = next.min(all.end).max(since);
+        let lasts = next.since(since);
+        since = next;
+        match phases.last_mut() {
+            Some((last, lasted)) if *last == state || lasts < brief => *lasted += lasts.as_nanos(),
+            _ => phases.push((state, lasts.as_nanos())),
+        }
+    }
+    if let Some((_, lasts)) = phases.last_mut() {
+        *lasts = TO_THE_END;
+    }
+    phases
+}

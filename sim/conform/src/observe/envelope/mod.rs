@@ -1,0 +1,544 @@
+//! The envelope of a scenario's model runs over many seeds, and the test of whether a live run lies
+//! within it.
+//!
+//! Real servers cannot be seeded, so a live run never equals a model run. Instead, everything that
+//! it shows must occur in some model run, and it must show everything that occurs clearly in all of
+//! them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::check::{Checks, Ending};
+use rebound_sim::results::CheckId;
+use rebound_sim::scenario::{Occasion, Plan};
+use rebound_sim::trace::{Record, Sink};
+use rebound_sim::valkey::{Behaviour, NodeId};
+use rebound_sim::world::Runner;
+
+use super::cluster::{self, Kept, Story};
+use super::findings::{Judged, judged_live};
+use super::live_plan::{at_peace, unpunctual};
+use super::observed::Seen;
+use super::sentinels;
+use crate::agreement::{Difference, Observation, observation};
+use crate::recording::ms;
+
+/// A live run must show a command outcome that every model run has at least this often.
+const AMPLE: u32 = 5;
+/// Polls must see a node state that lasts this long in every model run.
+const LONG: Duration = Duration::millis(80);
+/// The number of seeds doubles up to this limit while a difference remains, because real servers
+/// may show a behaviour that the model has in one run of a hundred.
+const MOST: u64 = 400;
+/// The limit on seeds for a cluster, whose runs take longer.
+const MOST_OF_CLUSTER: u64 = 160;
+
+/// Time by which polling may shorten a state. A shorter state may be missed entirely.
+const SLACK: Duration = Duration::millis(40);
+
+/// The observable results of one model run.
+struct Shown {
+    seen: Seen,
+    /// The number of findings of each check that has any.
+    totals: BTreeMap<CheckId, u64>,
+    /// The checks that still have findings if every state is shortened by [`SLACK`].
+    amply: BTreeSet<CheckId>,
+    /// Indices of the timeline items whose trigger never fired.
+    missed: BTreeSet<usize>,
+}
+
+/// The sink of a model run. It observes the run and repeats the polled checks with more tolerance.
+struct Onlooker {
+    seen: Seen,
+    patient: Checks,
+    kept: Option<Kept>,
+    watched: Option<sentinels::Kept>,
+}
+
+impl Sink for Onlooker {
+    fn record(&mut self, record: &Record) {
+        self.seen.record(record);
+        self.patient.observe(record.at, &record.event);
+        if let Some(kept) = &mut self.kept {
+            kept.record(record);
+        }
+        if let Some(watched) = &mut self.watched {
+            watched.record(record);
+        }
+    }
+}
+
+/// Returns whether a check measures the duration of a state that only polls can see.
+fn is_polled(check: CheckId) -> bool {
+    matches!(check, CheckId::TwoPrimaries | CheckId::NoPrimary)
+}
+
+/// Returns `plan` with [`SLACK`] added to the limits of the polled checks.
+fn patient(plan: &Plan) -> Arc<Plan> {
+    let mut patient = plan.clone();
+    patient.checks.two_primaries.allowed_for += SLACK;
+    patient.checks.no_primary.allowed_for += SLACK;
+    Arc::new(patient)
+}
+
+/// The model's runs of one scenario, against which live runs are compared.
+pub struct Envelope {
+    plan: Arc<Plan>,
+    begins: Time,
+    behaviour: &'static Behaviour,
+    /// The number of seeds that run with exact timing. Later seeds, which run only if something
+    /// differs, have jitter.
+    punctual: u64,
+    patient: Arc<Plan>,
+    runner: Runner,
+    runs: Vec<Shown>,
+    /// The history of each run, if the plan has a cluster.
+    stories: Vec<Story>,
+    /// The history of each run, if the plan has Sentinels.
+    watched: Vec<sentinels::Story>,
+}
+
+impl Envelope {
+    /// Runs `plan` with seeds `0..seeds`.
+    pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) -> Envelope {
+        let (plan, begins) = at_peace(&plan);
+        let plan = Arc::new(plan);
+        let mut envelope = Envelope {
+            begins,
+            behaviour,
+            punctual: seeds,
+            runner: Runner::new(plan.clone(), behaviour),
+            patient: patient(&plan),
+            plan,
+            runs: Vec::new(),
+            stories: Vec::new(),
+            watched: Vec::new(),
+        };
+        envelope.grow(seeds);
+        envelope
+    }
+
+    /// Returns the number of seeds that have been run.
+    pub fn seeds(&self) -> u64 {
+        self.runs.len() as u64
+    }
+
+    #[cfg(test)]
+    pub(crate) fn all_seen(&self) -> impl Iterator<Item = &Seen> {
+        self.runs.iter().map(|run| &run.seen)
+    }
+
+    fn grow(&mut self, seeds: u64) {
+        for seed in self.seeds()..seeds {
+            let mut begins = self.begins;
+            let mut plan = self.plan.clone();
+            if seed >= self.punctual {
+                let (late, silent) = unpunctual(&self.plan, seed);
+                begins += silent;
+                plan = Arc::new(late);
+                self.runner = Runner::new(plan.clone(), self.behaviour);
+            }
+            let mut onlooker = Onlooker {
+                seen: Seen::new(&self.plan, begins),
+                patient: Checks::new(&self.patient, is_polled),
+                kept: plan.cluster.as_ref().map(|_| Kept::default()),
+                watched: plan.sentinel.as_ref().map(|_| sentinels::Kept::default()),
+            };
+            let report = self.runner.run(seed, &mut onlooker);
+            let Onlooker {
+                mut seen,
+                mut patient,
+                kept,
+                watched,
+            } = onlooker;
+            let story = kept.map(|kept| cluster::modelled(&plan, begins, seed, &kept));
+            self.stories.extend(story);
+            let watched = watched.map(|kept| sentinels::Story::told(&plan, begins, &kept.0));
+            self.watched.extend(watched);
+            seen.end();
+            patient.end(&Ending {
+                at: Time(report.virtual_ns),
+                healed_at: self.plan.limits.heal_at,
+                nodes: Vec::new(),
+                unfinished: Vec::new(),
+            });
+            let total = |check: CheckId| report.findings_total.get(check.name()).copied();
+            let all = CheckId::ALL.into_iter();
+            let totals: BTreeMap<_, _> = all.filter_map(|c| Some((c, total(c)?))).collect();
+            let amply = |check: &CheckId| {
+                // Later writes to the same keys can hide a lost write in a live run.
+                let hidden = *check == CheckId::LostWrite;
+                !hidden && (!is_polled(*check) || patient.total(*check) > 0)
+            };
+            self.runs.push(Shown {
+                seen,
+                amply: totals.keys().copied().filter(amply).collect(),
+                totals,
+                missed: self.runner.missed().collect(),
+            });
+        }
+    }
+
+    /// Compares a live run with the model's runs, adding seeds while a difference remains. `missed`
+    /// holds the indices of the timeline items whose trigger never fired.
+    pub fn hold(
+        &mut self,
+        live: &Seen,
+        judged: &Judged,
+        missed: &[usize],
+        story: Option<&Story>,
+        watched: Option<&sentinels::Story>,
+    ) -> Vec<Observation> {
+        let most = match self.plan.cluster {
+            Some(_) => MOST_OF_CLUSTER,
+            None => MOST,
+        };
+        loop {
+            let mut found = self.occasions(missed);
+            found.extend(self.compare(live, judged));
+            if let Some(story) = story {
+                found.extend(cluster::hold(story, &self.stories));
+            }
+            if let Some(watched) = watched {
+                found.extend(sentinels::against(watched, &self.watched));
+            }
+            if self.seeds() >= most || !found.iter().any(Observation::differs) {
+                return found;
+            }
+            self.grow((self.seeds() * 2).min(most));
+        }
+    }
+
+    fn compare(&self, live: &Seen, judged: &Judged) -> Vec<Observation> {
+        let mut found = Vec::new();
+        let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
+        for node in nodes.clone() {
+            found.extend(self.operator(live, node));
+        }
+        for node in nodes.clone() {
+            found.push(self.states(live, node));
+        }
+        found.push(self.endings(live));
+        for from in nodes.clone() {
+            for to in nodes.clone().filter(|to| *to != from) {
+                found.extend(self.handshakes(live, from, to));
+            }
+        }
+        for group in 0..self.plan.groups.len() {
+            found.push(self.commands(live, group));
+        }
+        found.extend(self.checks(judged));
+        found
+    }
+
+    /// Compares which triggers fired. A step whose trigger never fired did not run, so its effects
+    /// cannot be compared.
+    fn occasions(&self, missed: &[usize]) -> Vec<Observation> {
+        let items = self.plan.timeline.iter().enumerate();
+        let waiting = items.filter(|(_, item)| matches!(item.occasion, Occasion::When { .. }));
+        let mut found = Vec::new();
+        for (item, _) in waiting {
+            let runs = self.runs.len();
+            let without = self.runs.iter().filter(|run| run.missed.contains(&item));
+            let without = without.count();
+            let came = !missed.contains(&item);
+            let differs = if came { without == runs } else { without == 0 };
+            let difference = || Difference {
+                at_ms: 0.0,
+                recorded: if came { "came" } else { "never came" }.to_owned(),
+                model: format!("came in {} of {runs} runs", runs - without),
+            };
+            let differences = differs.then(difference).into_iter().collect();
+            found.push(observation(
+                format!("timeline[{item}]: trigger"),
+                1,
+                differences,
+            ));
+        }
+        found
+    }
+
+    fn name(&self, node: NodeId) -> &str {
+        self.plan.node_name(node)
+    }
+
+    fn operator(&self, live: &Seen, node: NodeId) -> Option<Observation> {
+        let texts = |seen: &Seen| -> Vec<String> {
+            let said = seen.operator.get(&node).into_iter().flatten();
+            said.map(|(_, text)| text.clone()).collect()
+        };
+        let own = texts(live);
+        let theirs: BTreeSet<Vec<String>> = self.runs.iter().map(|run| texts(&run.seen)).collect();
+        if own.is_empty() && theirs.iter().all(Vec::is_empty) {
+            return None;
+        }
+        let at = live
+            .operator
+            .get(&node)
+            .and_then(|said| Some(said.first()?.0));
+        let mut differences = Vec::new();
+        if !theirs.contains(&own) {
+            differences.push(Difference {
+                at_ms: ms(at.unwrap_or(Time::ZERO)),
+                recorded: own.join("; "),
+                model: alternatives(theirs.iter().map(|said| said.join("; "))),
+            });
+        }
+        let what = format!("{}: replies to operator commands", self.name(node));
+        Some(observation(what, own.len(), differences))
+    }
+
+    /// Compares a node's states. Polls can miss short ones, so the live states must be a
+    /// subsequence of some run's, and must include every state that lasts long in all runs.
+    fn states(&self, live: &Seen, node: NodeId) -> Observation {
+        let place = usize::from(node.0);
+        let own: Vec<&str> = texts(&live.states[place]);
+        let mut differences = Vec::new();
+        let fits = |run: &Shown| {
+            let theirs = texts(&run.seen.states[place]);
+            theirs.last() == own.last() && is_part(&own, &theirs)
+        };
+        let at = live.states[place].first().map_or(Time::ZERO, |(at, _)| *at);
+        let model = || {
+            alternatives(
+                self.runs
+                    .iter()
+                    .map(|run| texts(&run.seen.states[place]).join(" > ")),
+            )
+        };
+        if !self.runs.iter().any(fits) {
+            differences.push(Difference {
+                at_ms: ms(at),
+                recorded: own.join(" > "),
+                model: model(),
+            });
+        }
+        let mut lasting: Option<BTreeSet<&str>> = None;
+        for run in &self.runs {
+            let states = &run.seen.states[place];
+            let long = states
+                .windows(2)
+                .filter(|pair| pair[1].0.since(pair[0].0) >= LONG);
+            let long: BTreeSet<&str> = long.map(|pair| pair[0].1.as_str()).collect();
+            lasting = Some(match lasting {
+                Some(known) => known.intersection(&long).copied().collect(),
+                None => long,
+            });
+        }
+        for state in lasting.unwrap_or_default() {
+            if !own.contains(&state) {
+                differences.push(Difference {
+                    at_ms: ms(at),
+                    recorded: format!("never {state}"),
+                    model: model(),
+                });
+            }
+        }
+        let what = format!(
+            "{}: role, failover state and link, in order",
+            self.name(node)
+        );
+        observation(what, own.len(), differences)
+    }
+
+    fn endings(&self, live: &Seen) -> Observation {
+        let words = |seen: &Seen| {
+            let states = seen.last_states();
+            let named = self.plan.nodes.iter().zip(states);
+            let named: Vec<String> = named
+                .map(|(node, state)| format!("{} {state}", node.name))
+                .collect();
+            named.join("; ")
+        };
+        let own = words(live);
+        let theirs: BTreeSet<String> = self.runs.iter().map(|run| words(&run.seen)).collect();
+        let differences = if theirs.contains(&own) {
+            Vec::new()
+        } else {
+            vec![Difference {
+                at_ms: 0.0,
+                recorded: own,
+                model: alternatives(theirs.into_iter()),
+            }]
+        };
+        observation(
+            "final node states".to_owned(),
+            self.plan.nodes.len(),
+            differences,
+        )
+    }
+
+    /// Compares handshakes. A connection may close early, so a live handshake must be a prefix of
+    /// one in the model.
+    fn handshakes(&self, live: &Seen, from: NodeId, to: NodeId) -> Option<Observation> {
+        let said = |seen: &Seen| -> BTreeMap<String, Time> {
+            let mut said = BTreeMap::new();
+            for exchange in seen.exchanges.range((from, to, 0)..=(from, to, u64::MAX)) {
+                let exchange = exchange.1;
+                for (what, words) in [("asks", &exchange.asks), ("is answered", &exchange.answers)]
+                {
+                    if !words.is_empty() {
+                        let text = format!("{what} {}", words.join(", "));
+                        said.entry(text).or_insert(exchange.at);
+                    }
+                }
+            }
+            said
+        };
+        let own = said(live);
+        let runs: Vec<BTreeMap<String, Time>> =
+            self.runs.iter().map(|run| said(&run.seen)).collect();
+        let all: BTreeSet<&String> = runs.iter().flat_map(BTreeMap::keys).collect();
+        if own.is_empty() && all.is_empty() {
+            return None;
+        }
+        let begins = |text: &str, whole: &str| {
+            whole == text
+                || whole
+                    .strip_prefix(text)
+                    .is_some_and(|rest| rest.starts_with(','))
+        };
+        let mut differences = Vec::new();
+        for (text, at) in &own {
+            if !all.iter().any(|whole| begins(text, whole)) {
+                differences.push(Difference {
+                    at_ms: ms(*at),
+                    recorded: text.clone(),
+                    model: alternatives(all.iter().map(|text| (*text).clone())),
+                });
+            }
+        }
+        for text in all {
+            let always = runs.iter().all(|run| run.contains_key(text));
+            let longer = all_longer(&runs, text);
+            if always && !longer && !own.keys().any(|whole| begins(text, whole)) {
+                differences.push(Difference {
+                    at_ms: 0.0,
+                    recorded: alternatives(own.keys().cloned()),
+                    model: text.clone(),
+                });
+            }
+        }
+        let what = format!(
+            "{} to {}: handshake, in order",
+            self.name(from),
+            self.name(to)
+        );
+        Some(observation(what, own.len(), differences))
+    }
+
+    fn commands(&self, live: &Seen, group: usize) -> Observation {
+        let own = live.commands.iter().filter(|((its, _), _)| *its == group);
+        let mut differences = Vec::new();
+        let mut total = 0;
+        for (key, often) in own {
+            total += often.count;
+            if !self
+                .runs
+                .iter()
+                .any(|run| run.seen.commands.contains_key(key))
+            {
+                differences.push(Difference {
+                    at_ms: ms(often.first),
+                    recorded: format!("{} times {}", often.count, key.1),
+                    model: "in no run".to_owned(),
+                });
+            }
+        }
+        let first = self.runs.first().map(|run| &run.seen.commands);
+        for (key, _) in first
+            .into_iter()
+            .flatten()
+            .filter(|((its, _), _)| *its == group)
+        {
+            let counts = self
+                .runs
+                .iter()
+                .map(|run| run.seen.commands.get(key).map_or(0, |often| often.count));
+            let least = counts.min().unwrap_or(0);
+            if least >= AMPLE && !live.commands.contains_key(key) {
+                differences.push(Difference {
+                    at_ms: 0.0,
+                    recorded: "never".to_owned(),
+                    model: format!("in each run, at least {least} times {}", key.1),
+                });
+            }
+        }
+        let name = &self.plan.groups[group].name;
+        observation(
+            format!("{name}: redirects and command outcomes"),
+            total as usize,
+            differences,
+        )
+    }
+
+    fn checks(&self, judged: &Judged) -> Vec<Observation> {
+        let mut found = Vec::new();
+        let seen = |check: &CheckId| judged_live(*check).is_ok();
+        for check in CheckId::ALL.into_iter().filter(seen) {
+            let runs = self.runs.len();
+            let count = |with: &dyn Fn(&Shown) -> bool| {
+                let runs = self.runs.iter();
+                runs.filter(|run| with(run)).count()
+            };
+            let with = count(&|run| run.totals.contains_key(&check));
+            let amply = count(&|run| run.amply.contains(&check));
+            let own = judged.totals.get(&check).copied().unwrap_or(0);
+            let differs = (own > 0 && with == 0) || (own == 0 && amply == runs);
+            let differences = if differs {
+                let first = judged
+                    .found
+                    .iter()
+                    .find(|found| found.cause.check() == check);
+                vec![Difference {
+                    at_ms: first.map_or(0.0, |found| ms(found.at)),
+                    recorded: first.map_or("no finding".to_owned(), |found| {
+                        format!("{own} findings, first: {}", found.why)
+                    }),
+                    model: format!("findings in {with} of {runs} runs"),
+                }]
+            } else {
+                Vec::new()
+            };
+            found.push(observation(
+                format!("check {}", check.name()),
+                1,
+                differences,
+            ));
+        }
+        found
+    }
+}
+
+/// Returns whether every run has a longer handshake that starts with `text`.
+fn all_longer(runs: &[BTreeMap<String, Time>], text: &str) -> bool {
+    let longer = format!("{text},");
+    runs.iter()
+        .all(|run| run.keys().any(|whole| whole.starts_with(&longer)))
+}
+
+fn texts(states: &[(Time, String)]) -> Vec<&str> {
+    states.iter().map(|(_, text)| text.as_str()).collect()
+}
+
+fn is_part(part: &[&str], whole: &[&str]) -> bool {
+    let mut rest = whole.iter();
+    part.iter().all(|each| rest.any(|other| other == each))
+}
+
+/// Lists the first three distinct texts and counts the rest.
+fn alternatives(texts: impl Iterator<Item = String>) -> String {
+    let all: BTreeSet<String> = texts.collect();
+    let mut shown: Vec<String> = all.iter().take(3).cloned().collect();
+    if all.len() > 3 {
+        shown.push(format!("{} more", all.len() - 3));
+    }
+    if shown.is_empty() {
+        return "nothing".to_owned();
+    }
+    shown.join(" | ")
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,102 @@
+//! Statistical comparison of real Sentinel histories with the model's.
+
+use std::collections::BTreeMap;
+
+use super::history::{Story, Time};
+use crate::agreement::{Observation, difference, observation};
+use crate::observe::statistics::{
+    Millis, SIGNIFICANCE, differ_by_chance, expected_range, min_median_max,
+};
+
+/// Timing tolerance. Logs have whole milliseconds, and a process on a shared processor lags.
+const SLACK: Millis = 60.0;
+
+/// Compares the history of real Sentinels with the model's histories of the same script.
+pub fn against(recorded: &Story, model: &[Story]) -> Vec<Observation> {
+    vec![happenings(recorded, model), times(recorded, model)]
+}
+
+/// Reports recorded events that no model run has, and missing events that every model run has.
+fn happenings(recorded: &Story, model: &[Story]) -> Observation {
+    let said = recorded.by_role();
+    let mut shown: BTreeMap<String, (usize, Millis)> = BTreeMap::new();
+    for run in model {
+        for (key, at) in run.by_role() {
+            let (times, latest) = shown.entry(key).or_default();
+            *times += 1;
+            *latest = latest.max(at);
+        }
+    }
+    let mut differ = Vec::new();
+    for (key, at) in &said {
+        if !shown.contains_key(key) {
+            differ.push(difference(*at, key, "never"));
+        }
+    }
+    let missing = shown.iter().filter(|(key, (times, latest))| {
+        let is_said = said.iter().any(|(said, _)| said == *key);
+        *times == model.len() && !is_said && latest + SLACK + recorded.late < recorded.end
+    });
+    differ.extend(missing.map(|(key, (_, latest))| {
+        difference(*latest, format!("not \"{key}\""), "always, by then")
+    }));
+    observation("Sentinel events".to_owned(), said.len(), differ)
+}
+
+fn times(recorded: &Story, model: &[Story]) -> Observation {
+    let mut differ = Vec::new();
+    let mut compared = 0;
+    for of in Time::ALL {
+        let Some(seen) = recorded.time(of) else {
+            continue;
+        };
+        let shown: Vec<Millis> = model.iter().filter_map(|run| run.time(of)).collect();
+        let Some((least, most)) = expected_range(&shown) else {
+            differ.push(difference(
+                seen,
+                format!("{} after {seen:.0} ms", of.name()),
+                "never",
+            ));
+            continue;
+        };
+        compared += 1;
+        let slack = SLACK + recorded.late;
+        if seen < least - slack || seen > most + slack {
+            let shown = format!("after {least:.0} to {most:.0} ms");
+            differ.push(difference(
+                seen,
+                format!("{} after {seen:.0} ms", of.name()),
+                shown,
+            ));
+        }
+    }
+    observation("when".to_owned(), compared, differ)
+}
+
+/// Compares the distribution of each milestone's time over several runs of one script. Milestones
+/// that fewer than half of the recorded runs have are skipped.
+pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
+    let compared = |of: Time| {
+        let times = |runs: &[Story]| -> Vec<Millis> {
+            runs.iter().filter_map(|run| run.time(of)).collect()
+        };
+        let (seen, shown) = (times(recorded), times(model));
+        if 2 * seen.len() < recorded.len() {
+            return None;
+        }
+        let by_chance = if shown.is_empty() {
+            0.0
+        } else {
+            differ_by_chance(&seen, &shown, SLACK)
+        };
+        let told = |times: &[Millis]| match min_median_max(times) {
+            Some([first, median, last]) => format!("{median:.0} ms ({first:.0} to {last:.0})"),
+            None => "never".to_owned(),
+        };
+        let differ = by_chance < SIGNIFICANCE;
+        let differ = differ.then(|| difference(0.0, told(&seen), told(&shown)));
+        let what = format!("{} recordings: {}", seen.len(), of.name());
+        Some(observation(what, seen.len(), Vec::from_iter(differ)))
+    };
+    Time::ALL.into_iter().filter_map(compared).collect()
+}

@@ -1,0 +1,219 @@
+//! The history of a Sentinel run: the Sentinels' events and their effect on clients, in one form
+//! for real and modelled runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_sim::sentinel::Note;
+
+use crate::observe::statistics::Millis;
+
+/// The history of one Sentinel run. Times count from the first action.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Story {
+    /// The machine's largest lag. Zero for the model.
+    pub late: Millis,
+    /// The end of the run.
+    pub end: Millis,
+    /// The primary that the Sentinels monitor at first.
+    pub primary: String,
+    /// The Sentinels' events, in time order.
+    pub said: Vec<Said>,
+    /// The history of each client. A real client library goes by the library's name.
+    pub clients: BTreeMap<String, Client>,
+    /// The number of acknowledged writes, and the number of those that were lost.
+    pub writes: (u64, u64),
+}
+
+/// The successes and errors of one client in a Sentinel run.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Client {
+    /// The time of each successful command, and the node that served it if that is known.
+    pub served: Vec<(Millis, String)>,
+    /// The number of errors returned to the application.
+    pub errors: u64,
+}
+
+impl Client {
+    /// Returns the end of the longest gap between successful commands, if it exceeds `pause`.
+    pub fn served_again(&self, pause: Millis) -> Option<Millis> {
+        let mut longest = (pause, None);
+        for pair in self.served.windows(2) {
+            let (before, after) = (pair[0].0, pair[1].0);
+            if after > 0.0 && after - before > longest.0 {
+                longest = (after - before, Some(after));
+            }
+        }
+        longest.1
+    }
+
+    /// Returns the time at which a node other than the old primary first served the client.
+    pub fn moved(&self) -> Option<Millis> {
+        let mut served = self.served.iter();
+        let moved = served.find(|(at, node)| *at > 0.0 && !node.is_empty() && node != "a");
+        moved.map(|(at, _)| *at)
+    }
+}
+
+/// An event that a Sentinel logged.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Said {
+    /// Milliseconds since the first action.
+    pub at: Millis,
+    /// The Sentinel, such as `s1`.
+    pub by: String,
+    /// The kind of event.
+    pub what: Note,
+    /// The node or Sentinel that the event is about.
+    pub about: String,
+}
+
+/// A point in a Sentinel failover whose time is compared between runs.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Time {
+    /// The first Sentinel marks the primary subjectively down (`+sdown`).
+    Down,
+    /// The first Sentinel marks it objectively down (`+odown`).
+    ObjectivelyDown,
+    /// A leader is elected.
+    Elected,
+    /// A Sentinel aborts its failover because it was not elected.
+    NotElected,
+    /// The leader has told a replica to promote itself, or the primary to hand over.
+    Ordered,
+    /// The replica reports that it is a primary.
+    Promoted,
+    /// The first Sentinel switches to the new primary (`+switch-master`).
+    FirstSwitch,
+    /// The last Sentinel switches, which is the leader.
+    LastSwitch,
+    /// The old primary is converted to a replica.
+    Converted,
+    /// A replica of the wrong primary is reconfigured.
+    Fixed,
+    /// All clients are served again.
+    ServedAgain,
+}
+
+impl Time {
+    /// All milestones, in their usual order.
+    pub const ALL: [Time; 11] = [
+        Time::Down,
+        Time::ObjectivelyDown,
+        Time::Elected,
+        Time::NotElected,
+        Time::Ordered,
+        Time::Promoted,
+        Time::FirstSwitch,
+        Time::LastSwitch,
+        Time::Converted,
+        Time::Fixed,
+        Time::ServedAgain,
+    ];
+
+    /// Returns the milestone's short name in reports.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Time::Down => "sdown",
+            Time::ObjectivelyDown => "odown",
+            Time::Elected => "elected",
+            Time::NotElected => "not elected",
+            Time::Ordered => "ordered",
+            Time::Promoted => "promoted",
+            Time::FirstSwitch => "first switch",
+            Time::LastSwitch => "last switch",
+            Time::Converted => "converted",
+            Time::Fixed => "fixed",
+            Time::ServedAgain => "clients back",
+        }
+    }
+}
+
+/// The recorded client libraries, by their names in recordings. The model has a preset
+/// `NAME-sentinel` for each.
+pub const LIBRARIES: [&str; 5] = ["redis-py", "valkey-py", "ioredis", "iovalkey", "node-redis"];
+
+/// A longer gap between a client's successful commands counts as an outage.
+const PAUSE: Millis = 300.0;
+
+impl Story {
+    /// Returns the time of a milestone, if the run reached it.
+    pub fn time(&self, of: Time) -> Option<Millis> {
+        let first = |what: Note, about: Option<&str>| {
+            let mut said = self.said.iter();
+            let found = said
+                .find(|said| said.what == what && about.is_none_or(|about| said.about == about));
+            found.map(|said| said.at)
+        };
+        match of {
+            Time::Down => first(Note::Down, Some(&self.primary)),
+            Time::ObjectivelyDown => first(Note::ObjectivelyDown, None),
+            Time::Elected => first(Note::ElectedLeader, None),
+            Time::NotElected => first(Note::NotElected, None),
+            Time::Ordered => first(Note::WaitPromotion, None),
+            Time::Promoted => first(Note::Promoted, None),
+            Time::FirstSwitch => first(Note::SwitchPrimary, None),
+            Time::LastSwitch => {
+                let switches = self.said.iter().rev();
+                let mut switches = switches.filter(|said| said.what == Note::SwitchPrimary);
+                switches.next().map(|said| said.at)
+            }
+            Time::Converted => first(Note::ConvertToReplica, Some(&self.primary)),
+            Time::Fixed => first(Note::FixReplica, None),
+            Time::ServedAgain => {
+                let clients = self.clients.iter();
+                let own = clients.filter(|(name, _)| !LIBRARIES.contains(&name.as_str()));
+                let pause = PAUSE + 2.0 * self.late;
+                own.filter_map(|(_, client)| client.served_again(pause))
+                    .reduce(Millis::max)
+            }
+        }
+    }
+
+    /// Returns the percentage of acknowledged writes that were lost.
+    pub fn lost(&self) -> Millis {
+        let (acknowledged, lost) = self.writes;
+        100.0 * lost as f64 / acknowledged.max(1) as f64
+    }
+
+    /// Describes the events by role instead of by name, because the leader and the promoted replica
+    /// are random. A Sentinel's repeated events are numbered.
+    pub(super) fn by_role(&self) -> Vec<(String, Millis)> {
+        let mut times: BTreeMap<(String, String), u32> = BTreeMap::new();
+        let promoted = self.first_about(Note::Selected);
+        let leaders: BTreeSet<&str> = self
+            .said
+            .iter()
+            .filter(|said| said.what == Note::ElectedLeader)
+            .map(|said| said.by.as_str())
+            .collect();
+        let whom = |said: &Said| match said.about.as_str() {
+            about if about == self.primary => "the old primary",
+            about if about == said.by => "itself",
+            about if about.starts_with('s') => "another",
+            about if Some(about) == promoted => "the selected replica",
+            _ => "the other replica",
+        };
+        let told = |said: &Said| {
+            let by = if leaders.contains(said.by.as_str()) {
+                "the leader"
+            } else {
+                "another Sentinel"
+            };
+            let key = format!("{by}: {} {}", said.what.name(), whom(said));
+            let nth = times.entry((said.by.clone(), key.clone())).or_default();
+            *nth += 1;
+            let key = match *nth {
+                1 => key,
+                nth => format!("{key} ({nth}.)"),
+            };
+            (key, said.at)
+        };
+        self.said.iter().map(told).collect()
+    }
+
+    fn first_about(&self, what: Note) -> Option<&str> {
+        let mut said = self.said.iter();
+        let first = said.find(|said| said.what == what);
+        first.map(|said| said.about.as_str())
+    }
+}

@@ -1,0 +1,109 @@
+//! Extraction of a Sentinel history from a recording's logs and client commands.
+
+use std::collections::BTreeMap;
+
+use rebound_sim::sentinel::Note;
+
+use super::history::{Said, Story};
+use super::script::Script;
+use crate::observe::statistics::Millis;
+use crate::recording::{Event, Line};
+
+/// The error of log timestamps, which have whole milliseconds and come from another clock.
+const CLOCK: Millis = 10.0;
+
+impl Story {
+    /// Reads the history of a recording from the first action of its script on.
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "of many kinds of lines a few say this"
+    )]
+    pub(super) fn recorded(recording: &[Line], script: &Script) -> Story {
+        let mut story = Story {
+            primary: "a".to_owned(),
+            ..Story::default()
+        };
+        let begins = script.began;
+        for line in recording {
+            let at = line.t - begins;
+            match &line.event {
+                Event::Log { line: text } if script.is_sentinel(&line.who) => {
+                    let by = line.who.clone();
+                    let said = script.understand(text);
+                    story.said.extend(said.map(|(what, about)| Said {
+                        at,
+                        about: about.unwrap_or_else(|| by.clone()),
+                        by,
+                        what,
+                    }));
+                }
+                Event::Op { last, node, .. } if script.is_client(&line.who) => {
+                    let is_error = last.as_str().is_some_and(|reply| reply.starts_with('-'));
+                    if !last.is_null() && !is_error {
+                        let client = story.clients.entry(line.who.clone()).or_default();
+                        client.served.push((at, node.to_lowercase()));
+                    }
+                }
+                Event::Error {} if at > 0.0 => {
+                    story.clients.entry(line.who.clone()).or_default().errors += 1;
+                }
+                Event::Lost { acked, missing, .. } => {
+                    story.writes.0 = story.writes.0.max(*acked);
+                    story.writes.1 = story.writes.1.max(*missing);
+                }
+                Event::End { loop_maxlag_ms } => story.late = *loop_maxlag_ms,
+                _ => {}
+            }
+        }
+        // Events after the last command or the count of lost writes belong to the teardown.
+        let ends = |event: &Event| {
+            matches!(
+                event,
+                Event::Op { .. } | Event::Probe { .. } | Event::Error {} | Event::Lost { .. }
+            )
+        };
+        let last = recording.iter().rev().find(|line| ends(&line.event));
+        story.end = last.map_or(0.0, |line| line.t - begins);
+        let end = story.end;
+        let during = |said: &Said| said.at >= -CLOCK && said.at <= end;
+        story.said.retain(during);
+        story.said.sort_by(|a, b| a.at.total_cmp(&b.at));
+        story
+    }
+}
+
+/// The mapping from the addresses and IDs in Sentinel logs to instance names.
+#[derive(Default)]
+pub(crate) struct Names {
+    /// Nodes and Sentinels, by their announced ports.
+    pub(crate) ports: BTreeMap<u16, String>,
+    /// Sentinels, by their IDs.
+    pub(crate) ids: BTreeMap<String, String>,
+}
+
+impl Names {
+    /// Parses a logged event into its kind and its subject. An event without a subject concerns the
+    /// Sentinel itself.
+    pub(crate) fn understand(&self, text: &str) -> Option<(Note, Option<String>)> {
+        let mut words = text.split(' ');
+        let first = words.next()?;
+        let what = Note::events().find(|note| note.name() == first)?;
+        let words: Vec<&str> = words.collect();
+        let at = |place: usize| {
+            let port = words.get(place)?.parse().ok()?;
+            self.ports.get(&port).cloned()
+        };
+        let about = if what == Note::SwitchPrimary {
+            // `m host port host port`: the new address is the second one.
+            at(4)
+        } else if what == Note::VoteForLeader {
+            self.ids.get(*words.first()?).cloned()
+        } else if matches!(what, Note::NewEpoch | Note::TiltBegins | Note::TiltEnds) {
+            None
+        } else {
+            // `sentinel id host port @ …`, `master m host port`, `slave name host port @ …`.
+            at(3)
+        };
+        Some((what, about))
+    }
+}

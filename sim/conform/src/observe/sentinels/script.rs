@@ -1,0 +1,415 @@
+//! Conversion of a Sentinel recording to a scenario with the same actions and clients.
+
+use std::collections::BTreeMap;
+
+use rebound_engine::Time;
+use rebound_sim::scenario::{MONITORED, quoted};
+use rebound_sim::sentinel::{Note, Release};
+use serde_json::{Value, json};
+
+use super::history::LIBRARIES;
+use super::logs::Names;
+use crate::observe::statistics::Millis;
+use crate::recording::error::RecordingError;
+use crate::recording::{Event, Line, Way};
+
+/// The recorder reacts to an event within this time.
+const AT_ONCE: Millis = 300.0;
+/// Mean think time of a model client. Recorded clients always wait 30 ms, and a random think time
+/// should seldom exceed that by much.
+const THINKS: &str = "15ms";
+/// The pause of a recorded library's application after an error. In the model it follows every
+/// command.
+const AFTER_AN_ERROR: &str = "100ms";
+/// Latency between recorded Sentinels, which connect through proxies. It can matter whether another
+/// Sentinel replies before a node does: see `last_pub_time`.
+const BY_PROXY: &str = "300us";
+
+/// The `SENTINEL` subcommands that do not affect the run.
+const ASKED: [&str; 10] = [
+    "CKQUORUM",
+    "FLUSHCONFIG",
+    "GET-MASTER-ADDR-BY-NAME",
+    "MASTER",
+    "MASTERS",
+    "MYID",
+    "PRIMARY",
+    "REPLICAS",
+    "SENTINELS",
+    "SLAVES",
+];
+
+/// The script of a Sentinel recording.
+pub struct Script {
+    /// The time of the first action, in milliseconds since the start of the recording.
+    pub(super) began: Millis,
+    /// The Sentinels' uptime at the first action.
+    ran: Millis,
+    lasts: Millis,
+    names: Names,
+    sentinel: Value,
+    nodes: Vec<String>,
+    /// The replica that the recorder acted on as soon as a Sentinel selected it.
+    selected: Option<String>,
+    /// Each client, with the time of its first command.
+    clients: BTreeMap<String, Millis>,
+    timeline: Vec<Value>,
+    diskless_delay: Millis,
+}
+
+impl Script {
+    /// Reads the script of a recording.
+    ///
+    /// # Errors
+    /// Fails if the recording has no action, or one that the model does not support.
+    pub fn of(recording: &[Line]) -> Result<Script, RecordingError> {
+        let mark = recording
+            .iter()
+            .find(|line| matches!(line.event, Event::Mark { .. }));
+        let Some(mark) = mark else {
+            return Err(RecordingError::whole(
+                "nothing that is done",
+                "a \"mark\" line where the script begins",
+            ));
+        };
+        let mut script = Script {
+            began: mark.t,
+            ran: 0.0,
+            lasts: 0.0,
+            names: Names::default(),
+            sentinel: Value::Null,
+            nodes: Vec::new(),
+            selected: None,
+            clients: BTreeMap::new(),
+            timeline: Vec::new(),
+            diskless_delay: 0.0,
+        };
+        let paired = recording.iter().find(|line| line.event == Event::Paired);
+        let paired = paired.map_or(0.0, |line| line.t);
+        for (place, line) in recording.iter().enumerate() {
+            script.read(recording, place, line.t >= paired)?;
+        }
+        Ok(script)
+    }
+
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "what is not part of the script is not asked for"
+    )]
+    fn read(
+        &mut self,
+        recording: &[Line],
+        place: usize,
+        running: bool,
+    ) -> Result<(), RecordingError> {
+        let line = &recording[place];
+        let at = line.t - self.began;
+        match &line.event {
+            Event::Meta { label, .. } => self.sentinel = json!({"version": release(label)}),
+            Event::Sentinels {
+                sentinels,
+                quorum,
+                down_after,
+                failover_timeout,
+                parallel_syncs,
+            } => {
+                let version = self.sentinel["version"].clone();
+                self.sentinel = json!({
+                    "new": true, "version": version, "count": sentinels, "quorum": quorum,
+                    "down_after": format!("{down_after}ms"),
+                    "failover_timeout": format!("{failover_timeout}ms"),
+                    "parallel_syncs": parallel_syncs,
+                    // The recorded time from a Sentinel's `+try-failover` to its own vote.
+                    "config_write": {"log_normal": {"median": "9ms", "p99": "150ms"}},
+                });
+            }
+            Event::Start { node, port, .. } if !running => {
+                // A Sentinel announces its proxy's port.
+                let is_sentinel = node.starts_with('s');
+                let port = if is_sentinel { port + 10 } else { *port };
+                self.names.ports.insert(port, node.to_lowercase());
+                if !is_sentinel {
+                    self.nodes.push(node.to_lowercase());
+                }
+            }
+            Event::Log { line: text } => {
+                if let Some(id) = text.strip_prefix("Sentinel ID is ") {
+                    self.names.ids.insert(id.to_owned(), line.who.clone());
+                    self.ran = self.ran.max(-at);
+                }
+            }
+            Event::Start { node, .. } => {
+                self.does(at, json!({"restart": {"node": self.called(node)}}))
+            }
+            Event::Signal { node, sig } if running => self.signal(recording, place, node, sig)?,
+            Event::Tx { node, cmd } if running && line.who == "admin" => {
+                self.command(at, node, cmd)?;
+            }
+            Event::PxHold { dirs, from } if running => {
+                self.held(recording, place, dirs, from.as_deref());
+            }
+            Event::Op { t0, .. } => {
+                let begun = self.clients.entry(line.who.clone());
+                begun.or_insert(t0 - self.began);
+            }
+            Event::End { .. } => self.lasts = at,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Translates a recorded name of a node or Sentinel to the model's.
+    fn called(&self, recorded: &str) -> String {
+        match recorded
+            .strip_prefix('s')
+            .and_then(|n| n.parse::<u32>().ok())
+        {
+            Some(number) => format!("sentinel/{}", number.saturating_sub(1)),
+            None => recorded.to_lowercase(),
+        }
+    }
+
+    fn does(&mut self, at: Millis, action: Value) {
+        let at = format!("{:.0}us", (self.ran + at).max(0.0) * 1e3);
+        self.timeline.push(json!({"at": at, "do": action}));
+    }
+
+    /// Adds the action for a signal. If a Sentinel has just selected the target, or the target has
+    /// just been elected leader, that event becomes the action's trigger.
+    fn signal(
+        &mut self,
+        recording: &[Line],
+        place: usize,
+        node: &str,
+        sig: &str,
+    ) -> Result<(), RecordingError> {
+        let line = &recording[place];
+        let at = line.t - self.began;
+        let mut name = self.called(node);
+        let lately = recording[..place]
+            .iter()
+            .rev()
+            .take_while(|before| line.t - before.t < AT_ONCE);
+        let mut said = lately.filter_map(|before| {
+            let Event::Log { line: text } = &before.event else {
+                return None;
+            };
+            let (what, about) = self.names.understand(text)?;
+            (self.is_sentinel(&before.who)).then(|| (before.who.clone(), what, about))
+        });
+        let cause = said.find(|(by, what, about)| {
+            *what == Note::ElectedLeader && by == node
+                || *what == Note::Selected && about.as_ref() == Some(&node.to_lowercase())
+        });
+        let action = match sig {
+            "SIGKILL" => {
+                if cause.is_some() && self.is_sentinel(node) {
+                    "sentinel/leader".clone_into(&mut name);
+                }
+                json!({"crash": {"node": name}})
+            }
+            "SIGSTOP" => {
+                let going_on = |line: &&Line| matches!(&line.event, Event::Signal { node: of, sig } if of == node && sig == "SIGCONT");
+                let until = recording[place..].iter().find(going_on);
+                let lasts = until.map_or(1_000.0, |until| until.t - line.t);
+                json!({"pause": {"node": name, "lasts": format!("{lasts:.0}ms")}})
+            }
+            "SIGCONT" => return Ok(()),
+            other => {
+                let found = format!("the signal {}", quoted(other));
+                return Err(RecordingError::whole(found, "SIGKILL, SIGSTOP or SIGCONT"));
+            }
+        };
+        // The recorder kills the old primary as soon as it sees another one.
+        let hands_over = recording[..place].iter().rev().find(|before| {
+            let promoted =
+                |d: &serde_json::Map<String, Value>| d.get("role") == Some(&json!("master"));
+            matches!(&before.event, Event::Info { d } if promoted(d) && before.who != node)
+                && line.t - before.t < AT_ONCE
+        });
+        let item = match (cause, hands_over) {
+            (Some((_, what, _)), _) => {
+                if what == Note::Selected {
+                    self.selected = Some(node.to_lowercase());
+                }
+                json!({"when": {"node": "sentinel", "says": what.name()}, "do": action})
+            }
+            (None, Some(_)) => {
+                // The model may promote any of the replicas.
+                let replicas = self.nodes.iter().filter(|name| *name != "a");
+                let items = replicas.map(|replica| {
+                    let when = json!({"node": replica, "becomes": "primary"});
+                    json!({"when": when, "after": "15ms", "do": action})
+                });
+                self.timeline.extend(items);
+                return Ok(());
+            }
+            (None, None) => {
+                self.does(at, action);
+                return Ok(());
+            }
+        };
+        self.timeline.push(item);
+        Ok(())
+    }
+
+    fn command(&mut self, at: Millis, node: &str, cmd: &str) -> Result<(), RecordingError> {
+        let words: Vec<&str> = cmd.split(' ').collect();
+        let name = self.called(node);
+        let run = match words[..] {
+            ["SENTINEL", "FAILOVER", _, ref rest @ ..] => {
+                [&["SENTINEL", "FAILOVER", MONITORED], rest]
+                    .concat()
+                    .join(" ")
+            }
+            ["SENTINEL", "RESET", _] => "SENTINEL RESET *".to_owned(),
+            ["CONFIG", "SET", "repl-diskless-sync-delay", seconds] => {
+                self.diskless_delay = seconds.parse::<f64>().unwrap_or(0.0);
+                return Ok(());
+            }
+            // Read-only commands do not affect the run.
+            ["SENTINEL", asked, ..] if ASKED.contains(&asked) => return Ok(()),
+            ["PING" | "ROLE" | "SCARD" | "SMEMBERS" | "INFO", ..] | ["CONFIG", "GET", ..] => {
+                return Ok(());
+            }
+            ["SENTINEL", ..] => {
+                let found = format!("the operator's {}", quoted(cmd));
+                let expected = "a command that the model's Sentinels know";
+                return Err(RecordingError::whole(found, expected));
+            }
+            // A sleeping server does nothing else, like a stopped one.
+            ["DEBUG", "SLEEP", seconds] => {
+                let pause = json!({"pause": {"node": name, "lasts": format!("{seconds}s")}});
+                self.does(at, pause);
+                return Ok(());
+            }
+            // The scenario parser rejects any command that the model does not support.
+            _ => self.renamed(&words).join(" "),
+        };
+        self.does(at, json!({"command": {"node": name, "run": [run]}}));
+        Ok(())
+    }
+
+    /// Replaces the addresses in a command's words by node names.
+    fn renamed(&self, words: &[&str]) -> Vec<String> {
+        let mut renamed: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+        for (place, word) in words.iter().enumerate().skip(1) {
+            let port = word.parse().ok();
+            if let Some(name) = port.and_then(|port| self.names.ports.get(&port)) {
+                renamed[place - 1].clone_from(name);
+                "6379".clone_into(&mut renamed[place]);
+            }
+        }
+        renamed
+    }
+
+    /// Adds a clog for the time in which a Sentinel's proxy holds data.
+    fn held(&mut self, recording: &[Line], place: usize, dirs: &[Way], from: Option<&str>) {
+        let line = &recording[place];
+        let Some(to) = line.who.strip_prefix('P').filter(|to| self.is_sentinel(to)) else {
+            return;
+        };
+        let released =
+            |later: &&Line| later.who == line.who && matches!(later.event, Event::PxRelease { .. });
+        let until = recording[place..].iter().find(released);
+        let until = until.or(recording.last()).map_or(line.t, |until| until.t);
+        let mut clog = json!({
+            "from": from.map_or_else(|| "sentinel".to_owned(), |from| self.called(from)),
+            "to": self.called(to),
+            "lasts": format!("{:.0}ms", (until - line.t).max(1.0)),
+        });
+        match dirs {
+            [Way::C2s] => clog["direction"] = json!("forward"),
+            [Way::S2c] => clog["direction"] = json!("backward"),
+            _ => {}
+        }
+        self.does(line.t - self.began, json!({"clog": clog}));
+    }
+
+    pub(super) fn is_sentinel(&self, who: &str) -> bool {
+        who.starts_with('s') && who[1..].parse::<u8>().is_ok()
+    }
+
+    /// Returns whether `who` is a Sentinel-aware client: a library, or a name such as `a0`.
+    pub(super) fn is_client(&self, who: &str) -> bool {
+        LIBRARIES.contains(&who) || who.starts_with('a') && who[1..].parse::<u8>().is_ok()
+    }
+
+    /// Returns the scenario's client groups.
+    fn groups(&self) -> Vec<Value> {
+        let group = |name: &str, count: usize, policy: Value, begun: Millis, think: &str| {
+            json!({
+                "name": name, "count": count, "start": "a", "policy": policy,
+                "arrive": format!("{:.0}ms", (self.ran + begun).max(0.0)),
+                "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": think}}},
+            })
+        };
+        let known = self.clients.iter().filter(|(who, _)| self.is_client(who));
+        let (libraries, own): (Vec<_>, Vec<_>) =
+            known.partition(|(who, _)| LIBRARIES.contains(&who.as_str()));
+        let libraries = libraries.into_iter().map(|(who, begun)| {
+            let policy = json!(format!("{who}-sentinel"));
+            group(who, 1, policy, *begun, AFTER_AN_ERROR)
+        });
+        let mut groups: Vec<Value> = libraries.collect();
+        if let Some(begun) = own.iter().map(|(_, begun)| **begun).reduce(Millis::min) {
+            let policy = json!({
+                "preset": "sentinel-aware", "command_timeout": "1s", "dial_timeout": "1s",
+            });
+            groups.push(group("app", own.len(), policy, begun, THINKS));
+        }
+        groups
+    }
+
+    pub(super) fn understand(&self, text: &str) -> Option<(Note, Option<String>)> {
+        self.names.understand(text)
+    }
+
+    /// Returns the model's time of the first action, which gives its Sentinels the recorded uptime.
+    pub(super) fn begins(&self) -> Time {
+        Time((self.ran * 1e6) as u64)
+    }
+
+    /// Returns the scenario as JSON.
+    pub fn scenario(&self) -> Value {
+        let node = |name: &String| {
+            let priority = if self.selected.as_ref() == Some(name) {
+                10
+            } else {
+                100
+            };
+            let mut node = json!({"name": name, "config": {"replica-priority": priority}});
+            if name != "a" {
+                node["replica_of"] = json!("a");
+            }
+            node
+        };
+        let nodes: Vec<Value> = self.nodes.iter().map(node).collect();
+        let end = self.ran + self.lasts;
+        json!({
+            "name": "recorded",
+            "nodes": nodes,
+            "config": {
+                "repl-diskless-sync-delay": format!("{}ms", self.diskless_delay * 1e3),
+                "persistence": "none", "boot": "25ms",
+            },
+            "clients": self.groups(),
+            "network": {"paths": [{"from": "sentinel", "to": "sentinel", "latency": BY_PROXY}]},
+            "sentinel": self.sentinel,
+            "timeline": self.timeline,
+            "phases": {"faults_until": format!("{:.0}ms", end - 1.0), "load_until": format!("{end:.0}ms")},
+            "checks": {"lost-write": {}},
+        })
+    }
+}
+
+/// Returns the model's Sentinel release for a server version.
+fn release(label: &str) -> &'static str {
+    let version = label.strip_prefix("redis-").unwrap_or(label);
+    match Release::of_server(version) {
+        Release::V8_0 => "8.0",
+        Release::V9_0_0 => "9.0.0",
+        Release::V9_0 => "9.0",
+        Release::V9_1_0 => "9.1.0",
+    }
+}

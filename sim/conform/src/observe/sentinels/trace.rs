@@ -1,0 +1,85 @@
+//! Extraction of a Sentinel history from the trace of a model run or a live run.
+
+use rebound_engine::Time;
+use rebound_sim::client::{CommandOutcome, Note as ClientNote};
+use rebound_sim::scenario::Plan;
+use rebound_sim::sentinel::{Note, Party};
+use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::valkey::NodeId;
+
+use super::history::{LIBRARIES, Said, Story};
+use crate::observe::statistics::Millis;
+
+/// A sink that keeps Sentinel events and command outcomes.
+#[derive(Default)]
+pub(crate) struct Kept(pub(crate) Vec<Record>);
+
+impl Sink for Kept {
+    fn record(&mut self, record: &Record) {
+        let kept = matches!(
+            record.event,
+            Event::Sentinel { .. } | Event::Client(_, ClientNote::Ended { .. })
+        );
+        if kept {
+            self.0.push(*record);
+        }
+    }
+}
+
+impl Story {
+    /// Builds the history from `begins` on. Nodes are named by letters, as in recordings.
+    pub(crate) fn told(plan: &Plan, begins: Time, records: &[Record]) -> Story {
+        let millis = |at: Time| (at.nanos() as Millis - begins.nanos() as Millis) / 1e6;
+        let called = |party: Party| match party {
+            Party::Node(NodeId(node)) => char::from(b'a' + node as u8).to_string(),
+            Party::Sentinel(sentinel) => format!("s{}", sentinel.0 + 1),
+        };
+        let watched = plan.sentinel.as_ref().map(|sentinel| sentinel.primary);
+        let mut story = Story {
+            end: millis(plan.limits.load_until),
+            primary: called(Party::Node(watched.unwrap_or(NodeId(0)))),
+            ..Story::default()
+        };
+        for Record { at, event } in records {
+            let at = millis(*at);
+            if let Event::Sentinel {
+                by, what, about, ..
+            } = *event
+            {
+                let by = called(Party::Sentinel(by));
+                // The log line of a new epoch has no subject.
+                let about = if what == Note::NewEpoch {
+                    by.clone()
+                } else {
+                    called(about)
+                };
+                let said = Said {
+                    at,
+                    by,
+                    what,
+                    about,
+                };
+                if at >= 0.0 && at <= story.end && !what.is_of_process() {
+                    story.said.push(said);
+                }
+            } else if let Event::Client(id, ClientNote::Ended { outcome, from, .. }) = *event {
+                let name = plan.client_name(id);
+                let name = name
+                    .strip_suffix("/0")
+                    .filter(|name| LIBRARIES.contains(name));
+                let name = name.map_or_else(|| plan.client_name(id), str::to_owned);
+                let client = story.clients.entry(name).or_default();
+                if outcome == CommandOutcome::Served {
+                    let by = plan.addresses.node(from);
+                    let by = by.map(|node| called(Party::Node(node)));
+                    client.served.push((at, by.unwrap_or_default()));
+                    // These clients only write.
+                    story.writes.0 += 1;
+                } else if at > 0.0 {
+                    client.errors += 1;
+                }
+            }
+        }
+        story
+    }
+}

@@ -1,0 +1,239 @@
+//! Inference of a server's `serverCron` phase and drift from its messages to its primary.
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::valkey::{NodeId, Persistence};
+
+use super::{GETACK, Stop};
+use crate::recording::node_table::Members;
+use crate::recording::traffic::{openers, seen_by_proxy};
+use crate::recording::{Event, Line, Way, instant};
+
+/// The inferred timing of one server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Clock {
+    /// A time at which its cron ran: a periodic ACK (`replicationCron`, every second), or a
+    /// reconnection during a failover (at most every 100 ms).
+    pub tick: Option<Time>,
+    /// The excess of the cron period over 100 ms, measured from the ACKs that every tenth run
+    /// sends.
+    pub late: Duration,
+    /// The time from `+FULLRESYNC` until the snapshot was loaded.
+    pub load: Duration,
+    /// The data that the server found on disk after a restart.
+    pub persistence: Persistence,
+}
+
+const ACK: &str = "REPLCONF\r\n$3\r\nACK";
+
+/// Returns the duration of ten cron runs that are each `late`.
+pub(crate) fn second(late: Duration) -> Duration {
+    Duration(Duration::secs(1).0 + 10 * late.0)
+}
+
+pub(super) fn clock(
+    recording: &[Line],
+    members: &Members,
+    of: NodeId,
+    turn: Time,
+    stops: &[Stop],
+) -> Clock {
+    let mut load = Duration::millis(1);
+    let mut ticks = Vec::new();
+    let mut dials = Vec::new();
+    for (primary, _) in members.nodes().filter(|(id, _)| *id != of) {
+        let openers = openers(recording, members, primary);
+        let mut asked = None;
+        let mut resyncing: Option<Time> = None;
+        for s in seen_by_proxy(recording, members, primary) {
+            if openers.get(&s.link) != Some(&of) || !s.came {
+                continue;
+            }
+            match s.way {
+                Way::S2c if s.data.starts_with("+FULLRESYNC") => resyncing = Some(s.at),
+                Way::S2c if s.data.contains(GETACK) => asked = Some(s.at),
+                Way::C2s if s.data.contains(ACK) => {
+                    let of_itself = asked.is_none_or(|at| s.at.since(at) > Duration::millis(100));
+                    if let Some(at) = resyncing.take() {
+                        load = s.at.since(at).max(load);
+                    } else if of_itself {
+                        ticks.push(s.at);
+                    }
+                    asked = None;
+                }
+                Way::S2c | Way::C2s => {}
+            }
+        }
+        for line in recording {
+            if members.behind(&line.who) == Some(primary)
+                && let Event::PxAccept { link, .. } = &line.event
+                && openers.get(link) == Some(&of)
+            {
+                dials.push(instant(line.t));
+            }
+        }
+    }
+    // A restarted process has another cron phase.
+    let died = died(recording, members, of);
+    ticks.retain(|at| *at < died);
+    dials.retain(|at| *at < died);
+    ticks.sort_unstable();
+    let stop = stops.iter().find(|stop| stop.node == of);
+    let late = lateness(&ticks, stop);
+    let first_after = ticks.iter().find(|at| **at >= turn);
+    let tick = first_after.or(ticks.last()).copied();
+    let tick = match (tick, stop) {
+        (Some(tick), Some(stop)) if stop.to <= tick => {
+            let before = ticks.iter().rfind(|at| **at < stop.from);
+            Some(before.copied().unwrap_or_else(|| before_stop(tick, stop)))
+        }
+        (tick, _) => tick,
+    };
+    let asked = members.nodes().filter(|(id, _)| *id != of);
+    let asked: Vec<Time> = asked
+        .flat_map(|(primary, _)| asked_times(recording, members, primary))
+        .collect();
+    let tick = tick.map(|tick| clear_of(tick, late, &asked, &ticks));
+    // A failover's second connection attempt is the first that the cron times.
+    let mut again = dials.iter().filter(|at| **at > turn).skip(1);
+    let again = again.next().copied();
+    Clock {
+        tick: match (tick, again) {
+            (Some(tick), Some(again)) => Some(in_step(tick, again)),
+            (tick, again) => tick.or(again),
+        },
+        late,
+        load,
+        persistence: persistence(recording, members, of),
+    }
+}
+
+/// Returns the time at which the server's first process was killed.
+fn died(recording: &[Line], members: &Members, of: NodeId) -> Time {
+    let killed = recording.iter().find(|line| {
+        matches!(&line.event, Event::Signal { node, sig }
+            if sig == "SIGKILL" && members.node(node) == Some(of))
+    });
+    killed.map_or(Time::NEVER, |line| instant(line.t))
+}
+
+fn persistence(recording: &[Line], members: &Members, of: NodeId) -> Persistence {
+    let died = died(recording, members, of);
+    let loaded = recording.iter().any(|line| {
+        let of_later = members.node(&line.who) == Some(of) && instant(line.t) > died;
+        of_later && matches!(&line.event, Event::Log { line } if line.starts_with("DB loaded from"))
+    });
+    if loaded {
+        Persistence::LastSync
+    } else {
+        Persistence::None
+    }
+}
+
+/// Real crons ran up to 1.2 ms late each. More than this is the recorder's own lag.
+const LATEST: Duration = Duration::millis(2);
+
+/// Estimates the excess of the cron period over 100 ms from the periodic ACKs before any stop.
+/// Returns zero if they span less than two seconds.
+fn lateness(ticks: &[Time], stop: Option<&Stop>) -> Duration {
+    let second = Duration::secs(1).0;
+    let until = stop.map_or(Time::NEVER, |stop| stop.from);
+    let first = ticks.first().filter(|at| **at < until);
+    let last = ticks.iter().rfind(|at| **at < until);
+    let (Some(first), Some(last)) = (first, last) else {
+        return Duration::ZERO;
+    };
+    let length = last.since(*first).0;
+    let seconds = (length + second / 2) / second;
+    if seconds < 2 {
+        return Duration::ZERO;
+    }
+    Duration(length.saturating_sub(seconds * second) / (seconds * 10)).min(LATEST)
+}
+
+/// Extrapolates an ACK time before a stop from the ACK at `tick` after it. A stopped process misses
+/// cron runs and counts only those that it has had. On resuming it runs the cron at once, and every
+/// tenth run sends an ACK.
+fn before_stop(tick: Time, stop: &Stop) -> Time {
+    let tenth = Duration::millis(100).0;
+    let since = (tick.since(stop.to).0 + tenth / 2) / tenth;
+    // The last run before the stop came this many runs after one that sent an ACK.
+    let after = 9 - since % 10;
+    let last = stop.from.0.saturating_sub(tenth / 2);
+    Time(last.saturating_sub(after * tenth))
+}
+
+/// Returns the time nearest to `tick` that is a multiple of 100 ms away from `again`.
+fn in_step(tick: Time, again: Time) -> Time {
+    let period = Duration::millis(100).0;
+    let off = (tick.0 + period - again.0 % period) % period;
+    if off > period / 2 {
+        Time(tick.0 + period - off)
+    } else {
+        Time(tick.0 - off)
+    }
+}
+
+fn asked_times(recording: &[Line], members: &Members, of: NodeId) -> Vec<Time> {
+    let seen = seen_by_proxy(recording, members, of);
+    let asked = seen.filter(|s| s.came && s.way == Way::S2c && s.data.contains(GETACK));
+    asked.map(|s| s.at).collect()
+}
+
+/// Moves `tick` so that no extrapolated ACK falls just after a `GETACK` unless one was recorded
+/// there. The drift is not known exactly, so counting back from a later tick can put an ACK just
+/// after the request when it really came just before, and it would then acknowledge another offset.
+fn clear_of(tick: Time, late: Duration, asked: &[Time], ticks: &[Time]) -> Time {
+    let (second, near) = (second(late).0, Duration::millis(30).0);
+    for at in asked.iter().filter(|at| **at < tick) {
+        let after = tick.since(*at).0 % second;
+        let ticked = |other: &Time| *other > *at && other.since(*at).0 <= near;
+        if after <= near && !ticks.iter().any(ticked) {
+            return Time(tick.0 - after - Duration::millis(3).0);
+        }
+    }
+    tick
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_tick_falls_in_step_with_repetitions() {
+        let ms = |n| Time(Duration::millis(n).0);
+        assert_eq!(in_step(ms(1014), ms(509)), ms(1009));
+        assert_eq!(in_step(ms(1014), ms(570)), ms(970));
+        assert_eq!(in_step(ms(1090), ms(505)), ms(1105));
+    }
+
+    #[test]
+    fn a_clock_ticks_before_its_server_is_asked_rather_than_just_after() {
+        let ms = |n| Time(Duration::millis(n).0);
+        assert_eq!(
+            clear_of(ms(2061), Duration::ZERO, &[ms(1058)], &[ms(2061)]),
+            ms(2055)
+        );
+        assert_eq!(
+            clear_of(ms(2061), Duration::ZERO, &[ms(1500)], &[ms(2061)]),
+            ms(2061)
+        );
+        assert_eq!(
+            clear_of(ms(2061), Duration::ZERO, &[ms(1058)], &[ms(1060), ms(2061)]),
+            ms(2061)
+        );
+    }
+
+    #[test]
+    fn a_stopped_clock_misses_ticks_and_goes_on_counting() {
+        let ms = |n| Time(Duration::millis(n).0);
+        let stop = Stop {
+            node: NodeId(1),
+            from: ms(450),
+            to: ms(1300),
+        };
+        // The cron runs at 1300, 1400, …, and the sixth run after the stop, at 1800, sends an ACK.
+        // So the last run before the stop, taken to be at 400, was the fourth after an ACK.
+        assert_eq!(before_stop(ms(1801), &stop), ms(0));
+        assert_eq!(before_stop(ms(2201), &stop), ms(400));
+    }
+}

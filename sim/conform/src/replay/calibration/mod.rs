@@ -1,0 +1,384 @@
+//! Calibration of the model to the machine that made a recording: link latencies, cron phases and
+//! snapshot load times.
+
+mod clocks;
+
+use std::collections::BTreeMap;
+
+use rebound_engine::{Duration, Time};
+use rebound_sim::valkey::NodeId;
+
+use crate::recording::node_table::Members;
+use crate::recording::traffic::{Seen, openers, seen_by_proxy};
+use crate::recording::{Event, Line, Way, instant};
+use clocks::clock;
+
+pub(super) use clocks::{Clock, second};
+
+/// The measured properties of the proxy in front of a server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Path {
+    /// One-way latency without any delay from the script.
+    pub latency: Duration,
+    /// True if the handshake's writes after `PING` arrived together, so that none waited for the
+    /// TCP ACK of the first.
+    pub early: bool,
+}
+
+/// A change in a proxy's delay, inferred from bytes that it forwarded late.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Delay {
+    pub at: Time,
+    /// The server behind the proxy.
+    pub node: NodeId,
+    pub way: Way,
+    /// The extra latency from then on.
+    pub by: Duration,
+}
+
+/// A change in whether a proxy resets connections as soon as they are established.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct Rejection {
+    pub at: Time,
+    /// The server behind the proxy.
+    pub node: NodeId,
+    pub begins: bool,
+}
+
+/// The properties of the recording machine that a replay reproduces.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Evidence {
+    /// Indexed by node.
+    pub clocks: Vec<Clock>,
+    /// Indexed by the node behind the proxy.
+    pub paths: Vec<Path>,
+    /// Delays that no `px_delay` line states.
+    pub delays: Vec<Delay>,
+    /// The periods in which proxies reset connections. The recording has only the single resets.
+    pub rejections: Vec<Rejection>,
+    /// Each `REPLCONF GETACK` that no recorded `WAIT` explains, with the primary that sent it.
+    pub asked: Vec<(Time, NodeId)>,
+    /// The periods in which servers loaded a snapshot, by their logs. With a small dataset, a
+    /// loading server does nothing else.
+    pub loading: Vec<(NodeId, Time, Time)>,
+    /// `repl-diskless-sync-delay`. Zero if a full resync was seen to start at once.
+    pub sync_delay: Duration,
+}
+
+const GETACK: &str = "GETACK";
+
+impl Evidence {
+    /// Calibrates from a recording whose first role change was requested at `turn`.
+    pub fn of(recording: &[Line], members: &Members, turn: Time, stops: &[Stop]) -> Evidence {
+        let nodes: Vec<NodeId> = members.nodes().map(|(id, _)| id).collect();
+        let paths = nodes.iter().map(|of| path(recording, members, *of));
+        let clocks = nodes
+            .iter()
+            .map(|of| clock(recording, members, *of, turn, stops));
+        let said = |line: &Line| matches!(line.event, Event::PxDelay { .. });
+        let mut delays = Vec::new();
+        if !recording.iter().any(said) {
+            for of in &nodes {
+                delays.extend(silent_delays(recording, members, *of));
+            }
+        }
+        Evidence {
+            clocks: clocks.collect(),
+            paths: paths.collect(),
+            delays,
+            rejections: nodes
+                .iter()
+                .flat_map(|of| rejections(recording, members, *of))
+                .collect(),
+            asked: nodes
+                .iter()
+                .flat_map(|of| asked(recording, members, *of))
+                .collect(),
+            loading: loading(recording, members),
+            sync_delay: sync_delay(recording, members),
+        }
+    }
+}
+
+/// A period in which a process was stopped by `SIGSTOP`.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct Stop {
+    pub node: NodeId,
+    pub from: Time,
+    pub to: Time,
+}
+
+fn path(recording: &[Line], members: &Members, of: NodeId) -> Path {
+    let seen: Vec<Seen<'_>> = seen_by_proxy(recording, members, of).collect();
+    let latency = half_round_trip(&seen).unwrap_or(Duration::micros(300));
+    Path {
+        // An outlier comes from a busy machine and is not part of the script.
+        latency: latency.clamp(Duration::micros(50), Duration::micros(1_500)),
+        early: is_early(&seen),
+    }
+}
+
+/// Returns whether the rest of a handshake arrived before the reply to its first `REPLCONF`.
+fn is_early(seen: &[Seen<'_>]) -> bool {
+    let Some(begin) = seen.iter().position(|s| s.data.contains("listening-port")) else {
+        return false;
+    };
+    let link = seen[begin].link;
+    let mut mine = seen[begin..].iter().filter(|s| s.came && s.link == link);
+    let answered = |s: &&Seen<'_>| s.way == Way::S2c;
+    let first = mine.find(|s| answered(s) || s.data.contains("ip-address"));
+    first.is_some_and(|s| !answered(&s))
+}
+
+fn asked(recording: &[Line], members: &Members, of: NodeId) -> Vec<(Time, NodeId)> {
+    let told = recording
+        .iter()
+        .filter(|line| matches!(&line.event, Event::Tx { cmd, .. } if cmd.starts_with("WAIT")));
+    let told = told.map(|line| instant(line.t));
+    let told: Vec<Time> = told.collect();
+    let seen = seen_by_proxy(recording, members, of);
+    let asked = seen.filter(|s| s.came && s.way == Way::S2c && s.data.contains(GETACK));
+    let silent = asked.filter(|s| {
+        let near = |at: &Time| *at <= s.at && s.at.since(*at) < Duration::millis(50);
+        !told.iter().any(near)
+    });
+    silent.map(|s| (s.at, of)).collect()
+}
+
+fn loading(recording: &[Line], members: &Members) -> Vec<(NodeId, Time, Time)> {
+    let mut all = Vec::new();
+    let mut since: BTreeMap<NodeId, Time> = BTreeMap::new();
+    for line in recording {
+        if let (Some(node), Event::Log { line: text }) = (members.node(&line.who), &line.event) {
+            // From 9.0 on, a thread downloads the snapshot while the server keeps serving.
+            if text.starts_with("Full resync from") || text.contains("detected RDB download") {
+                since.insert(node, instant(line.t));
+            } else if text.ends_with("sync: Finished with success")
+                && let Some(from) = since.remove(&node)
+            {
+                // Log timestamps are rounded down.
+                all.push((node, from, instant(line.t) + Duration::millis(2)));
+            }
+        }
+    }
+    all
+}
+
+/// Estimates a proxy's one-way latency as the mean of two turnarounds: from the first `PING` to its
+/// `+PONG`, and from there to the next command.
+fn half_round_trip(seen: &[Seen<'_>]) -> Option<Duration> {
+    let pong = seen.iter().position(|s| s.data.starts_with("+PONG"))?;
+    let link = seen[pong].link;
+    let mine = |s: &&Seen<'_>| s.link == link;
+    let before = seen[..pong].iter().rev().filter(mine);
+    let ping = before.clone().find(|s| s.way == Way::C2s)?;
+    let to_server = seen[pong].at.since(ping.at);
+    let mut after = seen[pong + 1..].iter().filter(mine);
+    let next = after.find(|s| s.way == Way::C2s && s.came)?;
+    let went_on = seen[pong..].iter().filter(mine);
+    let went_on = went_on.filter(|s| s.way == Way::S2c && s.at <= next.at);
+    let from = went_on.map(|s| s.at).max()?;
+    Some(Duration((to_server.0 + next.at.since(from).0) / 2))
+}
+
+/// Returns the periods in which a proxy held data.
+fn holds(recording: &[Line], members: &Members, of: NodeId) -> Vec<(Time, Time)> {
+    let mut holds = Vec::new();
+    let mut since = None;
+    for line in recording {
+        if members.behind(&line.who) != Some(of) {
+            continue;
+        }
+        match (&line.event, since) {
+            (Event::PxHold { .. }, None) => since = Some(instant(line.t)),
+            (Event::PxRelease { .. }, Some(from)) => {
+                holds.push((from, instant(line.t)));
+                since = None;
+            }
+            _ => {}
+        }
+    }
+    holds.extend(since.map(|from| (from, Time::NEVER)));
+    holds
+}
+
+/// Infers a proxy's delays from the bytes that it forwarded late outside of holds. The delay is
+/// taken to be their median, and to change halfway between a late chunk and a prompt one.
+fn silent_delays(recording: &[Line], members: &Members, of: NodeId) -> Vec<Delay> {
+    let seen: Vec<Seen<'_>> = seen_by_proxy(recording, members, of).collect();
+    let holds = holds(recording, members, of);
+    let mut delays = Vec::new();
+    for way in [Way::C2s, Way::S2c] {
+        let gaps = forward_gaps(&seen, way, &holds);
+        let mut late: Vec<Duration> = gaps.iter().filter_map(|(_, gap)| *gap).collect();
+        late.sort_unstable();
+        let Some(usual) = late.get(late.len() / 2).copied() else {
+            continue;
+        };
+        let (mut before, mut last) = (Duration::ZERO, None);
+        for (came, gap) in gaps {
+            let by = gap.map_or(Duration::ZERO, |_| usual);
+            if by != before {
+                let at = last.map_or(Time::ZERO, |last: Time| {
+                    last + Duration(came.since(last).0 / 2)
+                });
+                delays.push(Delay {
+                    at,
+                    node: of,
+                    way,
+                    by,
+                });
+            }
+            (before, last) = (by, Some(came));
+        }
+    }
+    delays
+}
+
+/// Infers the periods in which a proxy reset connections. Each boundary lies halfway between a
+/// connection that it reset and one that it accepted.
+fn rejections(recording: &[Line], members: &Members, of: NodeId) -> Vec<Rejection> {
+    let mut rejections = Vec::new();
+    let (mut before, mut last) = (false, Time::ZERO);
+    for line in recording {
+        if members.behind(&line.who) != Some(of) {
+            continue;
+        }
+        let rejects = matches!(line.event, Event::PxReject { .. });
+        if !rejects && !matches!(line.event, Event::PxAccept { .. } | Event::PxListen) {
+            continue;
+        }
+        let at = instant(line.t);
+        if rejects != before {
+            rejections.push(Rejection {
+                at: last + Duration(at.since(last).0 / 2),
+                node: of,
+                begins: rejects,
+            });
+        }
+        (before, last) = (rejects, at);
+    }
+    rejections
+}
+
+/// Returns each chunk's arrival time, and its forwarding delay if it had one. Held chunks are
+/// skipped.
+fn forward_gaps(
+    seen: &[Seen<'_>],
+    way: Way,
+    holds: &[(Time, Time)],
+) -> Vec<(Time, Option<Duration>)> {
+    let mut gaps: Vec<(Time, Option<Duration>)> = Vec::new();
+    // Chunks not yet seen to be forwarded: link, size, index in `gaps`.
+    let mut waiting: Vec<(u32, u64, usize)> = Vec::new();
+    for s in seen.iter().filter(|s| s.way == way) {
+        if s.came {
+            waiting.push((s.link, s.bytes, gaps.len()));
+            gaps.push((s.at, None));
+            continue;
+        }
+        let same = |(link, bytes, _): &(u32, u64, usize)| (*link, *bytes) == (s.link, s.bytes);
+        if let Some(index) = waiting.iter().position(same) {
+            let (_, _, gap) = waiting[index];
+            // Earlier chunks on this connection must have been forwarded by now.
+            let mut at = 0;
+            waiting.retain(|(link, ..)| {
+                at += 1;
+                *link != s.link || at - 1 > index
+            });
+            gaps[gap].1 = Some(s.at.since(gaps[gap].0));
+        }
+    }
+    gaps.retain(|(came, gap)| {
+        let went = *came + gap.unwrap_or_default();
+        holds.iter().all(|(from, to)| went < *from || *to < *came)
+    });
+    gaps
+}
+
+fn sync_delay(recording: &[Line], members: &Members) -> Duration {
+    for (of, _) in members.nodes() {
+        let mut asked = None;
+        for s in seen_by_proxy(recording, members, of) {
+            match (s.way, asked) {
+                (Way::C2s, _) if s.data.contains("PSYNC") => asked = Some(s.at),
+                (Way::S2c, Some(at)) if s.data.starts_with("+FULLRESYNC") => {
+                    let slow = s.at.since(at) > Duration::secs(1);
+                    return if slow {
+                        Duration::secs(5)
+                    } else {
+                        Duration::ZERO
+                    };
+                }
+                _ => {}
+            }
+        }
+    }
+    Duration::ZERO
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn lines(text: &str) -> Vec<Line> {
+        let parse = |line| serde_json::from_str(line).expect("a line");
+        text.lines().map(parse).collect()
+    }
+
+    #[test]
+    fn of_three_servers_who_dials_is_known_by_its_port() {
+        let recording = lines(
+            r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}
+{"t":0,"who":"lab","ev":"start","node":"B","port":7002}
+{"t":0,"who":"lab","ev":"start","node":"C","port":7003}
+{"t":2,"who":"PA","ev":"px_accept","link":1}
+{"t":2,"who":"PA","ev":"px_accept","link":2,"from":"B"}
+{"t":2,"who":"PA","ev":"px_accept","link":3}
+{"t":3,"who":"PA","ev":"px","link":1,"dir":"c2s","n":49,"data":"*3\r\n$8\r\nREPLCONF\r\n$14\r\nlistening-port\r\n$4\r\n7013\r\n"}"#,
+        );
+        let members = Members::of(&recording).expect("three servers");
+        let openers = openers(&recording, &members, NodeId(0));
+        let expected = [(1, NodeId(2)), (2, NodeId(1))];
+        assert_eq!(openers, BTreeMap::from(expected));
+    }
+
+    #[test]
+    fn delays_are_seen_where_bytes_go_on_late() {
+        let recording = lines(
+            r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}
+{"t":0,"who":"lab","ev":"start","node":"B","port":7002}
+{"t":2,"who":"PB","ev":"px_accept","link":1}
+{"t":3,"who":"PB","ev":"px","link":1,"dir":"c2s","n":9,"data":"*1\r\n$4\r\n"}
+{"t":11,"who":"PB","ev":"px","link":1,"dir":"c2s","n":14,"data":"*1\r\n$4\r\nPING\r\n"}
+{"t":161,"who":"PB","ev":"px_fwd","link":1,"dir":"c2s","n":14,"data":"*1\r\n$4\r\nPING\r\n"}
+{"t":161.4,"who":"PB","ev":"px","link":1,"dir":"s2c","n":7,"data":"+PONG\r\n"}
+{"t":312,"who":"PB","ev":"px_fwd","link":1,"dir":"s2c","n":7,"data":"+PONG\r\n"}
+{"t":312.2,"who":"PB","ev":"px","link":1,"dir":"c2s","n":50,"data":"*3\r\nlistening-port\r\nip-address"}
+{"t":462.2,"who":"PB","ev":"px_fwd","link":1,"dir":"c2s","n":50,"data":"*3"}
+{"t":900,"who":"PB","ev":"px","link":1,"dir":"c2s","n":34,"data":"*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$1\r\n0\r\n"}
+{"t":1050,"who":"PB","ev":"px_fwd","link":1,"dir":"c2s","n":34,"data":"*3"}"#,
+        );
+        let members = Members::of(&recording).expect("two servers");
+        let evidence = Evidence::of(&recording, &members, Time::ZERO, &[]);
+        let (at, way) = (Time(7_000_000), Way::C2s);
+        let node = NodeId(1);
+        let there = Delay {
+            at,
+            node,
+            way,
+            by: Duration::millis(150),
+        };
+        let back = Delay {
+            at: Time::ZERO,
+            way: Way::S2c,
+            by: Duration::micros(150_600),
+            ..there
+        };
+        assert_eq!(evidence.delays, [there, back]);
+        assert_eq!(evidence.paths[1].latency, Duration::micros(300));
+        assert!(evidence.paths[1].early);
+        assert_eq!(evidence.clocks[0].tick, Some(Time(900_000_000)));
+        assert_eq!(evidence.clocks[1].tick, None);
+    }
+}

@@ -1,0 +1,14 @@
+//! Step-by-step replay of a standalone recording in the model.
+//!
+//! [`script`], [`clients`] and [`calibration`] read the recording, [`playback`] runs it on the
+//! harness, and [`compare`] compares the result with the recording.
+
+mod calibration;
+mod clients;
+mod command_parser;
+pub(crate) mod compare;
+mod milestones;
+mod playback;
+mod replies;
+mod script;
+mod time_map;
