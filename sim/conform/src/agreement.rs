@@ -33,13 +33,13 @@ pub struct Observation {
     /// The number of individual facts that were compared.
     pub compared: u32,
     /// The result of the comparison.
-    pub outcome: Outcome,
+    pub outcome: ObservationOutcome,
 }
 
 /// The result of comparing one aspect.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Outcome {
+#[serde(rename = "Outcome", rename_all = "snake_case")]
+pub enum ObservationOutcome {
     /// The model matches the recording.
     Agrees,
     /// The model differs from the recording.
@@ -65,7 +65,7 @@ pub struct Difference {
 impl Observation {
     /// Returns whether the model differs from the recording.
     pub fn differs(&self) -> bool {
-        matches!(self.outcome, Outcome::Differs(_))
+        matches!(self.outcome, ObservationOutcome::Differs(_))
     }
 }
 
@@ -82,57 +82,61 @@ impl Agreement {
 
     /// Returns the version, script and run number on one line.
     pub fn title(&self) -> String {
-        let (label, scenario) = (shown(&self.label), shown(&self.scenario));
-        format!("{label} {scenario}-{} run {}", shown(&self.variant), self.n)
+        let (label, scenario) = (sanitize(&self.label), sanitize(&self.scenario));
+        format!(
+            "{label} {scenario}-{} run {}",
+            sanitize(&self.variant),
+            self.n
+        )
     }
 
     /// Returns the title and the table of observations.
     pub fn table(&self) -> String {
-        let (title, version) = (self.title(), shown(&self.version));
-        let rows = rows(&self.observations);
+        let (title, version) = (self.title(), sanitize(&self.version));
+        let rows = format_observations(&self.observations);
         format!("{title} ({version}), against {}\n{rows}", self.behaviour)
     }
 }
 
 /// Formats observations as an aligned table, with each one's differences below its row.
-pub fn rows(observations: &[Observation]) -> String {
-    let mut told = String::new();
-    let whats: Vec<String> = observations.iter().map(|o| shown(&o.what)).collect();
+pub fn format_observations(observations: &[Observation]) -> String {
+    let mut table = String::new();
+    let whats: Vec<String> = observations.iter().map(|o| sanitize(&o.what)).collect();
     let width = whats.iter().map(|what| what.chars().count());
     let width = width.max().unwrap_or(0);
     for (observation, what) in observations.iter().zip(&whats) {
         let compared = observation.compared;
         let verdict = match &observation.outcome {
-            Outcome::Agrees => "agrees".to_owned(),
-            Outcome::Differs(differences) => format!("{} differ", differences.len()),
-            Outcome::NotCompared { why } => format!("not compared: {}", shown(why)),
+            ObservationOutcome::Agrees => "agrees".to_owned(),
+            ObservationOutcome::Differs(differences) => format!("{} differ", differences.len()),
+            ObservationOutcome::NotCompared { why } => format!("not compared: {}", sanitize(why)),
         };
-        let _ = writeln!(told, "  {what:<width$}  {compared:>5}  {verdict}");
-        if let Outcome::Differs(differences) = &observation.outcome {
-            side_by_side(differences, &mut told);
+        let _ = writeln!(table, "  {what:<width$}  {compared:>5}  {verdict}");
+        if let ObservationOutcome::Differs(differences) = &observation.outcome {
+            append_differences(differences, &mut table);
         }
     }
-    told
+    table
 }
 
 /// Appends differences in three columns: time, recording, model.
-fn side_by_side(differences: &[Difference], told: &mut String) {
-    let recorded: Vec<String> = differences.iter().map(|d| shown(&d.recorded)).collect();
+fn append_differences(differences: &[Difference], table: &mut String) {
+    let recorded: Vec<String> = differences.iter().map(|d| sanitize(&d.recorded)).collect();
     let width = recorded.iter().map(|recorded| recorded.chars().count());
     let width = width.max().unwrap_or(0).max("recorded".len());
-    let _ = writeln!(told, "    {:>10}  {:<width$}  model", "ms", "recorded");
+    let _ = writeln!(table, "    {:>10}  {:<width$}  model", "ms", "recorded");
     for (difference, recorded) in differences.iter().zip(&recorded) {
-        let (at_ms, model) = (difference.at_ms, shown(&difference.model));
-        let _ = writeln!(told, "    {at_ms:>10.1}  {recorded:<width$}  {model}");
+        let (at_ms, model) = (difference.at_ms, sanitize(&difference.model));
+        let _ = writeln!(table, "    {at_ms:>10.1}  {recorded:<width$}  {model}");
     }
 }
 
 /// Limit on a text from a recording in the table, in characters.
-const LONGEST: usize = 1_000;
+const MAX_TEXT_LENGTH: usize = 1_000;
 
 /// Escapes and truncates text that may come from an untrusted recording.
-fn shown(text: &str) -> String {
-    cut(&plain(text), LONGEST)
+fn sanitize(text: &str) -> String {
+    cut(&plain(text), MAX_TEXT_LENGTH)
 }
 
 /// Returns an observation that agrees if there are no `differences`.
@@ -145,9 +149,9 @@ pub(crate) fn observation(
         what,
         compared: compared as u32,
         outcome: if differences.is_empty() {
-            Outcome::Agrees
+            ObservationOutcome::Agrees
         } else {
-            Outcome::Differs(differences)
+            ObservationOutcome::Differs(differences)
         },
     }
 }
@@ -157,7 +161,7 @@ pub(crate) fn not_compared(what: impl Into<String>, why: impl Into<String>) -> O
     Observation {
         what: what.into(),
         compared: 0,
-        outcome: Outcome::NotCompared { why: why.into() },
+        outcome: ObservationOutcome::NotCompared { why: why.into() },
     }
 }
 
@@ -177,7 +181,7 @@ pub(crate) fn difference(
 mod tests {
     use super::*;
 
-    fn agreement(outcomes: Vec<(u32, Outcome)>) -> Agreement {
+    fn agreement(outcomes: Vec<(u32, ObservationOutcome)>) -> Agreement {
         let observation = |(compared, outcome)| Observation {
             what: "c3: commands".to_owned(),
             compared,
@@ -198,8 +202,8 @@ mod tests {
     fn nothing_compared_is_no_agreement() {
         let why = "unknown".to_owned();
         assert!(!agreement(vec![]).agrees());
-        assert!(!agreement(vec![(0, Outcome::NotCompared { why })]).agrees());
-        assert!(agreement(vec![(1, Outcome::Agrees)]).agrees());
+        assert!(!agreement(vec![(0, ObservationOutcome::NotCompared { why })]).agrees());
+        assert!(agreement(vec![(1, ObservationOutcome::Agrees)]).agrees());
     }
 
     #[test]
@@ -209,7 +213,7 @@ mod tests {
             recorded: "+OK".to_owned(),
             model: "-READONLY".to_owned(),
         };
-        let agreement = agreement(vec![(7, Outcome::Differs(vec![difference]))]);
+        let agreement = agreement(vec![(7, ObservationOutcome::Differs(vec![difference]))]);
         assert!(!agreement.agrees());
         let table = agreement.table();
         assert!(table.contains("c3: commands      7  1 differ"), "{table}");

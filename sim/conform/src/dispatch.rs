@@ -6,11 +6,11 @@ use rebound_sim::valkey::Behaviour;
 use crate::agreement::Agreement;
 use crate::observe::{cluster, sentinels};
 use crate::recording::error::RecordingError;
-use crate::recording::{DRIVEN, Event, Line};
+use crate::recording::{DRIVEN, LineEvent, RecordedLine};
 use crate::replay::compare;
 
 /// Limit on a scenario name in an error message, in characters.
-const LONGEST_NAME: usize = 80;
+const MAX_NAME_LENGTH: usize = 80;
 
 /// Compares a recording with the model by running its script and its clients' commands on the
 /// model's servers.
@@ -19,12 +19,12 @@ const LONGEST_NAME: usize = 80;
 /// Fails if the recording has no `meta` line or its script cannot be replayed. The recording of a
 /// live run cannot: its replication topology is in the servers' configuration files and its
 /// triggers are in the scenario, and the recording holds neither.
-pub fn against_model(
-    recording: &[Line],
+pub fn compare_recording(
+    recording: &[RecordedLine],
     behaviour: &'static Behaviour,
 ) -> Result<Agreement, RecordingError> {
     let meta = recording.first().map(|line| &line.event);
-    let Some(Event::Meta {
+    let Some(LineEvent::Meta {
         label,
         version,
         scenario,
@@ -41,7 +41,7 @@ pub fn against_model(
         return Err(RecordingError::whole(
             format!(
                 "a recording of the driven scenario {}, whose script is not in it",
-                cut(variant, LONGEST_NAME)
+                cut(variant, MAX_NAME_LENGTH)
             ),
             "one of a script; `rebound conform --server` compares while it drives",
         ));
@@ -54,13 +54,13 @@ pub fn against_model(
         variant: variant.clone(),
         n: *n,
         observations: if sentinels::has_sentinels(recording) {
-            sentinels::observe(recording, behaviour)?
-        } else if cluster::describes_itself(recording) {
-            cluster::observe_any(recording, behaviour)?
+            sentinels::compare_recording(recording, behaviour)?
+        } else if cluster::has_topology(recording) {
+            cluster::compare_any_recording(recording, behaviour)?
         } else if cluster::is_cluster(recording) {
-            cluster::observe(recording, behaviour)?
+            cluster::compare_manual_recording(recording, behaviour)?
         } else {
-            compare::observe(recording, behaviour)?
+            compare::replay_and_compare(recording, behaviour)?
         },
     })
 }
@@ -71,20 +71,20 @@ mod tests {
 
     #[test]
     fn a_driven_scenario_has_no_script_of_its_own() {
-        let meta = Event::Meta {
+        let meta = LineEvent::Meta {
             label: "9.1.2".to_owned(),
             version: "v=9.1.2".to_owned(),
             scenario: DRIVEN.to_owned(),
             variant: "clean-failover".to_owned(),
             n: 1,
         };
-        let line = Line {
+        let line = RecordedLine {
             t: 0.0,
             who: "lab".to_owned(),
             event: meta,
         };
         let behaviour = Behaviour::named("9.1").expect("a version");
-        let error = against_model(&[line], behaviour).expect_err("no script");
+        let error = compare_recording(&[line], behaviour).expect_err("no script");
         assert!(error.to_string().contains("driven scenario clean-failover"));
     }
 }

@@ -13,6 +13,7 @@
 
 mod agreement;
 pub mod answer;
+mod compat;
 mod dispatch;
 pub mod harness;
 pub mod live;
@@ -20,13 +21,16 @@ mod observe;
 pub mod recording;
 mod replay;
 
-pub use agreement::{Agreement, Difference, Observation, Outcome, rows};
-pub use dispatch::against_model;
+pub use agreement::{Agreement, Difference, Observation, ObservationOutcome, format_observations};
+pub use dispatch::compare_recording;
 pub use observe::envelope::Envelope;
-pub use observe::findings::{Judged, judge, judged_live};
-pub use observe::live_plan::at_peace;
-pub use observe::observed::{Exchange, Seen};
+pub use observe::findings::{LiveFindings, check_live_support, run_checks};
+pub use observe::live_plan::after_warm_up;
+pub use observe::observed::{ObservedHandshake, ObservedRun};
 pub use observe::{cluster, distributions, sentinels};
 pub use recording::compaction::compact;
 pub use recording::error::RecordingError;
 pub use recording::parser::parse;
+
+#[doc(hidden)]
+pub use crate::compat::root::*;

@@ -9,10 +9,10 @@ use rebound_sim::valkey::{
     NodeId, Note, Server, Way, WriteId,
 };
 
-use super::Bench;
+use super::Harness;
 
 /// A connection that one node has opened to another.
-struct BusLink {
+struct BusConnection {
     from: NodeId,
     to: NodeId,
     connected: bool,
@@ -22,30 +22,30 @@ struct BusLink {
 }
 
 #[derive(Default)]
-pub(super) struct Bus {
-    links: Vec<BusLink>,
+pub(super) struct HarnessBus {
+    links: Vec<BusConnection>,
     delay: Duration,
     /// Pairs of nodes that cannot reach each other.
-    parted: Vec<(NodeId, NodeId)>,
+    partitions: Vec<(NodeId, NodeId)>,
 }
 
-impl Bench {
+impl Harness {
     /// Starts a cluster whose slots are divided evenly among the primaries, in order.
     pub fn cluster(
         version: &str,
         replica_of: &[Option<NodeId>],
         tune: impl Fn(&mut Config),
-    ) -> Bench {
-        Bench::cluster_with_tags(version, replica_of, 1, tune)
+    ) -> Harness {
+        Harness::cluster_with_tags(version, replica_of, 1, tune)
     }
 
-    /// Like [`Bench::cluster`], with `keys_per_tag` consecutive keys in each slot.
+    /// Like [`Harness::cluster`], with `keys_per_tag` consecutive keys in each slot.
     pub fn cluster_with_tags(
         version: &str,
         replica_of: &[Option<NodeId>],
         keys_per_tag: u32,
         tune: impl Fn(&mut Config),
-    ) -> Bench {
+    ) -> Harness {
         let primaries = replica_of.iter().filter(|of| of.is_none()).count() as u16;
         let mut next = 0;
         let mut deal = |of: &Option<NodeId>| {
@@ -64,15 +64,15 @@ impl Bench {
             keys_per_tag,
             slots_move: true,
         });
-        let mut bench = Bench::unstarted(version, replica_of.len() as u16, tune);
+        let mut harness = Harness::unstarted(version, replica_of.len() as u16, tune);
         for (index, of) in replica_of.iter().enumerate() {
             let id = NodeId(index as u16);
             let mut server = Server::in_cluster(id, spec.clone());
             server.reset(of.unwrap_or(id));
-            bench.nodes[index].server = server;
+            harness.nodes[index].server = server;
         }
-        bench.begin();
-        bench
+        harness.begin();
+        harness
     }
 
     /// Sets the latency of bus messages that are sent from now on.
@@ -81,31 +81,31 @@ impl Bench {
     }
 
     /// Partitions two nodes on the bus. Messages between them are dropped.
-    pub fn part(&mut self, one: NodeId, other: NodeId) {
-        self.bus.parted.push((one, other));
+    pub fn partition_bus(&mut self, one: NodeId, other: NodeId) {
+        self.bus.partitions.push((one, other));
     }
 
     /// Ends all partitions of the bus.
-    pub fn join(&mut self) {
-        self.bus.parted.clear();
+    pub fn heal_bus(&mut self) {
+        self.bus.partitions.clear();
         for index in 0..self.bus.links.len() {
             self.connect_bus(index);
         }
         self.settle();
     }
 
-    fn are_parted(&self, one: NodeId, other: NodeId) -> bool {
-        let parted = &self.bus.parted;
-        parted.contains(&(one, other)) || parted.contains(&(other, one))
+    fn are_partitioned(&self, one: NodeId, other: NodeId) -> bool {
+        let partitions = &self.bus.partitions;
+        partitions.contains(&(one, other)) || partitions.contains(&(other, one))
     }
 
-    pub(super) fn bus_dials(&mut self, from: NodeId, to: NodeId) {
+    pub(super) fn dial_bus(&mut self, from: NodeId, to: NodeId) {
         if !self.nodes[usize::from(to.0)].running {
             self.server_mut(from)
                 .deliver(Input::Bus(to, BusInput::Failed));
             return;
         }
-        self.bus.links.push(BusLink {
+        self.bus.links.push(BusConnection {
             from,
             to,
             connected: false,
@@ -118,15 +118,21 @@ impl Bench {
     fn connect_bus(&mut self, index: usize) {
         let link = &self.bus.links[index];
         let (from, to) = (link.from, link.to);
-        if !link.connected && !self.are_parted(from, to) {
+        if !link.connected && !self.are_partitioned(from, to) {
             self.bus.links[index].connected = true;
             self.server_mut(from)
                 .deliver(Input::Bus(to, BusInput::Connected));
         }
     }
 
-    pub(super) fn bus_sends(&mut self, node: NodeId, peer: NodeId, way: Way, message: BusMessage) {
-        if self.are_parted(node, peer) {
+    pub(super) fn send_on_bus(
+        &mut self,
+        node: NodeId,
+        peer: NodeId,
+        way: Way,
+        message: BusMessage,
+    ) {
+        if self.are_partitioned(node, peer) {
             return;
         }
         let at = self.now + self.bus.delay;
@@ -145,7 +151,7 @@ impl Bench {
         }
     }
 
-    pub(super) fn bus_closes(&mut self, node: NodeId, peer: NodeId, way: Way) {
+    pub(super) fn close_bus_link(&mut self, node: NodeId, peer: NodeId, way: Way) {
         let (from, to, heard) = match way {
             Way::Out => (node, peer, Way::In),
             Way::In => (peer, node, Way::Out),
@@ -160,12 +166,12 @@ impl Bench {
     }
 
     /// Closes all bus connections of a node whose process has died.
-    pub(super) fn bus_dies(&mut self, node: NodeId) {
+    pub(super) fn close_bus_links(&mut self, node: NodeId) {
         let (gone, kept) = std::mem::take(&mut self.bus.links)
             .into_iter()
             .partition(|link| link.from == node || link.to == node);
         self.bus.links = kept;
-        let gone: Vec<BusLink> = gone;
+        let gone: Vec<BusConnection> = gone;
         for link in gone {
             if link.to == node {
                 let input = if link.connected {
@@ -182,7 +188,7 @@ impl Bench {
     }
 
     /// Delivers the messages that are due, and returns whether there were any.
-    pub(super) fn bus_arrives(&mut self) -> bool {
+    pub(super) fn deliver_bus(&mut self) -> bool {
         let now = self.now;
         let due = |queue: &mut VecDeque<(Time, BusMessage)>| {
             if queue.front()?.0 > now {

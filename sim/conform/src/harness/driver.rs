@@ -7,17 +7,17 @@ use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, Clock, Command, Config, Input, NodeId, Reply, Request, Start, Tag,
 };
 
-use super::{Bench, Client, Connection};
+use super::{ClientHandle, Harness, HarnessConnection};
 
-impl Bench {
+impl Harness {
     /// Creates a harness with one node for each node address. No node is started, and each has its
     /// own replication ID.
-    pub fn empty(behaviour: &'static Behaviour, config: Config, addresses: AddressBook) -> Bench {
-        let mut bench = Bench::of(behaviour, config, addresses);
-        for n in 0..bench.nodes.len() {
-            bench.nodes[n].server.reset(NodeId(n as u16));
+    pub fn empty(behaviour: &'static Behaviour, config: Config, addresses: AddressBook) -> Harness {
+        let mut harness = Harness::with_addresses(behaviour, config, addresses);
+        for n in 0..harness.nodes.len() {
+            harness.nodes[n].server.reset(NodeId(n as u16));
         }
-        bench
+        harness
     }
 
     /// Starts a node with `serverCron` at `phase` within its second. A real cron starts with the
@@ -76,14 +76,14 @@ impl Bench {
     }
 
     /// Sets the clock to `at` and runs everything that is due. `at` must not be later than
-    /// [`Bench::next_instant`].
+    /// [`Harness::next_instant`].
     pub(crate) fn go_to(&mut self, at: Time) {
         self.now = self.now.max(at);
         self.settle();
     }
 
     /// Runs one event loop iteration of every process, as a read-only request would.
-    pub(crate) fn nudge(&mut self) {
+    pub(crate) fn run_idle_turns(&mut self) {
         for n in 0..self.nodes.len() {
             if self.nodes[n].running && !self.nodes[n].stopped {
                 self.with_turn(NodeId(n as u16), |server, turn, _| {
@@ -96,14 +96,14 @@ impl Bench {
 
     /// Connects a client. Returns `None` if the process is dead or has no free connection. A
     /// stopped process accepts, because its kernel does.
-    pub(crate) fn try_connect(&mut self, node: NodeId) -> Option<Client> {
+    pub(crate) fn try_connect(&mut self, node: NodeId) -> Option<ClientHandle> {
         let place = &mut self.nodes[usize::from(node.0)];
         if !place.running {
             return None;
         }
         let slot = place.server.accept(HostId(100), &place.config)?;
-        let client = Client(self.connections.len());
-        self.connections.push(Connection {
+        let client = ClientHandle(self.connections.len());
+        self.connections.push(HarnessConnection {
             node,
             slot,
             replies: std::collections::VecDeque::new(),
@@ -113,9 +113,9 @@ impl Bench {
         Some(client)
     }
 
-    /// Queues a command at the server, which handles it in the next [`Bench::settle`].
-    pub(crate) fn submit(&mut self, client: Client, command: Command) {
-        let Connection {
+    /// Queues a command at the server, which handles it in the next [`Harness::settle`].
+    pub(crate) fn submit(&mut self, client: ClientHandle, command: Command) {
+        let HarnessConnection {
             node, slot, open, ..
         } = self.connections[client.0];
         if open {
@@ -128,8 +128,8 @@ impl Bench {
     }
 
     /// Closes a client's connection.
-    pub fn hang_up(&mut self, client: Client) {
-        let Connection {
+    pub fn hang_up(&mut self, client: ClientHandle) {
+        let HarnessConnection {
             node, slot, open, ..
         } = self.connections[client.0];
         if open {
@@ -142,20 +142,20 @@ impl Bench {
 
     /// Returns the connections that have received a reply, or were closed by the server, since the
     /// last call.
-    pub fn news(&mut self) -> Vec<Client> {
-        let mut news = std::mem::take(&mut self.news);
-        news.sort_unstable();
-        news.dedup();
-        news
+    pub fn take_readable(&mut self) -> Vec<ClientHandle> {
+        let mut readable = std::mem::take(&mut self.readable);
+        readable.sort_unstable();
+        readable.dedup();
+        readable
     }
 
     /// Takes all replies that a connection has received.
-    pub fn replies(&mut self, client: Client) -> Vec<Reply> {
+    pub fn replies(&mut self, client: ClientHandle) -> Vec<Reply> {
         self.connections[client.0].replies.drain(..).collect()
     }
 
     /// Returns the client's ID, as `CLIENT UNBLOCK` takes it.
-    pub fn id(&self, client: Client) -> u32 {
+    pub fn id(&self, client: ClientHandle) -> u32 {
         self.connections[client.0].slot.0
     }
 

@@ -6,33 +6,33 @@ use rebound_engine::{Duration, Time};
 use rebound_net::{Closing, ConnectFailure, HostId};
 use rebound_sim::valkey::{Addr, Command, ConnSlot, Input, LinkNo, Message, NodeId};
 
-use super::Bench;
+use super::Harness;
 
 /// An item in flight on a link.
 #[derive(Copy, Clone)]
-enum Carried {
+enum LinkItem {
     Message(Message),
     /// The sender has closed the connection.
     End,
 }
 
 /// A connection between servers.
-pub(super) struct Link {
+pub(super) struct ServerLink {
     pub(super) from: NodeId,
     number: LinkNo,
     pub(super) to: NodeId,
     slot: ConnSlot,
     /// Items in flight towards `to`, with their arrival times.
-    forward: VecDeque<(Time, Carried)>,
-    backward: VecDeque<(Time, Carried)>,
-    opener_has_it: bool,
-    accepter_has_it: bool,
+    forward: VecDeque<(Time, LinkItem)>,
+    backward: VecDeque<(Time, LinkItem)>,
+    opener_open: bool,
+    accepter_open: bool,
     /// Set while `REPLCONF listening-port` or its reply is travelling without delay.
-    hurried: bool,
+    skipping_delay: bool,
 }
 
-impl Link {
-    fn way(&mut self, forward: bool) -> &mut VecDeque<(Time, Carried)> {
+impl ServerLink {
+    fn queue(&mut self, forward: bool) -> &mut VecDeque<(Time, LinkItem)> {
         if forward {
             &mut self.forward
         } else {
@@ -42,13 +42,13 @@ impl Link {
 
     /// Returns whether both ends have closed the link.
     pub(super) fn is_over(&self) -> bool {
-        !self.opener_has_it && !self.accepter_has_it
+        !self.opener_open && !self.accepter_open
     }
 }
 
 /// A timestamped event on a connection between servers.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Passed {
+pub struct WireRecord {
     /// The time of sending.
     pub at: Time,
     /// The node that opened the connection.
@@ -74,10 +74,10 @@ pub enum WireEvent {
     Answered(Message),
 }
 
-impl Bench {
-    fn note(&mut self, index: usize, what: WireEvent) {
+impl Harness {
+    fn record_wire(&mut self, index: usize, what: WireEvent) {
         let link = &self.links[index];
-        self.wire.push(Passed {
+        self.wire.push(WireRecord {
             at: self.now,
             from: link.from,
             to: link.to,
@@ -104,32 +104,32 @@ impl Bench {
         self.early.push((from, to));
     }
 
-    fn hurries(&mut self, index: usize, forward: bool, what: Carried) -> bool {
+    fn skips_delay(&mut self, index: usize, forward: bool, what: LinkItem) -> bool {
         let link = &mut self.links[index];
         if !self.early.contains(&(link.from, link.to)) {
             return false;
         }
         let address = match what {
-            Carried::Message(Message::Request(request)) => {
+            LinkItem::Message(Message::Request(request)) => {
                 matches!(request.command, Command::ReplConfAddress(_))
             }
-            Carried::Message(_) | Carried::End => false,
+            LinkItem::Message(_) | LinkItem::End => false,
         };
         if forward {
-            link.hurried |= address;
+            link.skipping_delay |= address;
             return address;
         }
-        std::mem::take(&mut link.hurried)
+        std::mem::take(&mut link.skipping_delay)
     }
 
-    fn put(&mut self, index: usize, forward: bool, what: Carried) {
-        let delay = if self.hurries(index, forward, what) {
+    fn enqueue(&mut self, index: usize, forward: bool, what: LinkItem) {
+        let delay = if self.skips_delay(index, forward, what) {
             Duration::ZERO
         } else {
             self.delay_of(index, forward)
         };
         let at = self.now + delay;
-        self.links[index].way(forward).push_back((at, what));
+        self.links[index].queue(forward).push_back((at, what));
     }
 
     pub(super) fn dial(&mut self, node: NodeId, number: LinkNo, to: Addr) {
@@ -138,7 +138,7 @@ impl Bench {
             target.filter(|to| self.nodes[usize::from(to.0)].running && !self.refused.contains(to));
         let Some(to) = reachable else {
             if let Some(to) = target {
-                self.wire.push(Passed {
+                self.wire.push(WireRecord {
                     at: self.now,
                     from: node,
                     to,
@@ -151,7 +151,7 @@ impl Bench {
             return;
         };
         if self.rejected.contains(&to) {
-            self.wire.push(Passed {
+            self.wire.push(WireRecord {
                 at: self.now,
                 from: node,
                 to,
@@ -168,42 +168,42 @@ impl Bench {
             .server
             .accept(HostId(u32::from(node.0)), &index.config);
         let slot = slot.expect("room for a connection");
-        self.links.push(Link {
+        self.links.push(ServerLink {
             from: node,
             number,
             to,
             slot,
             forward: VecDeque::new(),
             backward: VecDeque::new(),
-            opener_has_it: true,
-            accepter_has_it: true,
-            hurried: false,
+            opener_open: true,
+            accepter_open: true,
+            skipping_delay: false,
         });
-        self.note(self.links.len() - 1, WireEvent::Made);
+        self.record_wire(self.links.len() - 1, WireEvent::Made);
         self.server_mut(node).deliver(Input::LinkConnected(number));
     }
 
     fn accepted(&self, node: NodeId, slot: ConnSlot) -> Option<usize> {
-        let is = |link: &Link| link.to == node && link.slot == slot && link.accepter_has_it;
+        let is = |link: &ServerLink| link.to == node && link.slot == slot && link.accepter_open;
         self.links.iter().position(is)
     }
 
     fn opened(&self, node: NodeId, number: LinkNo) -> Option<usize> {
-        let is = |link: &Link| link.from == node && link.number == number && link.opener_has_it;
+        let is = |link: &ServerLink| link.from == node && link.number == number && link.opener_open;
         self.links.iter().position(is)
     }
 
-    pub(super) fn link_answers(&mut self, node: NodeId, slot: ConnSlot, message: Message) {
+    pub(super) fn send_from_accepter(&mut self, node: NodeId, slot: ConnSlot, message: Message) {
         let Some(index) = self.accepted(node, slot) else {
             return;
         };
         if matches!(message, Message::Reply { .. }) {
-            self.note(index, WireEvent::Answered(message));
+            self.record_wire(index, WireEvent::Answered(message));
         }
-        self.put(index, false, Carried::Message(message));
+        self.enqueue(index, false, LinkItem::Message(message));
     }
 
-    pub(super) fn link_sends(&mut self, node: NodeId, number: LinkNo, message: Message) {
+    pub(super) fn send_from_opener(&mut self, node: NodeId, number: LinkNo, message: Message) {
         if let Message::Request(request) = message
             && !matches!(request.command, Command::ReplConfAck(_))
         {
@@ -217,8 +217,8 @@ impl Bench {
         let Some(index) = self.opened(node, number) else {
             return;
         };
-        self.note(index, WireEvent::Sent(message));
-        self.put(index, true, Carried::Message(message));
+        self.record_wire(index, WireEvent::Sent(message));
+        self.enqueue(index, true, LinkItem::Message(message));
     }
 
     /// Closes the accepter's end. Data that it sent earlier arrives first.
@@ -226,8 +226,8 @@ impl Bench {
         let Some(index) = self.accepted(node, slot) else {
             return;
         };
-        self.links[index].accepter_has_it = false;
-        self.put(index, false, Carried::End);
+        self.links[index].accepter_open = false;
+        self.enqueue(index, false, LinkItem::End);
         if self.delay_of(index, false) == Duration::ZERO {
             self.deliver(index, false);
         }
@@ -238,13 +238,13 @@ impl Bench {
             return;
         };
         let link = &mut self.links[index];
-        link.opener_has_it = false;
+        link.opener_open = false;
         let (from, to) = (link.from, link.to);
         if self.is_held(from, to, true) && self.delay_of(index, true) == Duration::ZERO {
             // Held data is lost with the connection.
             self.links[index].forward.clear();
         }
-        self.put(index, true, Carried::End);
+        self.enqueue(index, true, LinkItem::End);
         if self.delay_of(index, true) == Duration::ZERO {
             self.deliver(index, true);
         }
@@ -263,29 +263,29 @@ impl Bench {
     fn deliver_until(&mut self, index: usize, forward: bool, until: Time) -> bool {
         let link = &mut self.links[index];
         let (from, to, slot, number) = (link.from, link.to, link.slot, link.number);
-        let under_way = link.way(forward);
-        let due = under_way.iter().take_while(|(at, _)| *at <= until).count();
-        let arrived: Vec<Carried> = under_way.drain(..due).map(|(_, what)| what).collect();
+        let in_flight = link.queue(forward);
+        let due = in_flight.iter().take_while(|(at, _)| *at <= until).count();
+        let arrived: Vec<LinkItem> = in_flight.drain(..due).map(|(_, what)| what).collect();
         for what in &arrived {
             let link = &mut self.links[index];
             match (forward, *what) {
-                (true, _) if !link.accepter_has_it => {}
-                (false, _) if !link.opener_has_it => {}
-                (true, Carried::Message(Message::Request(request))) => {
+                (true, _) if !link.accepter_open => {}
+                (false, _) if !link.opener_open => {}
+                (true, LinkItem::Message(Message::Request(request))) => {
                     self.server_mut(to).deliver(Input::Request(slot, request));
                 }
-                (true, Carried::Message(_)) => {}
-                (false, Carried::Message(message)) => {
+                (true, LinkItem::Message(_)) => {}
+                (false, LinkItem::Message(message)) => {
                     self.server_mut(from)
                         .deliver(Input::LinkMessage(number, message));
                 }
-                (true, Carried::End) => {
-                    link.accepter_has_it = false;
+                (true, LinkItem::End) => {
+                    link.accepter_open = false;
                     self.server_mut(to)
                         .deliver(Input::Closed(slot, Closing::Fin));
                 }
-                (false, Carried::End) => {
-                    link.opener_has_it = false;
+                (false, LinkItem::End) => {
+                    link.opener_open = false;
                     self.server_mut(from).deliver(Input::LinkClosed(number));
                 }
             }
@@ -344,7 +344,7 @@ impl Bench {
     }
 
     /// Delivers at once the data between two servers that is due by `until` and is not held.
-    pub(crate) fn hurry(&mut self, from: NodeId, to: NodeId, until: Time) {
+    pub(crate) fn deliver_early(&mut self, from: NodeId, to: NodeId, until: Time) {
         for index in 0..self.links.len() {
             if self.links[index].from == from && self.links[index].to == to {
                 for forward in [true, false] {
@@ -371,7 +371,7 @@ impl Bench {
     pub(super) fn cut_link(&mut self, index: usize) {
         let link = &self.links[index];
         let (from, number, to, slot) = (link.from, link.number, link.to, link.slot);
-        let (opener, accepter) = (link.opener_has_it, link.accepter_has_it);
+        let (opener, accepter) = (link.opener_open, link.accepter_open);
         if opener {
             self.server_mut(from).deliver(Input::LinkClosed(number));
         }

@@ -16,9 +16,12 @@ use rebound_sim::valkey::{
     WriteId,
 };
 
-use links::Link;
+use links::ServerLink;
 
-pub use links::{Passed, WireEvent};
+pub use links::{WireEvent, WireRecord};
+
+#[doc(hidden)]
+pub use crate::compat::harness::*;
 
 /// The initial primary.
 pub const A: NodeId = NodeId(0);
@@ -27,18 +30,18 @@ pub const B: NodeId = NodeId(1);
 /// A second replica.
 pub const C: NodeId = NodeId(2);
 
-struct Connection {
+struct HarnessConnection {
     node: NodeId,
     slot: ConnSlot,
     replies: VecDeque<Reply>,
     open: bool,
 }
 
-/// A handle to a client's connection in a [`Bench`].
+/// A handle to a client's connection in a [`Harness`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Client(usize);
+pub struct ClientHandle(usize);
 
-struct Node {
+struct HarnessNode {
     server: Server,
     behaviour: &'static Behaviour,
     config: Config,
@@ -48,23 +51,23 @@ struct Node {
 }
 
 /// A set of model servers, with their links and clients, that the caller steps by hand.
-pub struct Bench {
+pub struct Harness {
     /// The current virtual time.
     pub now: Time,
-    nodes: Vec<Node>,
-    links: Vec<Link>,
-    connections: Vec<Connection>,
+    nodes: Vec<HarnessNode>,
+    links: Vec<ServerLink>,
+    connections: Vec<HarnessConnection>,
     /// Clients' open connections, by node and slot.
-    by_slot: BTreeMap<(u16, u32), Client>,
+    by_slot: BTreeMap<(u16, u32), ClientHandle>,
     /// Connections that have received a reply or were closed since the last
-    /// [`Bench::take_readable`].
-    news: Vec<Client>,
+    /// [`Harness::take_readable`].
+    readable: Vec<ClientHandle>,
     addresses: AddressBook,
     payloads: Payloads,
     /// The nodes' replies to `CLUSTER SLOTS`.
     pub topologies: Topologies,
-    chance: Dice,
-    bus: bus::Bus,
+    chance: FixedRandom,
+    bus: bus::HarnessBus,
     /// Held directions, as (opener, accepter, forward).
     held: Vec<(NodeId, NodeId, bool)>,
     /// Latency of each direction that has one, keyed like `held`.
@@ -73,21 +76,21 @@ pub struct Bench {
     /// Nodes whose incoming server connections are reset as soon as they are established.
     rejected: Vec<NodeId>,
     /// (opener, accepter) pairs whose handshake is acknowledged early
-    /// ([`Bench::acknowledge_early`]).
+    /// ([`Harness::acknowledge_early`]).
     early: Vec<(NodeId, NodeId)>,
     writes: u32,
     /// The commands that nodes have sent to other nodes, except `REPLCONF ACK`.
     pub handshake: Vec<(NodeId, String)>,
     /// The events on connections between nodes, except the replication stream and snapshots.
-    pub wire: Vec<Passed>,
+    pub wire: Vec<WireRecord>,
     /// The servers' trace events.
     pub events: Vec<(NodeId, Note)>,
 }
 
 /// A linear congruential generator, so that every test sees the same random choices.
-struct Dice(u64);
+struct FixedRandom(u64);
 
-impl Chance for Dice {
+impl Chance for FixedRandom {
     fn below(&mut self, _: &'static str, n: u64, _: Calm) -> u64 {
         self.0 = self.0.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
         (self.0 >> 33) % n
@@ -102,20 +105,20 @@ pub fn behaviour(name: &str) -> &'static Behaviour {
     Behaviour::named(name).unwrap_or_else(|| panic!("no behaviour {name}"))
 }
 
-impl Bench {
+impl Harness {
     /// Starts primary [`A`] and `nodes - 1` replicas, and runs until they are in sync.
-    pub fn new(version: &str, nodes: u16) -> Bench {
-        Bench::with(version, nodes, |_| {})
+    pub fn new(version: &str, nodes: u16) -> Harness {
+        Harness::with(version, nodes, |_| {})
     }
 
-    /// Like [`Bench::new`], with `tune` applied to every node's configuration.
-    pub fn with(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Bench {
-        let mut bench = Bench::unstarted(version, nodes, tune);
+    /// Like [`Harness::new`], with `tune` applied to every node's configuration.
+    pub fn with(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Harness {
+        let mut harness = Harness::unstarted(version, nodes, tune);
         for n in 0..nodes {
-            bench.nodes[usize::from(n)].server.reset(A);
+            harness.nodes[usize::from(n)].server.reset(A);
         }
-        bench.begin();
-        bench
+        harness.begin();
+        harness
     }
 
     /// Starts every node and lets replicas connect.
@@ -136,21 +139,25 @@ impl Bench {
         self.advance(Duration::millis(2_500));
     }
 
-    fn unstarted(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Bench {
+    fn unstarted(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Harness {
         let mut config = Config::default();
         tune(&mut config);
         let addresses = AddressBook::new((0..nodes).map(|n| (format!("n{n}"), 6379)));
-        let mut bench = Bench::of(behaviour(version), config, addresses);
-        for (n, node) in bench.nodes.iter_mut().enumerate() {
+        let mut harness = Harness::with_addresses(behaviour(version), config, addresses);
+        for (n, node) in harness.nodes.iter_mut().enumerate() {
             node.running = true;
             node.primary = (n > 0).then_some(AddressBook::of(A));
         }
-        bench
+        harness
     }
 
     /// Creates one node for each node address, without starting any.
-    fn of(behaviour: &'static Behaviour, config: Config, addresses: AddressBook) -> Bench {
-        let nodes = addresses.nodes().map(|(id, _)| Node {
+    fn with_addresses(
+        behaviour: &'static Behaviour,
+        config: Config,
+        addresses: AddressBook,
+    ) -> Harness {
+        let nodes = addresses.nodes().map(|(id, _)| HarnessNode {
             server: Server::new(id),
             behaviour,
             config: config.clone(),
@@ -158,18 +165,18 @@ impl Bench {
             running: false,
             stopped: false,
         });
-        Bench {
+        Harness {
             now: Time::ZERO,
             nodes: nodes.collect(),
             links: Vec::new(),
             connections: Vec::new(),
             by_slot: BTreeMap::new(),
-            news: Vec::new(),
+            readable: Vec::new(),
             addresses,
             payloads: Payloads::default(),
             topologies: Topologies::default(),
-            chance: Dice(1),
-            bus: bus::Bus::default(),
+            chance: FixedRandom(1),
+            bus: bus::HarnessBus::default(),
             held: Vec::new(),
             delays: BTreeMap::new(),
             refused: Vec::new(),
@@ -209,7 +216,7 @@ impl Bench {
         let config = self.nodes[place].config.clone();
         self.nodes[place].server.crash(&config);
         self.nodes[place].running = false;
-        self.bus_dies(node);
+        self.close_bus_links(node);
         for link in 0..self.links.len() {
             if self.links[link].from == node || self.links[link].to == node {
                 self.cut_link(link);
@@ -221,7 +228,7 @@ impl Bench {
         for (place, connection) in self.connections.iter_mut().enumerate() {
             if connection.node == node && connection.open {
                 connection.open = false;
-                self.news.push(Client(place));
+                self.readable.push(ClientHandle(place));
             }
         }
     }
@@ -267,24 +274,24 @@ impl Bench {
                 Some(client) => {
                     if let Message::Reply { reply, .. } = message {
                         self.connections[client.0].replies.push_back(reply);
-                        self.news.push(*client);
+                        self.readable.push(*client);
                     }
                 }
-                None => self.link_answers(node, slot, message),
+                None => self.send_from_accepter(node, slot, message),
             },
             Effect::Close(slot) => match self.by_slot.remove(&(node.0, slot.0)) {
                 Some(client) => {
                     self.connections[client.0].open = false;
-                    self.news.push(client);
+                    self.readable.push(client);
                 }
                 None => self.link_closed_by_accepter(node, slot),
             },
             Effect::Dial(number, to) => self.dial(node, number, to),
-            Effect::LinkSend(number, message) => self.link_sends(node, number, message),
+            Effect::LinkSend(number, message) => self.send_from_opener(node, number, message),
             Effect::LinkClose(number) => self.link_closed_by_opener(node, number),
-            Effect::BusDial(peer) => self.bus_dials(node, peer),
-            Effect::BusSend(peer, way, message) => self.bus_sends(node, peer, way, message),
-            Effect::BusClose(peer, way) => self.bus_closes(node, peer, way),
+            Effect::BusDial(peer) => self.dial_bus(node, peer),
+            Effect::BusSend(peer, way, message) => self.send_on_bus(node, peer, way, message),
+            Effect::BusClose(peer, way) => self.close_bus_link(node, peer, way),
             Effect::Note(note) => self.events.push((node, note)),
             Effect::Panic => self.kill(node),
             Effect::Exit => {
@@ -303,7 +310,7 @@ impl Bench {
     /// Runs until nothing more happens at the current time.
     pub fn settle(&mut self) {
         for _ in 0..10_000 {
-            let mut busy = self.bus_arrives();
+            let mut busy = self.deliver_bus();
             for place in 0..self.links.len() {
                 let (from, to) = (self.links[place].from, self.links[place].to);
                 for forward in [true, false] {
@@ -376,8 +383,8 @@ impl Bench {
     /// Stops (SIGSTOP) or continues a process.
     pub fn stop(&mut self, node: NodeId, yes: bool) {
         let place = &mut self.nodes[usize::from(node.0)];
-        let goes_on = std::mem::replace(&mut place.stopped, yes) && !yes && place.running;
-        if goes_on {
+        let resumes = std::mem::replace(&mut place.stopped, yes) && !yes && place.running;
+        if resumes {
             self.with_turn(node, |server, turn, _| {
                 server.turn_without_input(turn);
             });
@@ -386,19 +393,19 @@ impl Bench {
     }
 
     /// Connects a client.
-    pub fn connect(&mut self, node: NodeId) -> Client {
+    pub fn connect(&mut self, node: NodeId) -> ClientHandle {
         self.try_connect(node).expect("room for a client")
     }
 
     /// Connects a client and sends `CLIENT CAPA redirect`.
-    pub fn capa(&mut self, node: NodeId) -> Client {
+    pub fn capa(&mut self, node: NodeId) -> ClientHandle {
         let client = self.connect(node);
         assert_eq!(self.ask(client, Command::ClientCapa), Some(Reply::Ok));
         client
     }
 
-    /// Sends a command, then runs [`Bench::settle`].
-    pub fn send(&mut self, client: Client, command: Command) {
+    /// Sends a command, then runs [`Harness::settle`].
+    pub fn send(&mut self, client: ClientHandle, command: Command) {
         let (node, slot) = (
             self.connections[client.0].node,
             self.connections[client.0].slot,
@@ -412,18 +419,18 @@ impl Bench {
     }
 
     /// Takes the oldest unread reply, if there is one.
-    pub fn reply(&mut self, client: Client) -> Option<Reply> {
+    pub fn reply(&mut self, client: ClientHandle) -> Option<Reply> {
         self.connections[client.0].replies.pop_front()
     }
 
     /// Sends a command and takes the oldest unread reply, if there is one.
-    pub fn ask(&mut self, client: Client, command: Command) -> Option<Reply> {
+    pub fn ask(&mut self, client: ClientHandle, command: Command) -> Option<Reply> {
         self.send(client, command);
         self.reply(client)
     }
 
     /// Returns whether the connection is still open.
-    pub fn is_open(&self, client: Client) -> bool {
+    pub fn is_open(&self, client: ClientHandle) -> bool {
         self.connections[client.0].open
     }
 
@@ -449,17 +456,17 @@ impl Bench {
 
     /// Returns a pair in which [`A`] is in `failover-in-progress`, with its connection to [`B`]
     /// held.
-    pub fn in_progress(version: &str) -> Bench {
-        Bench::in_progress_with(version, 2, |_| {})
+    pub fn in_progress(version: &str) -> Harness {
+        Harness::in_progress_with(version, 2, |_| {})
     }
 
-    /// Like [`Bench::in_progress`], with `nodes` nodes and `tune` applied to their configuration.
-    pub fn in_progress_with(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Bench {
-        let mut bench = Bench::with(version, nodes, tune);
-        bench.hold(A, B, true);
-        assert_eq!(bench.failover(false, None), Some(Reply::Ok));
-        assert_eq!(bench.state(A), FailoverState::InProgress);
-        bench
+    /// Like [`Harness::in_progress`], with `nodes` nodes and `tune` applied to their configuration.
+    pub fn in_progress_with(version: &str, nodes: u16, tune: impl Fn(&mut Config)) -> Harness {
+        let mut harness = Harness::with(version, nodes, tune);
+        harness.hold(A, B, true);
+        assert_eq!(harness.failover(false, None), Some(Reply::Ok));
+        assert_eq!(harness.state(A), FailoverState::InProgress);
+        harness
     }
 
     /// Releases the held hand-over and asserts that it succeeds.
@@ -471,14 +478,14 @@ impl Bench {
 
     /// Returns a pair in which [`A`] is in `waiting-for-sync`, because [`B`] has not acknowledged a
     /// write.
-    pub fn waiting(version: &str, timeout_ms: Option<u32>) -> Bench {
-        let mut bench = Bench::new(version, 2);
-        bench.hold(B, A, false);
-        let client = bench.connect(A);
-        let set = bench.set();
-        assert_eq!(bench.ask(client, set), Some(Reply::Ok));
-        assert_eq!(bench.failover(false, timeout_ms), Some(Reply::Ok));
-        assert_eq!(bench.state(A), FailoverState::WaitForSync);
-        bench
+    pub fn waiting(version: &str, timeout_ms: Option<u32>) -> Harness {
+        let mut harness = Harness::new(version, 2);
+        harness.hold(B, A, false);
+        let client = harness.connect(A);
+        let set = harness.set();
+        assert_eq!(harness.ask(client, set), Some(Reply::Ok));
+        assert_eq!(harness.failover(false, timeout_ms), Some(Reply::Ok));
+        assert_eq!(harness.state(A), FailoverState::WaitForSync);
+        harness
     }
 }

@@ -24,13 +24,13 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::AbortHandle;
 
-use super::command_log::Ops;
-use super::context::Stage;
-use super::lost_writes::{Kept, Written};
-use super::net::relay::{collect, hand_over, write_all};
+use super::command_log::CommandLog;
+use super::context::LiveContext;
+use super::lost_writes::{FinalNodeData, WriteLog};
+use super::net::relay::{collect, deliver, write_all};
 use crate::answer::{Resp, answer, topology};
 
-struct Wire {
+struct LiveConnection {
     number: u32,
     /// The node at the other end, or `None` for a Sentinel.
     to: Option<NodeId>,
@@ -41,46 +41,46 @@ struct Wire {
 }
 
 /// A model client with its connections and random streams.
-struct Port {
+struct LiveClient {
     client: Client,
     group: usize,
-    wires: BTreeMap<u32, Wire>,
+    open_connections: BTreeMap<u32, LiveConnection>,
     streams: ClientStreams,
 }
 
 /// The mutable state of all clients.
-struct Shared {
-    ports: Vec<Port>,
+struct LiveClientState {
+    ports: Vec<LiveClient>,
     chooser: Chooser,
     next_write: WriteId,
     topologies: Topologies,
     connections: u32,
-    ops: Ops,
-    written: Written,
+    ops: CommandLog,
+    written: WriteLog,
     open: u64,
 }
 
 /// All clients of a live run.
-pub struct Clients {
-    stage: Rc<Stage>,
+pub struct LiveClients {
+    context: Rc<LiveContext>,
     specs: Vec<ClientSpec>,
-    shared: RefCell<Shared>,
+    shared: RefCell<LiveClientState>,
 }
 
-impl Clients {
+impl LiveClients {
     /// Creates the plan's clients. They make the random choices of the model's run with this seed.
-    pub fn new(stage: Rc<Stage>, seed: u64) -> Rc<Clients> {
-        let plan = stage.plan.clone();
+    pub fn new(context: Rc<LiveContext>, seed: u64) -> Rc<LiveClients> {
+        let plan = context.plan.clone();
         let specs = client_specs(&plan, ClientGuard::AsLibrary);
         let mut chooser = Chooser::default();
         let ports = (0..plan.clients()).map(|number| {
             let (group, _place) = plan.group_of(number);
             let mut client = Client::new(ClientId(number));
             client.reset(plan.start_of(ClientId(number)));
-            Port {
+            LiveClient {
                 client,
                 group,
-                wires: BTreeMap::new(),
+                open_connections: BTreeMap::new(),
                 streams: ClientStreams::new(&plan.client_name(ClientId(number)), &mut chooser),
             }
         });
@@ -89,30 +89,30 @@ impl Clients {
         if let Some(choices) = &plan.choices {
             chooser.follow(choices, AS_DRIVEN);
         }
-        Rc::new(Clients {
+        Rc::new(LiveClients {
             specs,
-            shared: RefCell::new(Shared {
+            shared: RefCell::new(LiveClientState {
                 ports,
                 chooser,
                 next_write: WriteId(0),
                 topologies: Topologies::default(),
                 connections: 0,
-                ops: Ops::new(&stage.plan),
-                written: Written::default(),
+                ops: CommandLog::new(&context.plan),
+                written: WriteLog::default(),
                 open: 0,
             }),
-            stage,
+            context,
         })
     }
 
     /// Schedules each client's arrival.
-    pub fn begin(self: &Rc<Clients>) {
+    pub fn begin(self: &Rc<LiveClients>) {
         let count = self.shared.borrow().ports.len() as u32;
         for number in 0..count {
             let at = {
                 let shared = &mut *self.shared.borrow_mut();
                 let port = &shared.ports[number as usize];
-                let between = self.stage.plan.groups[port.group].arrive;
+                let between = self.context.plan.groups[port.group].arrive;
                 port.streams.arrival(between, &mut shared.chooser)
             };
             self.wake_at(ClientId(number), at, Input::Start);
@@ -120,7 +120,7 @@ impl Clients {
     }
 
     /// Tells every client to issue no new commands.
-    pub fn drain(self: &Rc<Clients>) {
+    pub fn drain(self: &Rc<LiveClients>) {
         let count = self.shared.borrow().ports.len() as u32;
         for number in 0..count {
             self.input(ClientId(number), Input::Drain, None);
@@ -133,9 +133,9 @@ impl Clients {
     }
 
     /// Reads which of the clients' writes each node still has.
-    pub async fn kept(&self) -> Vec<Kept> {
+    pub async fn kept(&self) -> Vec<FinalNodeData> {
         let written = std::mem::take(&mut self.shared.borrow_mut().written);
-        written.read(&self.stage).await
+        written.read(&self.context).await
     }
 
     /// Returns what a client's oldest open command waits for, and a description of that.
@@ -143,13 +143,13 @@ impl Clients {
         let shared = self.shared.borrow();
         let oldest = shared.ports[client.0 as usize].client.oldest_open();
         oldest.map_or((None, "has ended".to_owned()), |pending| {
-            let reason = pending.reason(self.stage.now(), &self.stage.plan.addresses);
+            let reason = pending.reason(self.context.now(), &self.context.plan.addresses);
             (Some(pending.waits), reason)
         })
     }
 
-    fn wake_at(self: &Rc<Clients>, id: ClientId, at: Time, input: Input) {
-        let due = self.stage.instant(at);
+    fn wake_at(self: &Rc<LiveClients>, id: ClientId, at: Time, input: Input) {
+        let due = self.context.instant(at);
         let clients = self.clone();
         tokio::task::spawn_local(async move {
             tokio::time::sleep_until(due.into()).await;
@@ -159,8 +159,8 @@ impl Clients {
 
     /// Passes an input to a client and applies its effects. `last` is the real reply that the input
     /// was decoded from.
-    fn input(self: &Rc<Clients>, id: ClientId, input: Input, last: Option<&Resp>) {
-        let now = self.stage.now();
+    fn input(self: &Rc<LiveClients>, id: ClientId, input: Input, last: Option<&Resp>) {
+        let now = self.context.now();
         let mut effects = Vec::new();
         {
             let shared = &mut *self.shared.borrow_mut();
@@ -171,7 +171,7 @@ impl Clients {
                 workload_stream: port.streams.workload,
                 policy_stream: port.streams.policy,
                 next_write: &mut shared.next_write,
-                addresses: &self.stage.plan.addresses,
+                addresses: &self.context.plan.addresses,
                 topologies: &shared.topologies,
                 effects: &mut effects,
             };
@@ -183,8 +183,8 @@ impl Clients {
                 Effect::Dial(slot, addr) => self.dial(id, slot, addr),
                 Effect::Send(slot, request) => self.send(id, slot, request),
                 Effect::Close(slot) => {
-                    if let Some(wire) = self.forget(id, slot) {
-                        wire.task.abort();
+                    if let Some(connection) = self.forget(id, slot) {
+                        connection.task.abort();
                     }
                 }
                 Effect::WakeAt(at) => self.wake_at(id, at, Input::Wake),
@@ -209,13 +209,13 @@ impl Clients {
                 shared.written.served(now, writes);
             }
         }
-        let policy = &self.stage.plan.groups[shared.ports[id.0 as usize].group].policy;
-        shared.ops.note(&self.stage, policy, now, &event, last);
-        self.stage.record(now, event);
+        let policy = &self.context.plan.groups[shared.ports[id.0 as usize].group].policy;
+        shared.ops.note(&self.context, policy, now, &event, last);
+        self.context.record(now, event);
     }
 
-    fn dial(self: &Rc<Clients>, id: ClientId, slot: ConnSlot, addr: Addr) {
-        let Some(listener) = self.stage.listener(addr) else {
+    fn dial(self: &Rc<LiveClients>, id: ClientId, slot: ConnSlot, addr: Addr) {
+        let Some(listener) = self.context.listener(addr) else {
             // As in the model, an unresolvable name fails at once, but after the current input.
             let clients = self.clone();
             tokio::task::spawn_local(async move {
@@ -230,100 +230,112 @@ impl Clients {
             shared.connections += 1;
             shared.connections
         };
-        let (conn, from) = (conn_id(number), self.stage.plan.client_host(id));
+        let (conn, from) = (conn_id(number), self.context.plan.client_host(id));
         let event = Event::Net(NetNote::Dialled {
             conn,
             from,
             to: listener.0,
         });
-        self.stage.record(self.stage.now(), event);
+        self.context.record(self.context.now(), event);
         let task = connect(
             self.clone(),
-            self.stage.clone(),
-            Place { id, slot, number },
+            self.context.clone(),
+            ConnectionKey { id, slot, number },
             listener,
             from_client,
         );
         let task = tokio::task::spawn_local(task).abort_handle();
-        let wire = Wire {
+        let connection = LiveConnection {
             number,
-            to: self.stage.plan.addresses.node(addr),
+            to: self.context.plan.addresses.node(addr),
             out,
             task,
             open: std::collections::VecDeque::new(),
         };
         self.shared.borrow_mut().ports[id.0 as usize]
-            .wires
-            .insert(slot.0, wire);
+            .open_connections
+            .insert(slot.0, connection);
     }
 
     fn send(&self, id: ClientId, slot: ConnSlot, asked: Request) {
         let shared = &mut *self.shared.borrow_mut();
-        let Some(wire) = shared.ports[id.0 as usize].wires.get_mut(&slot.0) else {
+        let Some(connection) = shared.ports[id.0 as usize]
+            .open_connections
+            .get_mut(&slot.0)
+        else {
             return;
         };
-        let cluster = self.stage.plan.cluster.as_ref();
-        match request(asked.command, cluster, |addr| self.stage.real_address(addr)) {
+        let cluster = self.context.plan.cluster.as_ref();
+        match request(asked.command, cluster, |addr| {
+            self.context.real_address(addr)
+        }) {
             Ok(words) => {
-                if let Some(to) = wire.to {
+                if let Some(to) = connection.to {
                     shared.ops.sent(id, to, &words);
                 }
-                shared.written.sent(self.stage.now(), asked.command);
-                wire.open.push_back(asked);
+                shared.written.sent(self.context.now(), asked.command);
+                connection.open.push_back(asked);
                 // A closed connection is reported separately.
-                let _ = wire.out.send(encode(&words));
+                let _ = connection.out.send(encode(&words));
             }
             Err(why) => {
                 let name = asked.command.kind().name();
-                self.stage
+                self.context
                     .fail(format!("a client says {name}: {}", why.reason()));
             }
         }
     }
 
-    fn forget(&self, id: ClientId, slot: ConnSlot) -> Option<Wire> {
+    fn forget(&self, id: ClientId, slot: ConnSlot) -> Option<LiveConnection> {
         self.shared.borrow_mut().ports[id.0 as usize]
-            .wires
+            .open_connections
             .remove(&slot.0)
     }
 
     /// Returns whether the connection still occupies its slot.
-    fn is_current(&self, Place { id, slot, number }: Place) -> bool {
+    fn is_current(&self, ConnectionKey { id, slot, number }: ConnectionKey) -> bool {
         let shared = self.shared.borrow();
-        let wire = shared.ports[id.0 as usize].wires.get(&slot.0);
-        wire.is_some_and(|wire| wire.number == number)
+        let connection = shared.ports[id.0 as usize].open_connections.get(&slot.0);
+        connection.is_some_and(|connection| connection.number == number)
     }
 
     /// Reports to the client that a connection has closed or failed.
-    fn over(self: &Rc<Clients>, place: Place, input: Input) {
-        if self.is_current(place) {
-            self.forget(place.id, place.slot);
-            self.input(place.id, input, None);
+    fn report_closed(self: &Rc<LiveClients>, key: ConnectionKey, input: Input) {
+        if self.is_current(key) {
+            self.forget(key.id, key.slot);
+            self.input(key.id, input, None);
         }
     }
 
     /// Reports to the client that a connection is established.
-    fn open(self: &Rc<Clients>, place: Place) {
-        if self.is_current(place) {
-            self.input(place.id, Input::Connected(place.slot), None);
+    fn open(self: &Rc<LiveClients>, key: ConnectionKey) {
+        if self.is_current(key) {
+            self.input(key.id, Input::Connected(key.slot), None);
         }
     }
 
     /// Decodes a reply and passes it to the client.
-    fn reply(self: &Rc<Clients>, place: Place, reply: &Resp) {
-        if !self.is_current(place) {
+    fn reply(self: &Rc<LiveClients>, key: ConnectionKey, reply: &Resp) {
+        if !self.is_current(key) {
             return;
         }
-        let Place { id, slot, .. } = place;
+        let ConnectionKey { id, slot, .. } = key;
         let pushed = matches!(reply, Resp::Array(items) if items.len() >= 3
             && matches!(items[0].text().as_deref(), Some("message" | "pmessage")));
         let (asked, to) = {
             let mut shared = self.shared.borrow_mut();
-            let Some(wire) = shared.ports[id.0 as usize].wires.get_mut(&slot.0) else {
+            let Some(connection) = shared.ports[id.0 as usize]
+                .open_connections
+                .get_mut(&slot.0)
+            else {
                 return;
             };
-            let asked = if pushed { None } else { wire.open.pop_front() };
-            (asked, wire.to)
+            let asked = if pushed {
+                None
+            } else {
+                connection.open.pop_front()
+            };
+            (asked, connection.to)
         };
         let asked = match (asked, pushed) {
             (Some(asked), _) => asked,
@@ -338,8 +350,8 @@ impl Clients {
                 return;
             }
         };
-        let belief = to.map_or_else(Belief::default, |to| self.stage.node(to).belief.get());
-        let address = |host: &str, port| self.stage.plan_address(host, port);
+        let belief = to.map_or_else(Belief::default, |to| self.context.node(to).belief.get());
+        let address = |host: &str, port| self.context.plan_address(host, port);
         let table = (asked.command == Command::ClusterSlots)
             .then(|| topology(reply, address))
             .flatten();
@@ -365,15 +377,15 @@ impl Clients {
     }
 
     fn unknown(&self, id: ClientId, what: String) {
-        let name = self.stage.plan.client_name(id);
-        let note = (self.stage.now(), format!("{name}: {what}"));
-        self.stage.unknown.borrow_mut().push(note);
+        let name = self.context.plan.client_name(id);
+        let note = (self.context.now(), format!("{name}: {what}"));
+        self.context.unknown.borrow_mut().push(note);
     }
 }
 
 /// Identifies a connection. The number tells apart successive connections in one slot.
 #[derive(Copy, Clone)]
-struct Place {
+struct ConnectionKey {
     id: ClientId,
     slot: ConnSlot,
     number: u32,
@@ -389,45 +401,45 @@ fn conn_id(number: u32) -> ConnId {
 
 /// Runs a client's connection along its emulated path to the process at `port` on host `to`.
 async fn connect(
-    clients: Rc<Clients>,
-    stage: Rc<Stage>,
-    place: Place,
+    clients: Rc<LiveClients>,
+    context: Rc<LiveContext>,
+    key: ConnectionKey,
     (to, port): (HostId, u16),
     mut said: UnboundedReceiver<Vec<u8>>,
 ) {
-    let Place { id, slot, number } = place;
-    let ends = (stage.plan.client_host(id), to);
-    let road = stage.road(ends);
-    let [forward, backward] = road.lanes();
-    road.shake_hands().await;
-    let stream = if stage.paths.refuses(to) {
+    let ConnectionKey { id, slot, number } = key;
+    let ends = (context.plan.client_host(id), to);
+    let route = context.route(ends);
+    let [forward, backward] = route.lanes();
+    route.handshake().await;
+    let stream = if context.paths.refuses(to) {
         None
     } else {
         TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await.ok()
     };
     let Some(stream) = stream else {
         let why = ConnectFailure::Refused;
-        stage.record(
-            stage.now(),
+        context.record(
+            context.now(),
             Event::Net(NetNote::ConnectFailed {
                 from: ends.0,
                 to: ends.1,
                 why,
             }),
         );
-        clients.over(place, Input::ConnectFailed(slot, why));
+        clients.report_closed(key, Input::ConnectFailed(slot, why));
         return;
     };
     // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = stream.set_nodelay(true);
-    let held = stage.paths.open(ends.0, ends.1);
+    let held = context.paths.open(ends.0, ends.1);
     let event = Event::Net(NetNote::Connected {
         conn: conn_id(number),
         from: ends.0,
         to: ends.1,
     });
-    stage.record(stage.now(), event);
-    clients.open(place);
+    context.record(context.now(), event);
+    clients.open(key);
     let (outwards, sent) = unbounded_channel();
     let (inwards, heard) = unbounded_channel();
     let says = async {
@@ -437,14 +449,14 @@ async fn connect(
             }
         }
     };
-    let goes = hand_over(forward, sent, async |parcel, _| {
-        write_all(&stream, &parcel.bytes).await
+    let goes = deliver(forward, sent, async |chunk, _| {
+        write_all(&stream, &chunk.bytes).await
     });
     let comes = collect(backward, (Vec::new(), &stream), inwards, async |_| ());
     let mut decoder = Decoder::default();
-    let hears = hand_over(backward, heard, async |parcel, _| {
-        decoder.push(&parcel.bytes);
-        hear(&clients, &stage, place, &mut decoder);
+    let hears = deliver(backward, heard, async |chunk, _| {
+        decoder.push(&chunk.bytes);
+        decode_replies(&clients, &context, key, &mut decoder);
         Ok(())
     });
     let talk = async { tokio::join!(says, goes) };
@@ -466,22 +478,27 @@ async fn connect(
         };
         let client = async {
             backward.pass().await;
-            clients.over(place, Input::Closed(slot, how));
+            clients.report_closed(key, Input::Closed(slot, how));
         };
         tokio::join!(server, client);
     } else {
-        clients.over(place, Input::Closed(slot, how));
+        clients.report_closed(key, Input::Closed(slot, how));
     }
 }
 
 /// Passes each complete reply to the client.
-fn hear(clients: &Rc<Clients>, stage: &Stage, place: Place, decoder: &mut Decoder) {
+fn read_reply(
+    clients: &Rc<LiveClients>,
+    context: &LiveContext,
+    key: ConnectionKey,
+    decoder: &mut Decoder,
+) {
     loop {
         match decoder.next_frame() {
-            Ok(Some(reply)) => clients.reply(place, &reply),
+            Ok(Some(reply)) => clients.reply(key, &reply),
             Ok(None) => return,
             Err(why) => {
-                stage.fail(format!("a server answers a client: {why}"));
+                context.fail(format!("a server answers a client: {why}"));
                 return;
             }
         }

@@ -9,10 +9,10 @@ use rebound_sim::trace::Event;
 use rebound_sim::valkey::{ClusterEvent, ClusterHealth, ManualEnd, NodeId, Note as NodeNote};
 use serde_json::{Map, Value};
 
-use super::context::{Stage, letter};
-use super::net::admin_connection::Line;
+use super::context::{LiveContext, node_letter};
+use super::net::admin_connection::DirectConnection;
 use crate::answer::Resp;
-use crate::recording::{Event as LineEvent, NodeSeen};
+use crate::recording::{ClusterNodesEntry, LineEvent};
 
 const PERIOD: Duration = Duration::from_millis(20);
 
@@ -28,15 +28,15 @@ const FIELDS: [&str; 7] = [
 ];
 
 /// Parses `CLUSTER NODES`, with the nodes' letters in place of their IDs.
-pub(super) fn nodes(stage: &Stage, text: &str) -> BTreeMap<String, NodeSeen> {
-    let ids: BTreeMap<String, String> = stage
+pub(super) fn nodes(context: &LiveContext, text: &str) -> BTreeMap<String, ClusterNodesEntry> {
+    let ids: BTreeMap<String, String> = context
         .ids()
-        .map(|node| (cluster_id(node), letter(node)))
+        .map(|node| (cluster_id(node), node_letter(node)))
         .collect();
     read(text, &ids)
 }
 
-fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, NodeSeen> {
+fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, ClusterNodesEntry> {
     let lines = text.lines().filter_map(|line| {
         let words: Vec<&str> = line.split_whitespace().collect();
         let [id, _, flags, primary, _, _, epoch, link, slots @ ..] = words.as_slice() else {
@@ -44,7 +44,7 @@ fn read(text: &str, ids: &BTreeMap<String, String>) -> BTreeMap<String, NodeSeen
         };
         let named = |id: &str| ids.get(id).cloned().unwrap_or_else(|| id.to_owned());
         let flags = flags.split(',').filter(|flag| *flag != "myself");
-        let view = NodeSeen(
+        let view = ClusterNodesEntry(
             flags.collect::<Vec<_>>().join(","),
             named(primary),
             epoch.parse().ok()?,
@@ -78,7 +78,7 @@ fn health(info: &Map<String, Value>) -> ClusterHealth {
 
 /// Parses a log line about the start or end of the write pause of a manual failover, which no poll
 /// shows.
-pub(super) fn logged(text: &str) -> Option<ClusterEvent> {
+pub(super) fn parse_pause_line(text: &str) -> Option<ClusterEvent> {
     if let Some(rest) = text.strip_prefix("Manual failover requested by replica ") {
         let id = rest.split([' ', '.']).next()?;
         let number = u16::from_str_radix(id.trim_start_matches('0'), 16).ok()?;
@@ -98,7 +98,7 @@ pub(super) fn logged(text: &str) -> Option<ClusterEvent> {
 /// Returns the age to assume for a log line, whose timestamp is truncated to milliseconds. The
 /// start of a pause gets its earliest possible time and the end its latest, so that the trace never
 /// shows two primaries that did not coexist.
-pub(super) fn written(what: &ClusterEvent, ago: Duration) -> Duration {
+pub(super) fn assumed_age(what: &ClusterEvent, ago: Duration) -> Duration {
     let cut_off = if matches!(what, ClusterEvent::ManualFailoverEnded { .. }) {
         Duration::from_millis(1)
     } else {
@@ -108,43 +108,47 @@ pub(super) fn written(what: &ClusterEvent, ago: Duration) -> Duration {
 }
 
 #[derive(Default)]
-struct Said {
-    nodes: BTreeMap<String, NodeSeen>,
+struct LastClusterPoll {
+    nodes: BTreeMap<String, ClusterNodesEntry>,
     info: Map<String, Value>,
     health: ClusterHealth,
 }
 
 /// Polls a node until the run ends.
-pub(super) async fn watch(stage: Rc<Stage>, node: NodeId) {
-    let mut line: Option<Line> = None;
-    let mut said = Said::default();
+pub(super) async fn poll(context: Rc<LiveContext>, node: NodeId) {
+    let mut connection: Option<DirectConnection> = None;
+    let mut last = LastClusterPoll::default();
     loop {
         tokio::time::sleep(PERIOD).await;
-        if !stage.node(node).server.borrow_mut().runs() {
-            line = None;
+        if !context.node(node).server.borrow_mut().is_running() {
+            connection = None;
             // A restarted process begins in `cluster_state:fail`, which must show as a change.
-            said.health = ClusterHealth::Ok;
+            last.health = ClusterHealth::Ok;
             continue;
         }
-        if line.is_none() {
-            line = Line::open(stage.node(node).ports.own).await.ok();
+        if connection.is_none() {
+            connection = DirectConnection::open(context.node(node).ports.own)
+                .await
+                .ok();
         }
-        let Some(open) = &mut line else { continue };
-        // A stopped process replies when it resumes, but a dead one fails here.
-        let Ok(answers) = ask(open).await else {
-            line = None;
+        let Some(open) = &mut connection else {
             continue;
         };
-        if stage.node(node).server.borrow_mut().runs() {
-            note(&stage, node, &mut said, answers);
+        // A stopped process replies when it resumes, but a dead one fails here.
+        let Ok(answers) = ask(open).await else {
+            connection = None;
+            continue;
+        };
+        if context.node(node).server.borrow_mut().is_running() {
+            record_changes(&context, node, &mut last, answers);
         }
     }
 }
 
-async fn ask(line: &mut Line) -> std::io::Result<[String; 2]> {
+async fn ask(connection: &mut DirectConnection) -> std::io::Result<[String; 2]> {
     let mut texts = [String::new(), String::new()];
     for (text, what) in texts.iter_mut().zip(["CLUSTER NODES", "CLUSTER INFO"]) {
-        if let Resp::Bulk(bytes) = line.say(what).await? {
+        if let Resp::Bulk(bytes) = connection.request(what).await? {
             *text = String::from_utf8_lossy(&bytes).into_owned();
         }
     }
@@ -152,33 +156,38 @@ async fn ask(line: &mut Line) -> std::io::Result<[String; 2]> {
 }
 
 /// Records the changes since the last poll.
-fn note(stage: &Stage, node: NodeId, said: &mut Said, [nodes_text, info_text]: [String; 2]) {
-    let who = letter(node);
-    let now = nodes(stage, &nodes_text);
+fn record_changes(
+    context: &LiveContext,
+    node: NodeId,
+    last: &mut LastClusterPoll,
+    [nodes_text, info_text]: [String; 2],
+) {
+    let who = node_letter(node);
+    let now = nodes(context, &nodes_text);
     let changed = now
         .iter()
-        .filter(|(name, view)| said.nodes.get(*name) != Some(view));
-    let changed: BTreeMap<String, NodeSeen> =
+        .filter(|(name, view)| last.nodes.get(*name) != Some(view));
+    let changed: BTreeMap<String, ClusterNodesEntry> =
         changed.map(|(n, v)| (n.clone(), v.clone())).collect();
     if !changed.is_empty() {
-        stage.line(&who, LineEvent::Nodes { d: changed });
-        said.nodes = now;
+        context.record_line(&who, LineEvent::Nodes { d: changed });
+        last.nodes = now;
     }
     let now = info(&info_text);
     let changed = now
         .iter()
-        .filter(|(name, value)| said.info.get(*name) != Some(value));
+        .filter(|(name, value)| last.info.get(*name) != Some(value));
     let changed: Map<String, Value> = changed.map(|(n, v)| (n.clone(), v.clone())).collect();
     if !changed.is_empty() {
-        stage.line(&who, LineEvent::ClusterInfo { d: changed });
+        context.record_line(&who, LineEvent::ClusterInfo { d: changed });
     }
     let state = health(&now);
-    if (state == ClusterHealth::Ok) != (said.health == ClusterHealth::Ok) {
+    if (state == ClusterHealth::Ok) != (last.health == ClusterHealth::Ok) {
         let event = Event::Node(node, NodeNote::Cluster(ClusterEvent::State { state }));
-        stage.record(stage.now(), event);
-        said.health = state;
+        context.record(context.now(), event);
+        last.health = state;
     }
-    said.info = now;
+    last.info = now;
 }
 
 #[cfg(test)]
@@ -187,7 +196,7 @@ mod tests {
 
     #[test]
     fn nodes_are_known_by_their_letters() {
-        let ids = [0, 1].map(|n| (cluster_id(NodeId(n)), letter(NodeId(n))));
+        let ids = [0, 1].map(|n| (cluster_id(NodeId(n)), node_letter(NodeId(n))));
         let ids = BTreeMap::from(ids);
         let (a, b) = (cluster_id(NodeId(0)), cluster_id(NodeId(1)));
         let text = format!(
@@ -197,7 +206,7 @@ mod tests {
         let read = read(&text, &ids);
         let view = |flags: &str, primary: &str, link: &str, slots: &str| {
             let [flags, primary, link, slots] = [flags, primary, link, slots].map(str::to_owned);
-            NodeSeen(flags, primary, 1, link, slots)
+            ClusterNodesEntry(flags, primary, 1, link, slots)
         };
         let slots = format!("0-99 101 [7->-{b}]");
         assert_eq!(read["A"], view("master", "-", "connected", &slots));
@@ -211,9 +220,9 @@ mod tests {
         for end in [".", " ()."] {
             let text = format!("Manual failover requested by replica {id}{end}");
             let started = ClusterEvent::ManualFailoverStarted { replica };
-            assert_eq!(logged(&text), Some(started));
+            assert_eq!(parse_pause_line(&text), Some(started));
         }
-        assert_eq!(logged("Ready to accept connections"), None);
+        assert_eq!(parse_pause_line("Ready to accept connections"), None);
     }
 
     /// A poll may have come between a log timestamp and the end of its millisecond.
@@ -222,10 +231,10 @@ mod tests {
         let ago = Duration::from_micros(4_700);
         let replica = NodeId(1);
         let started = ClusterEvent::ManualFailoverStarted { replica };
-        assert_eq!(written(&started, ago), ago);
+        assert_eq!(assumed_age(&started, ago), ago);
         let how = ManualEnd::Over;
         let ended = ClusterEvent::ManualFailoverEnded { how };
-        assert_eq!(written(&ended, ago), Duration::from_micros(3_700));
+        assert_eq!(assumed_age(&ended, ago), Duration::from_micros(3_700));
     }
 
     #[test]

@@ -11,12 +11,12 @@ use rebound_sim::valkey::{NodeId, RedirectKind};
 use rebound_view::Run;
 use serde_json::Value;
 
-use super::context::{Stage, letter};
+use super::context::{LiveContext, node_letter};
 use crate::answer::Resp;
-use crate::recording::{Event as LineEvent, Failure, Hop};
+use crate::recording::{FailedAttempt, LineEvent, RecordedHop};
 
 /// A command as it was first sent.
-struct Sent {
+struct SentCommand {
     cmd: String,
     to: NodeId,
     /// The redirects that it has received.
@@ -24,14 +24,14 @@ struct Sent {
 }
 
 /// The client commands that have not ended yet.
-pub(crate) struct Ops {
+pub(crate) struct CommandLog {
     run: Run,
-    sent: BTreeMap<(ClientId, u32), Sent>,
+    sent: BTreeMap<(ClientId, u32), SentCommand>,
 }
 
-impl Ops {
-    pub fn new(plan: &Arc<Plan>) -> Ops {
-        Ops {
+impl CommandLog {
+    pub fn new(plan: &Arc<Plan>) -> CommandLog {
+        CommandLog {
             run: Run::new(plan, plan.behaviour),
             sent: BTreeMap::new(),
         }
@@ -47,7 +47,7 @@ impl Ops {
         if let Some(latest) = self.run.client(id).open().last()
             && !own
         {
-            let sent = || Sent {
+            let sent = || SentCommand {
                 cmd: words.join(" "),
                 to,
                 via: Vec::new(),
@@ -59,7 +59,7 @@ impl Ops {
     /// Handles a client's trace event, and writes an `op` line if a command ends.
     pub fn note(
         &mut self,
-        stage: &Stage,
+        context: &LiveContext,
         policy: &Policy,
         now: Time,
         event: &Event,
@@ -89,15 +89,16 @@ impl Ops {
                     CommandOutcome::Served | CommandOutcome::Error(_) | CommandOutcome::Redirect
                 );
                 let failure = outcome.code().filter(|_| !answered);
-                let node = stage.plan.addresses.node(from).unwrap_or(NodeId(0));
-                let errs = failure
-                    .map(|code| Failure(letter(node), stage.millis_at(now), code.to_owned()));
+                let node = context.plan.addresses.node(from).unwrap_or(NodeId(0));
+                let errs = failure.map(|code| {
+                    FailedAttempt(node_letter(node), context.millis_at(now), code.to_owned())
+                });
                 let via = sent.iter().flat_map(|sent| &sent.via);
-                let hops: Vec<Hop> = (open.path.iter().zip(via))
+                let hops: Vec<RecordedHop> = (open.path.iter().zip(via))
                     .map(|(hop, via)| {
-                        let (host, port) = stage.real_address(hop.to);
+                        let (host, port) = context.real_address(hop.to);
                         let text = format!("-{via} {host}:{port}");
-                        Hop(letter(hop.from), stage.millis_at(hop.at), text)
+                        RecordedHop(node_letter(hop.from), context.millis_at(hop.at), text)
                     })
                     .collect();
                 let first = open.path.first().map(|hop| hop.from);
@@ -106,14 +107,14 @@ impl Ops {
                     kind: match (policy.capa, policy.readonly) {
                         (true, true) => "capa+ro",
                         (true, false) => "capa",
-                        (false, true) if stage.plan.cluster.is_some() => "plain+ro",
+                        (false, true) if context.plan.cluster.is_some() => "plain+ro",
                         (false, _) => "plain",
                     }
                     .to_owned(),
                     cmd: sent.map_or_else(|| kind.name().to_owned(), |sent| sent.cmd),
-                    t0: stage.millis_at(open.issued_at),
-                    start: letter(start.unwrap_or(node)),
-                    node: letter(node),
+                    t0: context.millis_at(open.issued_at),
+                    start: node_letter(start.unwrap_or(node)),
+                    node: node_letter(node),
                     last: last.filter(|_| answered).map_or(Value::Null, Resp::json),
                     red: open.hops,
                     back: open.bounces,
@@ -122,7 +123,7 @@ impl Ops {
                     errs: errs.into_iter().collect(),
                     lat: now.since(open.issued_at).as_nanos() as f64 / 1e6,
                 };
-                stage.line(stage.plan.client_name(client), line);
+                context.record_line(context.plan.client_name(client), line);
             }
             Event::Client(client, ClientNote::Hop { command, via, .. }) => {
                 if let Some(sent) = self.sent.get_mut(&(client, command)) {

@@ -17,38 +17,38 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{Notify, oneshot};
 
 use super::error::LiveError;
-use super::net::faults::Paths;
-use super::net::relay::Road;
-use super::process::ports::Ports;
-use super::process::server::Server;
+use super::net::faults::LivePaths;
+use super::net::relay::RelayPath;
+use super::process::ports::ServerPorts;
+use super::process::server::LiveProcess;
 use super::timeline::act;
-use crate::observe::observed::Seen;
-use crate::recording::{Event as LineEvent, Line};
+use crate::observe::observed::ObservedRun;
+use crate::recording::{LineEvent, RecordedLine};
 
 /// A node of a live run.
-pub struct Node {
-    pub server: RefCell<Server>,
-    pub ports: Ports,
+pub struct LiveNode {
+    pub server: RefCell<LiveProcess>,
+    pub ports: ServerPorts,
     /// Its replication status at the last poll.
     pub belief: Cell<Belief>,
     /// Its shard at the last poll, identified by the shard's initial primary.
     pub shard: Cell<NodeId>,
     /// Its latest state from any source, for triggers.
-    pub known: Cell<Known>,
+    pub known: Cell<LatestState>,
     /// True from sending `FAILOVER` until the hand-over is seen to end.
-    pub ordered: Cell<bool>,
+    pub handing_over: Cell<bool>,
     /// The time of the last `SIGCONT`. A state change seen since then cannot be earlier.
-    pub went_on: Cell<Time>,
+    pub resumed_at: Cell<Time>,
     /// True from sending `SHUTDOWN` until the process exits.
-    pub told_to_end: Cell<bool>,
+    pub shutting_down: Cell<bool>,
     /// The queue of its operator's commands.
-    pub operator: UnboundedSender<Order>,
+    pub operator: UnboundedSender<OperatorBatch>,
 }
 
 /// A node's latest known role and failover state. Each has a timestamp, because a poll's reply may
 /// be older than what a proxy or the operator has seen.
 #[derive(Copy, Clone, Debug)]
-pub struct Known {
+pub struct LatestState {
     /// `None` until the process has first reported it.
     pub role: Option<Role>,
     role_at: Time,
@@ -56,10 +56,10 @@ pub struct Known {
     failover_at: Time,
 }
 
-impl Known {
+impl LatestState {
     /// Returns the state of a process that started by `at` and has not reported yet.
-    pub fn nothing(at: Time) -> Known {
-        Known {
+    pub fn nothing(at: Time) -> LatestState {
+        LatestState {
             role: None,
             role_at: at,
             failover: FailoverState::NoFailover,
@@ -68,21 +68,21 @@ impl Known {
     }
 
     /// Returns a node's state at the start of the run.
-    pub(crate) fn at_first(replica: bool) -> Known {
+    pub(crate) fn at_first(replica: bool) -> LatestState {
         let role = if replica {
             Role::Replica
         } else {
             Role::Primary
         };
-        Known {
+        LatestState {
             role: Some(role),
-            ..Known::nothing(Time::ZERO)
+            ..LatestState::nothing(Time::ZERO)
         }
     }
 
     /// Records that the node had `role` at `asked`, as learned at `now`. Returns false if the role
     /// is unchanged or the report is stale.
-    pub(crate) fn has_role(&mut self, role: Role, asked: Time, now: Time) -> bool {
+    pub(crate) fn update_role(&mut self, role: Role, asked: Time, now: Time) -> bool {
         let news = self.role != Some(role) && asked >= self.role_at;
         if news {
             (self.role, self.role_at) = (Some(role), now);
@@ -90,8 +90,8 @@ impl Known {
         news
     }
 
-    /// Like [`Known::update_role`], for the failover state.
-    pub(crate) fn has_failover(&mut self, state: FailoverState, asked: Time, now: Time) -> bool {
+    /// Like [`LatestState::update_role`], for the failover state.
+    pub(crate) fn update_failover(&mut self, state: FailoverState, asked: Time, now: Time) -> bool {
         let news = self.failover != state && asked >= self.failover_at;
         if news {
             (self.failover, self.failover_at) = (state, now);
@@ -101,28 +101,28 @@ impl Known {
 }
 
 /// A timeline item that waits for its trigger.
-struct Waiting {
+struct ArmedItem {
     item: usize,
     trigger: Trigger,
     not_before: Time,
 }
 
 /// The shared state of a live run.
-pub struct Stage {
+pub struct LiveContext {
     pub plan: Arc<Plan>,
-    pub nodes: Vec<Node>,
-    pub sentinels: Vec<Watcher>,
+    pub nodes: Vec<LiveNode>,
+    pub sentinels: Vec<LiveSentinel>,
     /// The Sentinel that was elected last.
     pub leader: Cell<Option<SentinelId>>,
-    pub paths: Paths,
+    pub paths: LivePaths,
     /// The handshakes that the proxies have observed.
-    pub seen: RefCell<Seen>,
+    pub seen: RefCell<ObservedRun>,
     /// Time zero of the recording.
     pub origin: Instant,
     began: Cell<Option<Instant>>,
-    lines: RefCell<Vec<Line>>,
+    lines: RefCell<Vec<RecordedLine>>,
     records: RefCell<Vec<Record>>,
-    waiting: RefCell<Vec<Waiting>>,
+    waiting: RefCell<Vec<ArmedItem>>,
     /// The queue of triggered items that still have a delay.
     pub due: UnboundedSender<usize>,
     /// True once all faults have healed.
@@ -130,30 +130,30 @@ pub struct Stage {
     /// Replies that the model has no equivalent for.
     pub unknown: RefCell<Vec<(Time, String)>>,
     /// The first fatal error of the run.
-    pub broken: RefCell<Option<String>>,
+    pub failure: RefCell<Option<String>>,
     /// Notified on a fatal error.
-    pub breaks: Notify,
+    pub failed: Notify,
 }
 
 /// Returns a node's name in recordings: `A`, `B`, …
-pub fn letter(node: NodeId) -> String {
+pub fn node_letter(node: NodeId) -> String {
     char::from(b'A' + node.0 as u8).to_string()
 }
 
-impl Stage {
+impl LiveContext {
     pub fn new(
         plan: Arc<Plan>,
-        (nodes, sentinels): (Vec<Node>, Vec<Watcher>),
+        (nodes, sentinels): (Vec<LiveNode>, Vec<LiveSentinel>),
         due: UnboundedSender<usize>,
         origin: Instant,
-    ) -> Rc<Stage> {
-        Rc::new(Stage {
-            seen: RefCell::new(Seen::new(&plan, Time::ZERO)),
+    ) -> Rc<LiveContext> {
+        Rc::new(LiveContext {
+            seen: RefCell::new(ObservedRun::new(&plan, Time::ZERO)),
             plan,
             nodes,
             sentinels,
             leader: Cell::new(None),
-            paths: Paths::default(),
+            paths: LivePaths::default(),
             origin,
             began: Cell::new(None),
             lines: RefCell::new(Vec::new()),
@@ -162,16 +162,16 @@ impl Stage {
             due,
             healed: Cell::new(false),
             unknown: RefCell::new(Vec::new()),
-            broken: RefCell::new(None),
-            breaks: Notify::new(),
+            failure: RefCell::new(None),
+            failed: Notify::new(),
         })
     }
 
-    pub fn node(&self, node: NodeId) -> &Node {
+    pub fn node(&self, node: NodeId) -> &LiveNode {
         &self.nodes[usize::from(node.0)]
     }
 
-    pub fn sentinel(&self, sentinel: SentinelId) -> &Watcher {
+    pub fn sentinel(&self, sentinel: SentinelId) -> &LiveSentinel {
         &self.sentinels[usize::from(sentinel.0)]
     }
 
@@ -198,28 +198,33 @@ impl Stage {
 
     /// Returns the Sentinel that connects from this address.
     pub(crate) fn connecting_sentinel(&self, from: IpAddr) -> Option<SentinelId> {
-        let has_address = |sentinel: &Watcher| sentinel.ports.from.map(IpAddr::V4) == Some(from);
+        let has_address =
+            |sentinel: &LiveSentinel| sentinel.ports.from.map(IpAddr::V4) == Some(from);
         let index = self.sentinels.iter().position(has_address)?;
         Some(SentinelId(index as u8))
     }
 
     /// Starts the process of a node or Sentinel, and records that under `name`.
-    pub(crate) fn start(&self, name: String, server: &RefCell<Server>) -> Result<(), LiveError> {
+    pub(crate) fn start(
+        &self,
+        name: String,
+        server: &RefCell<LiveProcess>,
+    ) -> Result<(), LiveError> {
         let mut server = server.borrow_mut();
         server.start()?;
-        self.paths.announce();
+        self.paths.notify_change();
         let event = LineEvent::Start {
             node: name,
             port: server.ports.own,
             announced: Some(server.ports.proxy),
         };
-        self.line("lab", event);
+        self.record_line("lab", event);
         Ok(())
     }
 
     /// Starts a process unless it is running. A failure aborts the run.
-    pub(crate) fn restart(&self, name: String, server: &RefCell<Server>) {
-        if server.borrow_mut().runs() {
+    pub(crate) fn restart(&self, name: String, server: &RefCell<LiveProcess>) {
+        if server.borrow_mut().is_running() {
             return;
         }
         if let Err(error) = self.start(name, server) {
@@ -241,7 +246,7 @@ impl Stage {
             Occasion::When {
                 trigger,
                 not_before,
-            } => Some(Waiting {
+            } => Some(ArmedItem {
                 item,
                 trigger,
                 not_before,
@@ -251,14 +256,14 @@ impl Stage {
     }
 
     /// Returns the scenario time, or `None` before the timeline starts.
-    pub(crate) fn script_time(&self) -> Option<Time> {
+    pub(crate) fn scenario_time(&self) -> Option<Time> {
         let elapsed = self.began.get()?.elapsed().as_nanos();
         Some(Time(u64::try_from(elapsed).unwrap_or(u64::MAX)))
     }
 
     /// Returns the scenario time, or zero before the timeline starts.
     pub fn now(&self) -> Time {
-        self.script_time().unwrap_or(Time::ZERO)
+        self.scenario_time().unwrap_or(Time::ZERO)
     }
 
     /// Converts a scenario time to a wall-clock instant.
@@ -279,19 +284,19 @@ impl Stage {
     }
 
     /// Appends a line to the recording.
-    pub fn line(&self, who: impl Into<String>, event: LineEvent) {
-        self.line_of(std::time::Duration::ZERO, who, event);
+    pub fn record_line(&self, who: impl Into<String>, event: LineEvent) {
+        self.record_line_ago(std::time::Duration::ZERO, who, event);
     }
 
     /// Appends a line about an event that happened `ago`.
-    pub(crate) fn line_of(
+    pub(crate) fn record_line_ago(
         &self,
         ago: std::time::Duration,
         who: impl Into<String>,
         event: LineEvent,
     ) {
         let t = ((self.millis() - ago.as_secs_f64() * 1e3).max(0.0) * 1e3).round() / 1e3;
-        self.lines.borrow_mut().push(Line {
+        self.lines.borrow_mut().push(RecordedLine {
             t,
             who: who.into(),
             event,
@@ -305,7 +310,7 @@ impl Stage {
         }
     }
 
-    pub(crate) fn take_lines(&self) -> Vec<Line> {
+    pub(crate) fn take_lines(&self) -> Vec<RecordedLine> {
         self.lines.take()
     }
 
@@ -319,7 +324,7 @@ impl Stage {
     /// Disarms the items that wait for `trigger` and calls `act` on each, synchronously, so that
     /// they run before the caller continues.
     pub fn trigger(&self, trigger: Trigger, mut act: impl FnMut(usize)) {
-        let Some(now) = self.script_time() else {
+        let Some(now) = self.scenario_time() else {
             return;
         };
         let mut due = Vec::new();
@@ -341,8 +346,8 @@ impl Stage {
 
     /// Aborts the run with this message, unless it has already failed.
     pub fn fail(&self, why: String) {
-        self.broken.borrow_mut().get_or_insert(why);
-        self.breaks.notify_one();
+        self.failure.borrow_mut().get_or_insert(why);
+        self.failed.notify_one();
     }
 
     /// Translates an address of the plan to the one that a real server must be given.
@@ -384,8 +389,8 @@ impl Stage {
     }
 
     /// Returns the emulated path between two hosts.
-    pub(crate) fn road(&self, ends: (HostId, HostId)) -> Road<'_> {
-        Road {
+    pub(crate) fn route(&self, ends: (HostId, HostId)) -> RelayPath<'_> {
+        RelayPath {
             plan: &self.plan,
             paths: &self.paths,
             ends,
@@ -398,28 +403,28 @@ impl Stage {
 }
 
 /// Commands that an operator sends as one pipeline.
-pub struct Order {
+pub struct OperatorBatch {
     pub commands: Vec<Command>,
     /// Dropped when the last command has its reply, or can no longer get one.
     pub answered: oneshot::Sender<()>,
 }
 
 /// A Sentinel of a live run.
-pub struct Watcher {
-    pub server: RefCell<Server>,
-    pub ports: Ports,
+pub struct LiveSentinel {
+    pub server: RefCell<LiveProcess>,
+    pub ports: ServerPorts,
     /// The number of active pauses.
     pub stopped: Cell<u32>,
 }
 
 /// Returns a Sentinel's name in recordings.
-pub(crate) fn called(id: SentinelId) -> String {
+pub(crate) fn sentinel_name(id: SentinelId) -> String {
     format!("s{}", id.0 + 1)
 }
 
 /// Returns the name of a node's bus proxy in recordings.
-pub(crate) fn bus_of(node: NodeId) -> String {
-    format!("bus{}", letter(node))
+pub(crate) fn bus_proxy_name(node: NodeId) -> String {
+    format!("bus{}", node_letter(node))
 }
 
 #[cfg(test)]
@@ -430,13 +435,13 @@ mod tests {
     #[test]
     fn an_older_answer_is_no_news() {
         let at = |ms| Time(rebound_engine::Duration::millis(ms).0);
-        let mut known = Known::nothing(Time::ZERO);
-        assert!(known.has_role(Role::Primary, at(1), at(2)));
-        assert!(known.has_failover(FailoverState::WaitForSync, at(10), at(10)));
-        assert!(!known.has_failover(FailoverState::NoFailover, at(9), at(11)));
-        assert!(known.has_role(Role::Replica, at(12), at(12)));
-        assert!(!known.has_role(Role::Primary, at(9), at(13)));
-        assert!(known.has_failover(FailoverState::NoFailover, at(14), at(15)));
-        assert!(!known.has_failover(FailoverState::NoFailover, at(16), at(17)));
+        let mut known = LatestState::nothing(Time::ZERO);
+        assert!(known.update_role(Role::Primary, at(1), at(2)));
+        assert!(known.update_failover(FailoverState::WaitForSync, at(10), at(10)));
+        assert!(!known.update_failover(FailoverState::NoFailover, at(9), at(11)));
+        assert!(known.update_role(Role::Replica, at(12), at(12)));
+        assert!(!known.update_role(Role::Primary, at(9), at(13)));
+        assert!(known.update_failover(FailoverState::NoFailover, at(14), at(15)));
+        assert!(!known.update_failover(FailoverState::NoFailover, at(16), at(17)));
     }
 }

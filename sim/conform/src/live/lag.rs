@@ -8,9 +8,9 @@ const PERIOD: Duration = Duration::from_millis(5);
 
 /// The largest lag of the driver's event loop so far.
 #[derive(Debug, Default)]
-pub(crate) struct Lateness(Cell<Duration>);
+pub(crate) struct LagMonitor(Cell<Duration>);
 
-impl Lateness {
+impl LagMonitor {
     /// Samples the lag until the future is dropped. Anything that delays this task, whether a busy
     /// machine or another task, delays the clients and proxies too.
     pub(crate) async fn measure(&self) {
@@ -32,16 +32,16 @@ mod tests {
 
     #[tokio::test]
     async fn a_task_that_takes_long_makes_the_others_late() {
-        let lateness = Lateness::default();
+        let lag = LagMonitor::default();
         let busy = async {
             tokio::time::sleep(Duration::from_millis(1)).await;
             std::thread::sleep(Duration::from_millis(60));
             tokio::time::sleep(Duration::from_millis(10)).await;
         };
         tokio::select! {
-            () = lateness.measure() => {}
+            () = lag.measure() => {}
             () = busy => {}
         }
-        assert!(lateness.most() >= Duration::from_millis(50), "{lateness:?}");
+        assert!(lag.most() >= Duration::from_millis(50), "{lag:?}");
     }
 }

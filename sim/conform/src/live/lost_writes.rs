@@ -12,15 +12,15 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{Command, CommandKind, Data, NodeId, ReplOp, Role, WriteId};
 
-use super::context::Stage;
-use super::net::admin_connection::Line;
+use super::context::LiveContext;
+use super::net::admin_connection::DirectConnection;
 use crate::answer::{Resp, write_of};
 
 /// Timeout for reading all keys of one server.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Copy, Clone, Debug)]
-struct Set {
+struct SentWrite {
     key: u32,
     sent: Time,
     /// True if it was sent again. The retry may be executed long after the reply.
@@ -29,8 +29,8 @@ struct Set {
 
 /// The clients' writes in a live run.
 #[derive(Debug, Default)]
-pub struct Written {
-    sets: BTreeMap<WriteId, Set>,
+pub struct WriteLog {
+    sets: BTreeMap<WriteId, SentWrite>,
     /// The acknowledgement time of each successful write.
     served: BTreeMap<WriteId, Time>,
     /// Keys that commands other than `SET` modify.
@@ -38,16 +38,16 @@ pub struct Written {
 }
 
 /// The values that a node returned for its keys.
-type Values = BTreeMap<u32, Resp>;
+type KeyValues = BTreeMap<u32, Resp>;
 
 /// A node's final writes, whether it is a primary, and whether it is running.
-pub type Kept = (Data, bool, bool);
+pub type FinalNodeData = (Data, bool, bool);
 
-impl Written {
+impl WriteLog {
     /// Records a command that a client sends.
     pub fn sent(&mut self, at: Time, command: Command) {
         if let Command::Set(key, write) = command {
-            let set = Set {
+            let set = SentWrite {
                 key,
                 sent: at,
                 repeated: false,
@@ -72,7 +72,7 @@ impl Written {
     }
 
     /// Returns whether a node whose key holds `value` has certainly lost `set`.
-    fn is_lost(&self, set: Set, value: &Resp) -> bool {
+    fn is_lost(&self, set: SentWrite, value: &Resp) -> bool {
         match value {
             Resp::Nil => true,
             Resp::Bulk(bytes) => {
@@ -89,7 +89,7 @@ impl Written {
     }
 
     /// Returns the acknowledged writes that a node with these values has not certainly lost.
-    fn kept(&self, values: &Values) -> Data {
+    fn kept(&self, values: &KeyValues) -> Data {
         let mut data = Data::default();
         for write in self.served.keys() {
             let set = self.sets.get(write);
@@ -107,44 +107,48 @@ impl Written {
     }
 
     /// Reads every key that clients have set, and returns each node's final state.
-    pub async fn read(&self, stage: &Stage) -> Vec<Kept> {
-        let keys: BTreeSet<u32> = if operator_removes(&stage.plan) {
+    pub async fn read(&self, context: &LiveContext) -> Vec<FinalNodeData> {
+        let keys: BTreeSet<u32> = if operator_removes(&context.plan) {
             BTreeSet::new()
         } else {
             self.sets.values().map(|set| set.key).collect()
         };
         let mut nodes = Vec::new();
-        for node in stage.ids() {
-            let runs = stage.node(node).server.borrow_mut().runs();
-            let asked = tokio::time::timeout(PATIENCE, values(stage, node, &keys));
+        for node in context.ids() {
+            let runs = context.node(node).server.borrow_mut().is_running();
+            let asked = tokio::time::timeout(TIMEOUT, values(context, node, &keys));
             let values = if runs {
                 // No loss can be proved for a node that does not respond.
                 asked.await.ok().and_then(Result::ok).unwrap_or_default()
             } else {
-                Values::new()
+                KeyValues::new()
             };
-            let primary = stage.node(node).belief.get().role == Role::Primary;
+            let primary = context.node(node).belief.get().role == Role::Primary;
             nodes.push((self.kept(&values), primary, runs));
         }
         nodes
     }
 }
 
-async fn values(stage: &Stage, node: NodeId, keys: &BTreeSet<u32>) -> std::io::Result<Values> {
-    let mut line = Line::open(stage.node(node).ports.own).await?;
-    let cluster = stage.plan.cluster.as_ref();
+async fn values(
+    context: &LiveContext,
+    node: NodeId,
+    keys: &BTreeSet<u32>,
+) -> std::io::Result<KeyValues> {
+    let mut connection = DirectConnection::open(context.node(node).ports.own).await?;
+    let cluster = context.plan.cluster.as_ref();
     if cluster.is_some() {
         // Otherwise a replica would redirect the reads.
-        line.say("READONLY").await?;
+        connection.request("READONLY").await?;
     }
     let asked: Vec<Vec<String>> = keys
         .iter()
         .map(|number| vec!["GET".to_owned(), key(*number, cluster)])
         .collect();
-    line.send(&asked).await?;
-    let mut values = Values::new();
+    connection.send(&asked).await?;
+    let mut values = KeyValues::new();
     for key in keys {
-        values.insert(*key, line.hear().await?);
+        values.insert(*key, connection.read_reply().await?);
     }
     Ok(values)
 }
@@ -169,8 +173,8 @@ mod tests {
     }
 
     /// Returns two sequential writes to one key, and a third that overlaps the second.
-    fn written() -> Written {
-        let mut written = Written::default();
+    fn written() -> WriteLog {
+        let mut written = WriteLog::default();
         for (write, sent, served) in [(1, 10, 20), (2, 30, 50), (3, 40, 60)] {
             written.sent(at(sent), Command::Set(7, WriteId(write)));
             let writes = WriteRange {
@@ -183,8 +187,8 @@ mod tests {
     }
 
     /// Returns the writes that survive on a node whose key holds `value`.
-    fn kept(written: &Written, value: Resp) -> Vec<u32> {
-        let data = written.kept(&Values::from([(7, value)]));
+    fn kept(written: &WriteLog, value: Resp) -> Vec<u32> {
+        let data = written.kept(&KeyValues::from([(7, value)]));
         (1..=3).filter(|write| data.has(WriteId(*write))).collect()
     }
 

@@ -32,6 +32,9 @@ pub mod verdict;
 
 pub use drive::{LiveRun, drive};
 pub use error::LiveError;
-pub use process::binary::Binary;
+pub use process::binary::ServerBinary;
 pub use process::cleanup::end_servers_on_signals;
-pub use seed::fixed;
+pub use seed::plan_for_seed;
+
+#[doc(hidden)]
+pub use crate::compat::live::*;

@@ -14,31 +14,31 @@ use rebound_sim::valkey::{
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
 
-use super::context::{Order, letter};
-use super::net::admin_connection::Line;
-use super::timeline::Script;
+use super::context::{OperatorBatch, node_letter};
+use super::net::admin_connection::DirectConnection;
+use super::timeline::LiveTimeline;
 use crate::answer::{Resp, answer};
-use crate::recording::Event as LineEvent;
+use crate::recording::LineEvent;
 
 /// The interval between attempts to connect to a server that has just started.
-const AGAIN: Duration = Duration::from_millis(5);
+const RECONNECT_DELAY: Duration = Duration::from_millis(5);
 
 /// An operator's command that has no reply yet.
-struct Asked {
+struct PendingOperatorCommand {
     command: Command,
     /// The time of sending.
     at: Time,
     /// The commands that it executes: itself, a transaction's commands for `EXEC`, or none.
     runs: Vec<Command>,
-    /// Set on the last command of an [`Order`].
+    /// Set on the last command of an [`OperatorBatch`].
     answered: Option<oneshot::Sender<()>>,
 }
 
 /// The commands queued since `MULTI`, or `None` outside a transaction.
 #[derive(Debug, Default)]
-struct Transaction(Option<Vec<Command>>);
+struct QueuedCommands(Option<Vec<Command>>);
 
-impl Transaction {
+impl QueuedCommands {
     /// Tracks a sent command, and returns the commands that it executes unless it fails.
     fn send(&mut self, command: Command) -> Vec<Command> {
         match (command, &mut self.0) {
@@ -63,7 +63,7 @@ impl Transaction {
 }
 
 /// Returns the commands that `reply` shows to have succeeded.
-fn carried_out<'a>(asked: &'a Asked, reply: &Resp) -> Vec<&'a Command> {
+fn succeeded_commands<'a>(asked: &'a PendingOperatorCommand, reply: &Resp) -> Vec<&'a Command> {
     let succeeded = |reply: &Resp| matches!(reply, Resp::Simple(text) if text.starts_with("OK"));
     match (asked.command, reply) {
         (Command::Exec, Resp::Array(replies)) => {
@@ -77,30 +77,34 @@ fn carried_out<'a>(asked: &'a Asked, reply: &Resp) -> Vec<&'a Command> {
     }
 }
 
-struct Operator {
-    script: Rc<Script>,
+struct LiveOperator {
+    timeline: Rc<LiveTimeline>,
     node: NodeId,
-    line: Option<Line>,
-    open: VecDeque<Asked>,
-    transaction: Transaction,
+    connection: Option<DirectConnection>,
+    open: VecDeque<PendingOperatorCommand>,
+    transaction: QueuedCommands,
 }
 
 /// Runs a node's operator until the run ends.
-pub async fn work(script: Rc<Script>, node: NodeId, mut orders: UnboundedReceiver<Order>) {
-    let mut operator = Operator {
-        script,
+pub async fn run(
+    timeline: Rc<LiveTimeline>,
+    node: NodeId,
+    mut batches: UnboundedReceiver<OperatorBatch>,
+) {
+    let mut operator = LiveOperator {
+        timeline,
         node,
-        line: None,
+        connection: None,
         open: VecDeque::new(),
-        transaction: Transaction::default(),
+        transaction: QueuedCommands::default(),
     };
     loop {
         tokio::select! {
             // Notice a closed connection before sending on it.
             biased;
-            reply = hear(&mut operator.line) => operator.heard(reply),
-            order = orders.recv() => match order {
-                Some(order) => operator.send(order).await,
+            reply = next_reply(&mut operator.connection) => operator.handle_reply(reply),
+            batch = batches.recv() => match batch {
+                Some(batch) => operator.send(batch).await,
                 None => return,
             },
         }
@@ -108,41 +112,42 @@ pub async fn work(script: Rc<Script>, node: NodeId, mut orders: UnboundedReceive
 }
 
 /// Waits for a reply, or forever if there is no connection.
-async fn hear(line: &mut Option<Line>) -> std::io::Result<Resp> {
-    match line {
-        Some(line) => line.hear().await,
+async fn read_reply(connection: &mut Option<DirectConnection>) -> std::io::Result<Resp> {
+    match connection {
+        Some(connection) => connection.read_reply().await,
         None => std::future::pending().await,
     }
 }
 
-impl Operator {
-    async fn send(&mut self, order: Order) {
-        let script = self.script.clone();
-        let stage = &script.stage;
-        let Order { commands, answered } = order;
+impl LiveOperator {
+    async fn send(&mut self, batch: OperatorBatch) {
+        let timeline = self.timeline.clone();
+        let context = &timeline.context;
+        let OperatorBatch { commands, answered } = batch;
         if !self.connected().await {
             // As in the model, commands for a dead server are dropped.
             return;
         }
-        let mut said = Vec::new();
-        let cluster = stage.plan.cluster.as_ref();
+        let mut pipeline = Vec::new();
+        let cluster = context.plan.cluster.as_ref();
         for command in &commands {
-            let Ok(mut words) = request(*command, cluster, |addr| stage.real_address(addr)) else {
+            let Ok(mut words) = request(*command, cluster, |addr| context.real_address(addr))
+            else {
                 let name = command.kind().name();
-                stage.fail(format!("{name} cannot be sent to a real server"));
+                context.fail(format!("{name} cannot be sent to a real server"));
                 return;
             };
             if let Command::ClusterPeer(Relation::Meet, peer) = command
-                && let Some(bus) = stage.node(*peer).ports.bus
+                && let Some(bus) = context.node(*peer).ports.bus
             {
                 words.push(bus.proxy.to_string());
             }
-            let (node, cmd) = (letter(self.node), words.join(" "));
-            stage.line("admin", LineEvent::Tx { node, cmd });
-            said.push(words);
+            let (node, cmd) = (node_letter(self.node), words.join(" "));
+            context.record_line("admin", LineEvent::Tx { node, cmd });
+            pipeline.push(words);
         }
-        let sent = match &self.line {
-            Some(line) => line.send(&said).await.is_ok(),
+        let sent = match &self.connection {
+            Some(connection) => connection.send(&pipeline).await.is_ok(),
             None => false,
         };
         if !sent {
@@ -154,14 +159,14 @@ impl Operator {
             let hands_over = |command: &Command| matches!(command, Command::Failover { .. });
             if runs.iter().any(hands_over) {
                 // The server may connect to its target before its reply is read.
-                stage.node(self.node).ordered.set(true);
+                context.node(self.node).handing_over.set(true);
             }
             if matches!(command, Command::Shutdown(_)) {
-                stage.node(self.node).told_to_end.set(true);
+                context.node(self.node).shutting_down.set(true);
             }
-            self.open.push_back(Asked {
+            self.open.push_back(PendingOperatorCommand {
                 command,
-                at: stage.now(),
+                at: context.now(),
                 runs,
                 answered: None,
             });
@@ -174,23 +179,23 @@ impl Operator {
     /// Connects if necessary, waiting for a server that is still starting. Returns false if the
     /// server is not running.
     async fn connected(&mut self) -> bool {
-        let stage = self.script.stage.clone();
-        let node = stage.node(self.node);
-        while node.server.borrow_mut().runs() {
-            if self.line.is_some() {
+        let context = self.timeline.context.clone();
+        let node = context.node(self.node);
+        while node.server.borrow_mut().is_running() {
+            if self.connection.is_some() {
                 return true;
             }
-            match Line::open(node.ports.own).await {
-                Ok(line) => {
+            match DirectConnection::open(node.ports.own).await {
+                Ok(connection) => {
                     let event = LineEvent::Connect {
-                        node: letter(self.node),
+                        node: node_letter(self.node),
                         port: node.ports.own,
-                        lport: line.local_port(),
+                        lport: connection.local_port(),
                     };
-                    stage.line("admin", event);
-                    self.line = Some(line);
+                    context.record_line("admin", event);
+                    self.connection = Some(connection);
                 }
-                Err(_) => tokio::time::sleep(AGAIN).await,
+                Err(_) => tokio::time::sleep(RECONNECT_DELAY).await,
             }
         }
         self.forget();
@@ -198,19 +203,19 @@ impl Operator {
     }
 
     fn forget(&mut self) {
-        self.line = None;
+        self.connection = None;
         self.open.clear();
-        self.transaction = Transaction::default();
+        self.transaction = QueuedCommands::default();
     }
 
     fn closed(&mut self) {
-        let node = letter(self.node);
+        let node = node_letter(self.node);
         let event = LineEvent::ClosedByServer { node };
-        self.script.stage.line("admin", event);
+        self.timeline.context.record_line("admin", event);
         self.forget();
     }
 
-    fn heard(&mut self, reply: std::io::Result<Resp>) {
+    fn handle_reply(&mut self, reply: std::io::Result<Resp>) {
         let Ok(reply) = reply else {
             self.closed();
             return;
@@ -222,44 +227,44 @@ impl Operator {
             return;
         }
         if let Some(asked) = self.open.pop_front() {
-            self.told(asked.command.kind(), &reply);
-            self.learn(&asked, &reply);
+            self.record_reply(asked.command.kind(), &reply);
+            self.update_state(&asked, &reply);
         }
     }
 
     /// Updates the node's known state from a reply, which shows a change earlier than any poll.
-    fn learn(&self, asked: &Asked, reply: &Resp) {
-        let (script, node) = (&self.script, self.node);
-        for command in carried_out(asked, reply) {
+    fn update_state(&self, asked: &PendingOperatorCommand, reply: &Resp) {
+        let (timeline, node) = (&self.timeline, self.node);
+        for command in succeeded_commands(asked, reply) {
             if let Command::Failover { .. } = command {
-                script.failover(node, FailoverState::WaitForSync, asked.at);
+                timeline.failover(node, FailoverState::WaitForSync, asked.at);
             } else if *command == Command::FailoverAbort {
-                script.failover(node, FailoverState::NoFailover, asked.at);
+                timeline.failover(node, FailoverState::NoFailover, asked.at);
             } else if let Command::ReplicaOf(primary) = command {
                 let role = match primary {
                     Some(_) => Role::Replica,
                     None => Role::Primary,
                 };
-                script.role(node, role, asked.at);
+                timeline.role(node, role, asked.at);
             }
         }
-        let own = script.stage.node(node);
+        let own = timeline.context.node(node);
         if !asked.runs.is_empty() && own.known.get().failover == FailoverState::NoFailover {
-            own.ordered.set(false);
+            own.handing_over.set(false);
         }
     }
 
-    fn told(&self, kind: CommandKind, reply: &Resp) {
-        let (stage, node) = (&self.script.stage, self.node);
-        let at = stage.now();
+    fn record_reply(&self, kind: CommandKind, reply: &Resp) {
+        let (context, node) = (&self.timeline.context, self.node);
+        let at = context.now();
         let event = LineEvent::Rx {
-            node: letter(node),
+            node: node_letter(node),
             reply: reply.json(),
         };
-        stage.line("admin", event);
-        let belief = stage.node(node).belief.get();
+        context.record_line("admin", event);
+        let belief = context.node(node).belief.get();
         match answer(kind, reply, belief, |host, port| {
-            stage.plan_address(host, port)
+            context.plan_address(host, port)
         }) {
             Ok(reply) => {
                 let note = NodeNote::Operator {
@@ -267,11 +272,11 @@ impl Operator {
                     reply,
                     claim: None,
                 };
-                stage.record(at, Event::Node(node, note));
+                context.record(at, Event::Node(node, note));
             }
             Err(unknown) => {
                 let what = format!("{} is answered {}", kind.name(), unknown.0);
-                stage.unknown.borrow_mut().push((at, what));
+                context.unknown.borrow_mut().push((at, what));
             }
         }
     }
@@ -292,16 +297,16 @@ mod tests {
     }
 
     /// Returns, for each reply, the kinds of the commands that it shows to have succeeded.
-    fn done(talk: &[(Command, Resp)]) -> Vec<Vec<CommandKind>> {
-        let mut transaction = Transaction::default();
-        let each = talk.iter().map(|(command, reply)| {
-            let asked = Asked {
+    fn done(exchange: &[(Command, Resp)]) -> Vec<Vec<CommandKind>> {
+        let mut transaction = QueuedCommands::default();
+        let each = exchange.iter().map(|(command, reply)| {
+            let asked = PendingOperatorCommand {
                 command: *command,
                 at: Time::ZERO,
                 runs: transaction.send(*command),
                 answered: None,
             };
-            let done = carried_out(&asked, reply);
+            let done = succeeded_commands(&asked, reply);
             done.into_iter().map(|command| command.kind()).collect()
         });
         each.collect()
@@ -311,7 +316,7 @@ mod tests {
     fn a_queued_failover_begins_with_its_transaction() {
         let queued = Resp::Simple("QUEUED".to_owned());
         let replies = Resp::Array(vec![ok(), ok()]);
-        let talk = [
+        let exchange = [
             (Command::Multi, ok()),
             (Command::Ping, queued.clone()),
             (FAILOVER, queued.clone()),
@@ -329,7 +334,7 @@ mod tests {
             vec![CommandKind::Ping, failover],
             vec![],
         ];
-        assert_eq!(done(&talk), expected);
+        assert_eq!(done(&exchange), expected);
         let aborted = [
             (Command::Multi, ok()),
             (FAILOVER, queued.clone()),

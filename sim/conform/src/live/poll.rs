@@ -12,15 +12,15 @@ use rebound_sim::valkey::{
 use serde_json::{Map, Value};
 
 use super::cluster_poll;
-use super::context::{Stage, letter};
-use super::net::admin_connection::Line;
-use super::timeline::Script;
+use super::context::{LiveContext, node_letter};
+use super::net::admin_connection::DirectConnection;
+use super::timeline::LiveTimeline;
 use crate::answer::Resp;
-use crate::recording::Event as LineEvent;
+use crate::recording::LineEvent;
 
 const PERIOD: Duration = Duration::from_millis(5);
 /// A slower reply is recorded as a failed poll.
-const PATIENCE: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The fields of `INFO replication` that are recorded.
 const FIELDS: [&str; 11] = [
@@ -38,35 +38,37 @@ const FIELDS: [&str; 11] = [
 ];
 
 /// Polls a node until the run ends.
-pub async fn watch(script: Rc<Script>, node: NodeId) {
-    let stage = script.stage.clone();
-    let mut line: Option<Line> = None;
+pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
+    let context = timeline.context.clone();
+    let mut connection: Option<DirectConnection> = None;
     let mut known = Map::new();
     let mut last: Option<Belief> = None;
     let (mut asked_before, mut noted) = (Time::ZERO, Time::ZERO);
     loop {
-        note_log(&stage, node);
-        if !stage.node(node).server.borrow_mut().runs() {
-            (line, last) = (None, None);
+        record_log(&context, node);
+        if !context.node(node).server.borrow_mut().is_running() {
+            (connection, last) = (None, None);
             tokio::time::sleep(PERIOD).await;
             continue;
         }
-        if line.is_none() {
-            line = Line::open(stage.node(node).ports.own).await.ok();
+        if connection.is_none() {
+            connection = DirectConnection::open(context.node(node).ports.own)
+                .await
+                .ok();
         }
-        let Some(open) = &mut line else {
+        let Some(open) = &mut connection else {
             tokio::time::sleep(PERIOD).await;
             continue;
         };
-        let asks = stage.now();
-        let reply = ask(&script, node, open).await;
+        let asks = context.now();
+        let reply = ask(&timeline, node, open).await;
         let text = match reply {
             Ok(Resp::Bulk(bytes)) => String::from_utf8_lossy(&bytes).into_owned(),
             Ok(_) => String::new(),
             Err(error) => {
-                line = None;
-                stage.line(
-                    letter(node),
+                connection = None;
+                context.record_line(
+                    node_letter(node),
                     LineEvent::InfoErr {
                         err: error.to_string(),
                     },
@@ -75,31 +77,31 @@ pub async fn watch(script: Rc<Script>, node: NodeId) {
                 continue;
             }
         };
-        if !stage.node(node).server.borrow_mut().runs() {
+        if !context.node(node).server.borrow_mut().is_running() {
             // The server was killed after it replied, so the reply is stale.
             continue;
         }
         let fields = fields(&text);
-        note_fields(&script, node, &mut known, &fields);
-        if stage.plan.cluster.is_some()
-            && let Some(formed_by) = joined(&stage, node, &fields)
+        record_fields(&timeline, node, &mut known, &fields);
+        if context.plan.cluster.is_some()
+            && let Some(formed_by) = joined_shard(&context, node, &fields)
         {
             let event = Event::Node(
                 node,
                 NodeNote::Cluster(ClusterEvent::ShardJoined { formed_by }),
             );
-            stage.record(asked_before.max(noted), event);
+            context.record(asked_before.max(noted), event);
         }
         if let Some(now) = belief(&fields) {
             if last != Some(now) {
                 // The change cannot precede the previous poll, change or `SIGCONT`.
-                let went_on = stage.node(node).went_on.get();
-                let between = (asked_before.max(noted).max(went_on), stage.now());
-                became(&stage, node, between, last, now);
+                let resumed_at = context.node(node).resumed_at.get();
+                let between = (asked_before.max(noted).max(resumed_at), context.now());
+                trace_change(&context, node, between, last, now);
                 (last, noted) = (Some(now), between.1);
             }
-            script.failover(node, now.failover, asks);
-            script.role(node, now.role, asks);
+            timeline.failover(node, now.failover, asks);
+            timeline.role(node, now.role, asks);
         }
         asked_before = asks;
         tokio::time::sleep(PERIOD).await;
@@ -107,30 +109,36 @@ pub async fn watch(script: Rc<Script>, node: NodeId) {
 }
 
 /// Records the new lines of a node's log, each at the time at which the server wrote it.
-fn note_log(stage: &Stage, node: NodeId) {
-    let lines = stage.node(node).server.borrow_mut().new_log_lines();
+fn record_log(context: &LiveContext, node: NodeId) {
+    let lines = context.node(node).server.borrow_mut().new_log_lines();
     for (ago, text) in lines {
-        if stage.plan.cluster.is_some()
-            && let Some(what) = cluster_poll::logged(&text)
+        if context.plan.cluster.is_some()
+            && let Some(what) = cluster_poll::parse_pause_line(&text)
         {
-            let ago = cluster_poll::written(&what, ago).as_nanos() as u64;
-            let at = Time(stage.now().0.saturating_sub(ago));
-            stage.record(at, Event::Node(node, NodeNote::Cluster(what)));
+            let ago = cluster_poll::assumed_age(&what, ago).as_nanos() as u64;
+            let at = Time(context.now().0.saturating_sub(ago));
+            context.record(at, Event::Node(node, NodeNote::Cluster(what)));
         }
-        stage.line_of(ago, letter(node), LineEvent::Log { line: text });
+        context.record_line_ago(ago, node_letter(node), LineEvent::Log { line: text });
     }
 }
 
 /// Sends `INFO replication` and waits without limit, because a stopped server replies when it
 /// resumes.
-async fn ask(script: &Script, node: NodeId, line: &mut Line) -> std::io::Result<Resp> {
-    let mut answer = std::pin::pin!(line.say("INFO replication"));
+async fn ask(
+    timeline: &LiveTimeline,
+    node: NodeId,
+    connection: &mut DirectConnection,
+) -> std::io::Result<Resp> {
+    let mut answer = std::pin::pin!(connection.request("INFO replication"));
     loop {
-        if let Ok(reply) = tokio::time::timeout(PATIENCE, &mut answer).await {
+        if let Ok(reply) = tokio::time::timeout(TIMEOUT, &mut answer).await {
             return reply;
         }
         let err = "no answer".to_owned();
-        script.stage.line(letter(node), LineEvent::InfoErr { err });
+        timeline
+            .context
+            .record_line(node_letter(node), LineEvent::InfoErr { err });
     }
 }
 
@@ -144,8 +152,8 @@ fn fields(text: &str) -> Map<String, Value> {
 }
 
 /// Records the fields that have changed.
-fn note_fields(
-    script: &Script,
+fn record_fields(
+    timeline: &LiveTimeline,
     node: NodeId,
     known: &mut Map<String, Value>,
     now: &Map<String, Value>,
@@ -166,9 +174,9 @@ fn note_fields(
         }
     }
     if !changed.is_empty() {
-        script
-            .stage
-            .line(letter(node), LineEvent::Info { d: changed });
+        timeline
+            .context
+            .record_line(node_letter(node), LineEvent::Info { d: changed });
     }
 }
 
@@ -201,17 +209,27 @@ fn belief(fields: &Map<String, Value>) -> Option<Belief> {
 }
 
 /// Returns the shard that a node has joined since the last poll, if any.
-fn joined(stage: &Stage, node: NodeId, fields: &Map<String, Value>) -> Option<NodeId> {
+fn joined_shard(
+    context: &LiveContext,
+    node: NodeId,
+    fields: &Map<String, Value>,
+) -> Option<NodeId> {
     let port: u16 = fields.get("master_port")?.as_str()?.parse().ok()?;
-    let primary = stage.nodes.iter().find(|node| node.ports.proxy == port)?;
+    let primary = context.nodes.iter().find(|node| node.ports.proxy == port)?;
     let shard = primary.shard.get();
-    (stage.node(node).shard.replace(shard) != shard).then_some(shard)
+    (context.node(node).shard.replace(shard) != shard).then_some(shard)
 }
 
 /// Traces a state change that happened `between` two times. A demotion gets the earlier time and
 /// everything else the later one, so that the trace never shows two primaries that did not coexist.
-fn became(stage: &Stage, node: NodeId, between: (Time, Time), before: Option<Belief>, now: Belief) {
-    stage.node(node).belief.set(now);
+fn trace_change(
+    context: &LiveContext,
+    node: NodeId,
+    between: (Time, Time),
+    before: Option<Belief>,
+    now: Belief,
+) {
+    context.node(node).belief.set(now);
     let (first, at) = between;
     let demoted =
         before.is_some_and(|before| before.role == Role::Primary) && now.role == Role::Replica;
@@ -227,7 +245,7 @@ fn became(stage: &Stage, node: NodeId, between: (Time, Time), before: Option<Bel
             },
         );
         if before.is_some() || state != FailoverState::NoFailover {
-            stage.record(role_at, event);
+            context.record(role_at, event);
         }
     }
     if before.is_none_or(|before| (before.role, before.link) != (now.role, now.link)) {
@@ -242,6 +260,6 @@ fn became(stage: &Stage, node: NodeId, between: (Time, Time), before: Option<Bel
                 claim: None,
             },
         );
-        stage.record(role_at, event);
+        context.record(role_at, event);
     }
 }

@@ -14,7 +14,7 @@ const SNAPSHOT: Duration = Duration::micros(500);
 
 /// Returns a plan whose timeline holds the faults that `seed` chooses, with realistic snapshot
 /// times. Also returns the faults that were skipped because they cannot run live.
-pub fn fixed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability>) {
+pub fn plan_for_seed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability>) {
     let mut fixed = Plan::clone(plan);
     let cannot = undrivable(plan);
     let mut left_out = Vec::new();
@@ -38,7 +38,7 @@ pub fn fixed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability>) {
         fixed.timeline.push(TimelineItem {
             occasion: Occasion::At(drawn.begins),
             after: Duration::ZERO,
-            action: lasting(&spec.action, drawn.lasts),
+            action: with_duration(&spec.action, drawn.lasts),
             may_fail: true,
         });
     }
@@ -51,7 +51,7 @@ pub fn fixed(plan: &Arc<Plan>, seed: u64) -> (Arc<Plan>, Vec<Drivability>) {
 }
 
 /// Returns `action` with its duration set to `lasts`.
-fn lasting(action: &Action, lasts: Duration) -> Action {
+fn with_duration(action: &Action, lasts: Duration) -> Action {
     match action.clone() {
         Action::Paths(paths, fault, _) => Action::Paths(paths, fault, lasts),
         Action::Pause(node, _) => Action::Pause(node, lasts),
@@ -77,7 +77,7 @@ mod tests {
     fn snapshots_take_what_they_take_real_servers() {
         let text = r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
         let plan = rebound_sim::scenario::parse(text, "two.json").expect("a scenario");
-        let (fixed, _) = fixed(&Arc::new(plan), 0);
+        let (fixed, _) = plan_for_seed(&Arc::new(plan), 0);
         for node in &fixed.nodes {
             assert!(node.config.snapshot_save + node.config.snapshot_load <= Duration::millis(1));
         }

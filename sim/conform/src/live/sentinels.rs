@@ -12,18 +12,18 @@ use rebound_sim::sentinel::{Note, Party, SentinelId};
 use rebound_sim::trace::Event;
 use rebound_sim::valkey::NodeId;
 
-use super::context::{Stage, Watcher, called, letter};
-use super::error::{LiveError, Trouble};
-use super::net::admin_connection::Line;
-use super::net::listener::Door;
-use super::process::binary::Binary;
-use super::process::ports::Ports;
-use super::process::server::Server;
-use super::proxy::tcp::{self, Link};
-use super::timeline::Script;
+use super::context::{LiveContext, LiveSentinel, node_letter, sentinel_name};
+use super::error::{AttemptError, LiveError};
+use super::net::admin_connection::DirectConnection;
+use super::net::listener::ProxyListener;
+use super::process::binary::ServerBinary;
+use super::process::ports::ServerPorts;
+use super::process::server::LiveProcess;
+use super::proxy::tcp::{self, ProxyRoute};
+use super::timeline::LiveTimeline;
 use crate::answer::{Resp, field};
-use crate::observe::sentinels::Names;
-use crate::recording::Event as LineEvent;
+use crate::observe::sentinels::InstanceNames;
+use crate::recording::LineEvent;
 
 /// The interval of log reads and of readiness polls.
 const PERIOD: Duration = Duration::from_millis(5);
@@ -33,18 +33,18 @@ fn own_id(id: SentinelId) -> String {
     format!("{:040x}", u32::from(id.0) + 1)
 }
 
-impl Watcher {
+impl LiveSentinel {
     /// Creates a Sentinel's directory and configuration, without starting it.
     pub(super) fn new(
-        binary: &Binary,
+        binary: &ServerBinary,
         (plan, id): (&Plan, SentinelId),
         root: &Path,
-        (nodes, sentinels): (&[Ports], &[Ports]),
-    ) -> Result<Watcher, LiveError> {
+        (nodes, sentinels): (&[ServerPorts], &[ServerPorts]),
+    ) -> Result<LiveSentinel, LiveError> {
         let ports = sentinels[usize::from(id.0)];
         let lines = configuration(binary, (plan, id), nodes, sentinels);
-        let server = Server::sentinel(binary, called(id), root, ports, &lines)?;
-        Ok(Watcher {
+        let server = LiveProcess::sentinel(binary, sentinel_name(id), root, ports, &lines)?;
+        Ok(LiveSentinel {
             server: RefCell::new(server),
             ports,
             stopped: Cell::new(0),
@@ -55,10 +55,10 @@ impl Watcher {
 /// Returns the lines of a Sentinel's configuration file. A Sentinel persists the instances that it
 /// has discovered, so the file of an established one lists them all.
 fn configuration(
-    binary: &Binary,
+    binary: &ServerBinary,
     (plan, id): (&Plan, SentinelId),
-    nodes: &[Ports],
-    sentinels: &[Ports],
+    nodes: &[ServerPorts],
+    sentinels: &[ServerPorts],
 ) -> Vec<String> {
     let Some(written) = &plan.sentinel else {
         return Vec::new();
@@ -115,46 +115,55 @@ fn configuration(
 }
 
 /// Accepts connections from the other Sentinels until the run ends.
-async fn serve(stage: Rc<Stage>, id: SentinelId, door: Door) {
-    let watcher = stage.sentinel(id);
+async fn serve(context: Rc<LiveContext>, id: SentinelId, listener: ProxyListener) {
+    let sentinel = context.sentinel(id);
     let link_from = |peer| {
-        let from = stage.connecting_sentinel(peer)?;
-        Some(Link {
+        let from = context.connecting_sentinel(peer)?;
+        Some(ProxyRoute {
             number: 0,
-            ends: (stage.plan.sentinel_host(from), stage.plan.sentinel_host(id)),
+            ends: (
+                context.plan.sentinel_host(from),
+                context.plan.sentinel_host(id),
+            ),
             who: None,
-            port: watcher.ports.own,
+            port: sentinel.ports.own,
         })
     };
-    tcp::serve(&stage, ("a Sentinel", &watcher.server), door, link_from).await;
+    tcp::serve(
+        &context,
+        ("a Sentinel", &sentinel.server),
+        listener,
+        link_from,
+    )
+    .await;
 }
 
 /// Starts all Sentinels, and waits until they know the nodes and each other.
-pub(super) async fn gather(
-    script: &Rc<Script>,
-    doors: Vec<Door>,
+pub(super) async fn start_all(
+    timeline: &Rc<LiveTimeline>,
+    listeners: Vec<ProxyListener>,
     patience: Duration,
-) -> Result<(), Trouble> {
-    let stage = &script.stage;
-    let ids = || (0..stage.sentinels.len() as u8).map(SentinelId);
-    for (id, door) in ids().zip(doors) {
-        stage.start(called(id), &stage.sentinel(id).server)?;
-        tokio::task::spawn_local(serve(stage.clone(), id, door));
-        tokio::task::spawn_local(watch(script.clone(), id));
+) -> Result<(), AttemptError> {
+    let context = &timeline.context;
+    let ids = || (0..context.sentinels.len() as u8).map(SentinelId);
+    for (id, listener) in ids().zip(listeners) {
+        context.start(sentinel_name(id), &context.sentinel(id).server)?;
+        tokio::task::spawn_local(serve(context.clone(), id, listener));
+        tokio::task::spawn_local(follow_log(timeline.clone(), id));
     }
     let limit = Instant::now() + patience;
     for id in ids() {
-        let watcher = stage.sentinel(id);
-        while !is_ready(stage, watcher).await {
-            let runs = watcher.server.borrow_mut().runs();
+        let sentinel = context.sentinel(id);
+        while !is_ready(context, sentinel).await {
+            let runs = sentinel.server.borrow_mut().is_running();
             if !runs || Instant::now() > limit {
-                let words = watcher.server.borrow().last_words();
+                let words = sentinel.server.borrow().log_tail();
                 let why = format!(
                     "Sentinel {} has not discovered all instances after {} s; {words}",
-                    called(id),
+                    sentinel_name(id),
                     patience.as_secs()
                 );
-                return Err(Trouble::Unready(why));
+                return Err(AttemptError::Unready(why));
             }
             tokio::time::sleep(PERIOD).await;
         }
@@ -163,25 +172,25 @@ pub(super) async fn gather(
 }
 
 /// Returns whether a Sentinel considers the primary healthy and has discovered every instance.
-async fn is_ready(stage: &Stage, watcher: &Watcher) -> bool {
-    let Ok(mut line) = Line::open(watcher.ports.own).await else {
+async fn is_ready(context: &LiveContext, sentinel: &LiveSentinel) -> bool {
+    let Ok(mut line) = DirectConnection::open(sentinel.ports.own).await else {
         return false;
     };
-    let told = line.say(&format!("SENTINEL MASTER {MONITORED}")).await;
-    let Ok(Resp::Array(fields)) = told else {
+    let reply = line.request(&format!("SENTINEL MASTER {MONITORED}")).await;
+    let Ok(Resp::Array(fields)) = reply else {
         return false;
     };
     let is = |name, value: &str| field(&fields, name).as_deref() == Some(value);
-    let replicas = stage.nodes.len() - 1;
-    let others = stage.sentinels.len() - 1;
+    let replicas = context.nodes.len() - 1;
+    let others = context.sentinels.len() - 1;
     if !is("flags", "master")
         || !is("num-slaves", &replicas.to_string())
         || !is("num-other-sentinels", &others.to_string())
     {
         return false;
     }
-    let told = line.say(&format!("SENTINEL SLAVES {MONITORED}")).await;
-    let Ok(Resp::Array(replicas)) = told else {
+    let reply = line.request(&format!("SENTINEL SLAVES {MONITORED}")).await;
+    let Ok(Resp::Array(replicas)) = reply else {
         return false;
     };
     // The link status is known only once the replica has answered `INFO`.
@@ -194,32 +203,39 @@ async fn is_ready(stage: &Stage, watcher: &Watcher) -> bool {
 }
 
 /// Follows a Sentinel's log until the run ends.
-async fn watch(script: Rc<Script>, id: SentinelId) {
-    let stage = &script.stage;
-    let mut names = Names::default();
-    for (node, own) in stage.ids().zip(&stage.nodes) {
-        let name = letter(node).to_lowercase();
+async fn follow_log(timeline: Rc<LiveTimeline>, id: SentinelId) {
+    let context = &timeline.context;
+    let mut names = InstanceNames::default();
+    for (node, own) in context.ids().zip(&context.nodes) {
+        let name = node_letter(node).to_lowercase();
         names.ports.insert(own.ports.proxy, name);
     }
-    for (place, watcher) in stage.sentinels.iter().enumerate() {
+    for (place, sentinel) in context.sentinels.iter().enumerate() {
         let id = SentinelId(place as u8);
-        names.ports.insert(watcher.ports.proxy, called(id));
-        names.ids.insert(own_id(id), called(id));
+        names.ports.insert(sentinel.ports.proxy, sentinel_name(id));
+        names.ids.insert(own_id(id), sentinel_name(id));
     }
     loop {
-        let lines = stage.sentinel(id).server.borrow_mut().new_log_lines();
+        let lines = context.sentinel(id).server.borrow_mut().new_log_lines();
         for (ago, line) in lines {
-            heard(&script, id, &names, ago, &line);
-            stage.line_of(ago, called(id), LineEvent::Log { line });
+            trace_event(&timeline, id, &names, ago, &line);
+            context.record_line_ago(ago, sentinel_name(id), LineEvent::Log { line });
         }
         tokio::time::sleep(PERIOD).await;
     }
 }
 
 /// Traces the event in a line of a Sentinel's log, and fires its trigger.
-fn heard(script: &Script, id: SentinelId, names: &Names, ago: Duration, line: &str) {
-    let stage = &script.stage;
-    let (Some(now), Some((what, about))) = (stage.script_time(), names.understand(line)) else {
+fn trace_event(
+    timeline: &LiveTimeline,
+    id: SentinelId,
+    names: &InstanceNames,
+    ago: Duration,
+    line: &str,
+) {
+    let context = &timeline.context;
+    let (Some(now), Some((what, about))) = (context.scenario_time(), names.parse_event(line))
+    else {
         return;
     };
     let Some(at) = now.0.checked_sub(ago.as_nanos() as u64) else {
@@ -227,7 +243,7 @@ fn heard(script: &Script, id: SentinelId, names: &Names, ago: Duration, line: &s
     };
     let about = about.map_or(Party::Sentinel(id), |name| party(&name));
     if what == Note::ElectedLeader {
-        stage.leader.set(Some(id));
+        context.leader.set(Some(id));
     }
     let event = Event::Sentinel {
         by: id,
@@ -235,9 +251,9 @@ fn heard(script: &Script, id: SentinelId, names: &Names, ago: Duration, line: &s
         about,
         epoch: 0,
     };
-    stage.record(Time(at), event);
+    context.record(Time(at), event);
     for who in [Some(id), None] {
-        script.trigger(Trigger::Says(who, what));
+        timeline.trigger(Trigger::Says(who, what));
     }
 }
 
@@ -246,8 +262,8 @@ fn party(name: &str) -> Party {
     match name.strip_prefix('s').and_then(|n| n.parse::<u8>().ok()) {
         Some(number) => Party::Sentinel(SentinelId(number.saturating_sub(1))),
         None => {
-            let letter = name.bytes().next().unwrap_or(b'a');
-            Party::Node(NodeId(letter.saturating_sub(b'a').into()))
+            let node_letter = name.bytes().next().unwrap_or(b'a');
+            Party::Node(NodeId(node_letter.saturating_sub(b'a').into()))
         }
     }
 }

@@ -10,10 +10,10 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
 /// Milliseconds in which every cron job has run once.
-const ROUND: u64 = 1_000;
+const CRON_CYCLE_MS: u64 = 1_000;
 /// The rest is at most `repl-timeout` divided by this, because idle servers send nothing on the
 /// replication stream meanwhile.
-const OF_TIMEOUT: u64 = 10;
+const TIMEOUT_DIVISOR: u64 = 10;
 
 /// The random delays at the start of a live run.
 pub(crate) struct Stagger {
@@ -26,18 +26,19 @@ pub(crate) struct Stagger {
 impl Stagger {
     /// Chooses the delays deterministically from the scenario, the version and `number`.
     pub fn of(plan: &Plan, version: &str, number: u64) -> Stagger {
-        let mut chance = Chooser::default();
-        let stream = chance.stream(format!("{:x}/{version}", plan.hash));
-        chance.reset(number);
-        let mut drawn = |below| Duration::from_millis(chance.below(stream, "wait", below));
+        let mut chooser = Chooser::default();
+        let stream = chooser.stream(format!("{:x}/{version}", plan.hash));
+        chooser.reset(number);
+        let mut drawn = |below| Duration::from_millis(chooser.below(stream, "wait", below));
         let nodes = (0..plan.nodes.len() as u16).map(NodeId);
-        let mut starts: Vec<(Duration, NodeId)> = nodes.map(|node| (drawn(ROUND), node)).collect();
+        let mut starts: Vec<(Duration, NodeId)> =
+            nodes.map(|node| (drawn(CRON_CYCLE_MS), node)).collect();
         starts.sort_unstable_by_key(|(after, node)| (*after, node.0));
         let timeouts = plan.nodes.iter().map(|node| node.config.repl_timeout);
         let shortest = timeouts.min().unwrap_or_default().as_nanos() / 1_000_000;
         Stagger {
             starts,
-            rest: drawn(ROUND.min(shortest / OF_TIMEOUT).max(1)),
+            rest: drawn(CRON_CYCLE_MS.min(shortest / TIMEOUT_DIVISOR).max(1)),
         }
     }
 }

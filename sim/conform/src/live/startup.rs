@@ -7,51 +7,51 @@ use rebound_sim::scenario::request::cluster_id;
 use rebound_sim::valkey::{NodeId, Persistence};
 
 use super::cluster_poll;
-use super::context::{Stage, letter};
-use super::error::Trouble;
-use super::net::admin_connection::Line;
+use super::context::{LiveContext, node_letter};
+use super::error::AttemptError;
+use super::net::admin_connection::DirectConnection;
 use super::process::cluster_config::{self, millis, patience};
 use crate::answer::Resp;
-use crate::recording::{Event as LineEvent, NodeSeen};
+use crate::recording::{ClusterNodesEntry, LineEvent};
 
 /// Waits until all servers respond and all replicas are in sync, then for `rest`.
-pub(super) async fn pair(
-    stage: &Rc<Stage>,
+pub(super) async fn wait_until_synced(
+    context: &Rc<LiveContext>,
     patience: Duration,
     rest: Duration,
-) -> Result<(), Trouble> {
+) -> Result<(), AttemptError> {
     let limit = Instant::now() + patience;
-    let mut lines: Vec<Option<Line>> = stage.ids().map(|_| None).collect();
+    let mut lines: Vec<Option<DirectConnection>> = context.ids().map(|_| None).collect();
     let mut wanted = vec![None; lines.len()];
     let mut unready = String::new();
     while Instant::now() < limit {
         unready.clear();
-        for node in stage.ids() {
+        for node in context.ids() {
             let index = usize::from(node.0);
             {
-                let mut server = stage.node(node).server.borrow_mut();
-                if !server.runs() {
-                    let words = server.last_words();
+                let mut server = context.node(node).server.borrow_mut();
+                if !server.is_running() {
+                    let words = server.log_tail();
                     let why = format!("server {} exited during startup; {words}", server.name);
                     let taken = words.contains("Address already in use");
                     return Err(if taken {
-                        Trouble::PortTaken(why)
+                        AttemptError::PortTaken(why)
                     } else {
-                        Trouble::Other(why)
+                        AttemptError::Other(why)
                     });
                 }
             }
             let step = Duration::from_millis(200);
-            let ready = ready(stage, node, &mut lines[index], &mut wanted[index]);
+            let ready = ready(context, node, &mut lines[index], &mut wanted[index]);
             let ready = tokio::time::timeout(step, ready).await;
             if ready.is_err() {
                 // Reconnect, so that a late reply is not taken for the next command's.
                 lines[index] = None;
             }
             if !matches!(ready, Ok(Some(true))) {
-                let name = &stage.plan.nodes[index].name;
+                let name = &context.plan.nodes[index].name;
                 let what = match ready {
-                    Ok(Some(_)) if stage.plan.cluster.is_some() => {
+                    Ok(Some(_)) if context.plan.cluster.is_some() => {
                         "is not synchronized, or does not see the whole cluster"
                     }
                     Ok(Some(_)) => "is not synchronized",
@@ -61,41 +61,48 @@ pub(super) async fn pair(
             }
         }
         if unready.is_empty() {
-            settle(stage, lines, limit).await?;
-            tokio::time::sleep(cluster_config::calm(&stage.plan) + rest).await;
+            apply_settings(context, lines, limit).await?;
+            tokio::time::sleep(cluster_config::settling_time(&context.plan) + rest).await;
             return Ok(());
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    let words: Vec<String> = stage
+    let words: Vec<String> = context
         .ids()
-        .map(|node| stage.node(node).server.borrow().last_words())
+        .map(|node| context.node(node).server.borrow().log_tail())
         .collect();
     let why = format!(
         "{unready} within {} s; {}",
         patience.as_secs(),
         words.join("\n")
     );
-    Err(Trouble::Unready(why))
+    Err(AttemptError::Unready(why))
 }
 
 /// Returns whether a node's replication is in sync, or `None` if the node does not respond.
 async fn ready(
-    stage: &Stage,
+    context: &LiveContext,
     node: NodeId,
-    line: &mut Option<Line>,
+    connection: &mut Option<DirectConnection>,
     wanted: &mut Option<u64>,
 ) -> Option<bool> {
-    if line.is_none() {
-        *line = Line::open(stage.node(node).ports.own).await.ok();
+    if connection.is_none() {
+        *connection = DirectConnection::open(context.node(node).ports.own)
+            .await
+            .ok();
     }
-    let Resp::Bulk(info) = line.as_mut()?.say("INFO replication").await.ok()? else {
+    let Resp::Bulk(info) = connection
+        .as_mut()?
+        .request("INFO replication")
+        .await
+        .ok()?
+    else {
         return None;
     };
     let info = String::from_utf8_lossy(&info);
-    let plan = &stage.plan.nodes;
-    let in_cluster = stage.plan.cluster.is_some();
-    if in_cluster && !sees_all(stage, node, line.as_mut()?).await? {
+    let plan = &context.plan.nodes;
+    let in_cluster = context.plan.cluster.is_some();
+    if in_cluster && !sees_cluster(context, node, connection.as_mut()?).await? {
         return Some(false);
     }
     if plan[usize::from(node.0)].replica_of.is_some() {
@@ -112,7 +119,7 @@ async fn ready(
         } else {
             "PUBLISH rebound begins"
         };
-        line.as_mut()?.say(written).await.ok()?;
+        connection.as_mut()?.request(written).await.ok()?;
         return Some(false);
     }
     acknowledged(&info, replicas, wanted)
@@ -120,26 +127,33 @@ async fn ready(
 
 /// Returns whether a node considers the cluster healthy, is connected to every node that it should
 /// know, and sees each in its planned role. Returns `None` if it does not respond.
-async fn sees_all(stage: &Stage, node: NodeId, line: &mut Line) -> Option<bool> {
+async fn sees_cluster(
+    context: &LiveContext,
+    node: NodeId,
+    connection: &mut DirectConnection,
+) -> Option<bool> {
     let text = |reply| match reply {
         Resp::Bulk(bytes) => Some(String::from_utf8_lossy(&bytes).into_owned()),
         Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Nil | Resp::Array(_) => None,
     };
-    let info = text(line.say("CLUSTER INFO").await.ok()?)?;
-    let seen = cluster_poll::nodes(stage, &text(line.say("CLUSTER NODES").await.ok()?)?);
-    let cluster = stage.plan.cluster.as_ref()?;
-    let mut known = stage
+    let info = text(connection.request("CLUSTER INFO").await.ok()?)?;
+    let seen = cluster_poll::nodes(
+        context,
+        &text(connection.request("CLUSTER NODES").await.ok()?)?,
+    );
+    let cluster = context.plan.cluster.as_ref()?;
+    let mut known = context
         .ids()
         .filter(|other| cluster.are_acquainted(node, *other));
     let as_planned = known.all(|other| {
-        let root = stage.plan.root_of(other);
+        let root = context.plan.root_of(other);
         let (role, primary) = if root == other {
             ("master", "-".to_owned())
         } else {
-            ("slave", letter(root))
+            ("slave", node_letter(root))
         };
-        let seen = seen.get(&letter(other));
-        seen.is_some_and(|NodeSeen(flags, its, _, link, _)| {
+        let seen = seen.get(&node_letter(other));
+        seen.is_some_and(|ClusterNodesEntry(flags, its, _, link, _)| {
             let mut flags = flags.split(',');
             // `nofailover` is the only other flag that a healthy node may have.
             let is_well = flags.next() == Some(role) && flags.all(|flag| flag == "nofailover");
@@ -175,28 +189,30 @@ fn acknowledged(info: &str, replicas: usize, wanted: &mut Option<u64>) -> Option
 
 /// Applies the settings that had to wait for the initial sync: the scenario's
 /// `repl-diskless-sync-delay` and node timeout, and the snapshot that a restart will load.
-async fn settle(
-    stage: &Rc<Stage>,
-    lines: Vec<Option<Line>>,
+async fn apply_settings(
+    context: &Rc<LiveContext>,
+    lines: Vec<Option<DirectConnection>>,
     limit: Instant,
-) -> Result<(), Trouble> {
-    for (node, line) in stage.plan.nodes.iter().zip(lines) {
-        let Some(mut line) = line else { continue };
+) -> Result<(), AttemptError> {
+    for (node, connection) in context.plan.nodes.iter().zip(lines) {
+        let Some(mut connection) = connection else {
+            continue;
+        };
         let delay = node.config.repl_diskless_sync_delay.as_nanos() / 1_000_000_000;
         let mut asked = vec![format!("CONFIG SET repl-diskless-sync-delay {delay}")];
-        if stage.plan.cluster.is_some() {
-            asked.push(cluster_config::own_timeout(&node.config));
+        if context.plan.cluster.is_some() {
+            asked.push(cluster_config::restore_timeout(&node.config));
         }
         if node.config.persistence == Persistence::LastSync {
             asked.push("SAVE".to_owned());
         }
         for text in asked {
-            if let Err(found) = obeyed(&mut line, &text, limit).await {
+            if let Err(found) = expect_ok(&mut connection, &text, limit).await {
                 let why = format!(
                     "server {} answers {text} with {found}, expected OK",
                     node.name
                 );
-                return Err(Trouble::Other(why));
+                return Err(AttemptError::Other(why));
             }
         }
     }
@@ -205,9 +221,13 @@ async fn settle(
 
 /// Sends a command and expects `OK`. Retries while the snapshot for a resync is being written,
 /// because a server writes only one at a time.
-async fn obeyed(line: &mut Line, text: &str, limit: Instant) -> Result<(), String> {
+async fn expect_ok(
+    connection: &mut DirectConnection,
+    text: &str,
+    limit: Instant,
+) -> Result<(), String> {
     loop {
-        match line.say(text).await {
+        match connection.request(text).await {
             Ok(Resp::Simple(ok)) if ok == "OK" => return Ok(()),
             Ok(Resp::Error(why))
                 if why.contains("save already in progress") && Instant::now() < limit =>
@@ -221,28 +241,28 @@ async fn obeyed(line: &mut Line, text: &str, limit: Instant) -> Result<(), Strin
 }
 
 /// Records the cluster's topology, if the plan has a cluster.
-pub(crate) fn record_topology(stage: &Stage) {
-    let plan = &stage.plan;
+pub(crate) fn record_topology(context: &LiveContext) {
+    let plan = &context.plan;
     let Some(cluster) = &plan.cluster else { return };
     let longest = plan
         .nodes
         .iter()
         .map(|node| millis(node.config.cluster_node_timeout));
     let node_timeout = longest.max().unwrap_or(0) as u32;
-    stage.line("lab", LineEvent::Config { node_timeout });
-    for node in stage.ids() {
+    context.record_line("lab", LineEvent::Config { node_timeout });
+    for node in context.ids() {
         // Discard the log so far: startup is not part of the run.
-        stage.node(node).server.borrow_mut().new_log_lines();
+        context.node(node).server.borrow_mut().new_log_lines();
         let root = plan.root_of(node);
         let slots = &cluster.slots[usize::from(node.0)];
         let slots = slots.iter().flat_map(|(first, last)| [first.0, last.0]);
         let event = LineEvent::Node {
-            node: letter(node),
+            node: node_letter(node),
             id: cluster_id(node),
-            primary: (root != node).then(|| letter(root)),
+            primary: (root != node).then(|| node_letter(root)),
             slots: (root == node).then(|| slots.collect()),
         };
-        stage.line("lab", event);
+        context.record_line("lab", event);
     }
 }
 
@@ -269,9 +289,9 @@ mod tests {
             }
         };
         let client = async {
-            let mut line = Line::open(port).await.expect("a connection");
+            let mut connection = DirectConnection::open(port).await.expect("a connection");
             let limit = Instant::now() + Duration::from_secs(60);
-            obeyed(&mut line, "SAVE", limit).await
+            expect_ok(&mut connection, "SAVE", limit).await
         };
         tokio::join!(server, client).1
     }

@@ -8,47 +8,49 @@ use rebound_net::{Direction, HostId};
 use rebound_sim::scenario::{
     Action, MONITORED, Occasion, PathFault, SentinelAction, Trigger, WhichSentinel,
 };
-use rebound_sim::sentinel::{SentinelCommand, SentinelId, Way as FailoverWay};
+use rebound_sim::sentinel::{SentinelCommand, SentinelId, Way};
 use rebound_sim::trace::{Event, FaultKind};
 use rebound_sim::valkey::{Belief, FailoverState, NodeId, Role};
 use tokio::sync::oneshot;
 
-use super::context::{Known, Node, Order, Stage, bus_of, called, letter};
-use super::net::admin_connection::Line;
+use super::context::{
+    LatestState, LiveContext, LiveNode, OperatorBatch, bus_proxy_name, node_letter, sentinel_name,
+};
+use super::net::admin_connection::DirectConnection;
 use super::net::faults::duration;
 use crate::answer::Resp;
-use crate::recording::{Event as LineEvent, Way};
+use crate::recording::{LineEvent, ProxyDirection};
 
 /// Resolves when an operator's commands have their replies, or can no longer get them.
-pub type Answered = oneshot::Receiver<()>;
+pub type ReplySignal = oneshot::Receiver<()>;
 
 /// The executor of a live run's timeline.
-pub struct Script {
-    pub stage: Rc<Stage>,
+pub struct LiveTimeline {
+    pub context: Rc<LiveContext>,
     /// The stopped nodes, with one entry for each active pause.
     stopped: RefCell<Vec<NodeId>>,
-    me: Weak<Script>,
+    me: Weak<LiveTimeline>,
 }
 
-impl Script {
-    pub fn new(stage: Rc<Stage>) -> Rc<Script> {
-        Rc::new_cyclic(|me| Script {
-            stage,
+impl LiveTimeline {
+    pub fn new(context: Rc<LiveContext>) -> Rc<LiveTimeline> {
+        Rc::new_cyclic(|me| LiveTimeline {
+            context,
             stopped: RefCell::default(),
             me: me.clone(),
         })
     }
 
     /// Starts the scenario's clock and schedules the timed items.
-    pub fn begin(self: &Rc<Script>) {
-        self.stage.begin();
-        for (item, each) in self.stage.plan.timeline.iter().enumerate() {
+    pub fn begin(self: &Rc<LiveTimeline>) {
+        self.context.begin();
+        for (item, each) in self.context.plan.timeline.iter().enumerate() {
             if let Occasion::At(at) = each.occasion {
-                let due = self.stage.instant(at + each.after);
-                let script = self.clone();
+                let due = self.context.instant(at + each.after);
+                let timeline = self.clone();
                 tokio::task::spawn_local(async move {
                     tokio::time::sleep_until(due.into()).await;
-                    script.perform(item);
+                    timeline.perform(item);
                 });
             }
         }
@@ -56,62 +58,62 @@ impl Script {
 
     /// Fires a trigger. Items without a delay run at once, and those that send operator commands
     /// return a signal for their replies.
-    pub fn trigger(&self, trigger: Trigger) -> Vec<Answered> {
-        let stage = &self.stage;
+    pub fn trigger(&self, trigger: Trigger) -> Vec<ReplySignal> {
+        let context = &self.context;
         let mut answers = Vec::new();
-        stage.trigger(trigger, |item| {
-            if stage.plan.timeline[item].after == Duration::ZERO {
+        context.trigger(trigger, |item| {
+            if context.plan.timeline[item].after == Duration::ZERO {
                 answers.extend(self.perform(item));
             } else {
                 // The receiving task waits out the delay. It ends only with the run.
-                let _ = stage.due.send(item);
+                let _ = context.due.send(item);
             }
         });
         answers
     }
 
     /// Reports a node's failover state as of `asked`, and fires its trigger if the state is new.
-    pub fn failover(&self, node: NodeId, state: FailoverState, asked: Time) -> Vec<Answered> {
-        let own = self.stage.node(node);
+    pub fn failover(&self, node: NodeId, state: FailoverState, asked: Time) -> Vec<ReplySignal> {
+        let own = self.context.node(node);
         let mut known = own.known.get();
-        if !known.has_failover(state, asked, self.stage.now()) {
+        if !known.update_failover(state, asked, self.context.now()) {
             return Vec::new();
         }
         own.known.set(known);
         if state == FailoverState::NoFailover {
-            own.ordered.set(false);
+            own.handing_over.set(false);
         }
         self.trigger(Trigger::FailoverState(node, state))
     }
 
     /// Reports a node's role as of `asked`, and fires its trigger if the role is new. The initial
     /// role fires no trigger.
-    pub fn role(&self, node: NodeId, role: Role, asked: Time) -> Vec<Answered> {
-        let own = self.stage.node(node);
+    pub fn role(&self, node: NodeId, role: Role, asked: Time) -> Vec<ReplySignal> {
+        let own = self.context.node(node);
         let mut known = own.known.get();
-        if !known.has_role(role, asked, self.stage.now()) {
+        if !known.update_role(role, asked, self.context.now()) {
             return Vec::new();
         }
         own.known.set(known);
         self.trigger(match role {
             Role::Primary => Trigger::Promoted(node),
             Role::Replica => {
-                own.ordered.set(false);
+                own.handing_over.set(false);
                 Trigger::Demoted(node)
             }
         })
     }
 
     /// Waits for an item's delay, then runs it.
-    pub async fn later(&self, item: usize) {
-        tokio::time::sleep(duration(self.stage.plan.timeline[item].after)).await;
+    pub async fn perform_after_delay(&self, item: usize) {
+        tokio::time::sleep(duration(self.context.plan.timeline[item].after)).await;
         self.perform(item);
     }
 
-    fn perform(&self, item: usize) -> Option<Answered> {
-        let stage = &self.stage;
-        let action = &stage.plan.timeline[item].action;
-        stage.line(
+    fn perform(&self, item: usize) -> Option<ReplySignal> {
+        let context = &self.context;
+        let action = &context.plan.timeline[item].action;
+        context.record_line(
             "lab",
             LineEvent::Mark {
                 what: format!("timeline[{item}]"),
@@ -121,49 +123,51 @@ impl Script {
             let (answered, waits) = oneshot::channel();
             let commands = commands.clone();
             // The operator's task ends only with the run.
-            let order = Order { commands, answered };
-            let _ = stage.node(*node).operator.send(order);
+            let order = OperatorBatch { commands, answered };
+            let _ = context.node(*node).operator.send(order);
             return Some(waits);
         }
-        if !stage.healed.get() {
+        if !context.healed.get() {
             self.fault(action);
         }
         None
     }
 
     fn fault(&self, action: &Action) {
-        let stage = &self.stage;
+        let context = &self.context;
         match *action {
             Action::Paths(ref paths, fault, lasts) => {
-                let pairs = stage.plan.pairs(paths);
-                let number = stage.paths.spoil(pairs.clone(), fault);
-                self.say_paths(&pairs, fault, true);
-                self.after(lasts, move |script| {
-                    script.stage.paths.mend(number);
-                    script.say_paths(&pairs, fault, false);
+                let pairs = context.plan.pairs(paths);
+                let number = context.paths.add_fault(pairs.clone(), fault);
+                self.record_path_fault(&pairs, fault, true);
+                self.after(lasts, move |timeline| {
+                    timeline.context.paths.remove_fault(number);
+                    timeline.record_path_fault(&pairs, fault, false);
                 });
             }
-            Action::Reset(ref paths) => stage.paths.reset(&stage.plan.pairs(paths)),
+            Action::Reset(ref paths) => context.paths.reset(&context.plan.pairs(paths)),
             // A pause applies to the current process, not to one that starts later.
-            Action::Pause(node, _) if !stage.node(node).server.borrow_mut().runs() => {}
+            Action::Pause(node, _) if !context.node(node).server.borrow_mut().is_running() => {}
             Action::Pause(node, lasts) => {
                 self.stopped.borrow_mut().push(node);
                 self.signal(node, "SIGSTOP");
-                stage.node(node).server.borrow_mut().stop(true);
-                self.after(lasts, move |script| script.go_on(node));
+                context.node(node).server.borrow_mut().stop(true);
+                self.after(lasts, move |timeline| timeline.resume(node));
             }
             Action::Refuse(node, lasts) => {
-                let host = stage.host(node);
-                stage.paths.refuse(host, true);
-                self.after(lasts, move |script| script.stage.paths.refuse(host, false));
+                let host = context.host(node);
+                context.paths.refuse(host, true);
+                self.after(lasts, move |timeline| {
+                    timeline.context.paths.refuse(host, false)
+                });
             }
             Action::Crash(node, restart) => {
                 self.signal(node, "SIGKILL");
-                stage.node(node).server.borrow_mut().kill();
-                self.ended(node, FaultKind::Crash, self.stage.now());
+                context.node(node).server.borrow_mut().kill();
+                self.ended(node, FaultKind::Crash, self.context.now());
                 if let Some(after) = restart {
-                    let boot = stage.plan.nodes[usize::from(node.0)].config.boot;
-                    self.after(after + boot, move |script| script.restart(node));
+                    let boot = context.plan.nodes[usize::from(node.0)].config.boot;
+                    self.after(after + boot, move |timeline| timeline.restart(node));
                 }
             }
             Action::Restart(node) => self.restart(node),
@@ -173,7 +177,7 @@ impl Script {
             | Action::Slow(..)
             | Action::HostDown(..)
             | Action::JumpClock(..) => {
-                stage.fail("the timeline has a step that cannot run on real servers".to_owned());
+                context.fail("the timeline has a step that cannot run on real servers".to_owned());
             }
         }
     }
@@ -181,36 +185,36 @@ impl Script {
     /// Records that a process was killed or shut down. `at` is the earliest possible time of its
     /// end, so that the trace never shows two primaries that did not coexist.
     pub(super) fn ended(&self, node: NodeId, of: FaultKind, at: Time) {
-        let (stage, now) = (&self.stage, self.stage.now());
-        stage.paths.announce();
-        let own = stage.node(node);
+        let (context, now) = (&self.context, self.context.now());
+        context.paths.notify_change();
+        let own = context.node(node);
         own.belief.set(Belief::default());
-        own.known.set(Known::nothing(now));
-        own.ordered.set(false);
-        own.told_to_end.set(false);
-        let host = stage.host(node);
+        own.known.set(LatestState::nothing(now));
+        own.handing_over.set(false);
+        own.shutting_down.set(false);
+        let host = context.host(node);
         let event = Event::Fault {
             kind: FaultKind::Crash,
             of,
             from: host,
             to: host,
         };
-        stage.record(at, event);
+        context.record(at, event);
         self.stopped.borrow_mut().retain(|stopped| *stopped != node);
     }
 
     /// Runs `undo` after `lasts`.
-    pub(super) fn after(&self, lasts: Duration, undo: impl FnOnce(&Script) + 'static) {
-        let Some(script) = self.me.upgrade() else {
+    pub(super) fn after(&self, lasts: Duration, undo: impl FnOnce(&LiveTimeline) + 'static) {
+        let Some(timeline) = self.me.upgrade() else {
             return;
         };
         tokio::task::spawn_local(async move {
             tokio::time::sleep(duration(lasts)).await;
-            undo(&script);
+            undo(&timeline);
         });
     }
 
-    fn go_on(&self, node: NodeId) {
+    fn resume(&self, node: NodeId) {
         let mut stopped = self.stopped.borrow_mut();
         let Some(index) = stopped.iter().position(|known| *known == node) else {
             return;
@@ -218,27 +222,27 @@ impl Script {
         stopped.remove(index);
         if !stopped.contains(&node) {
             self.signal(node, "SIGCONT");
-            self.stage.node(node).went_on.set(self.stage.now());
-            self.stage.node(node).server.borrow_mut().stop(false);
+            self.context.node(node).resumed_at.set(self.context.now());
+            self.context.node(node).server.borrow_mut().stop(false);
         }
     }
 
     fn restart(&self, node: NodeId) {
-        self.stage
-            .restart(letter(node), &self.stage.node(node).server);
+        self.context
+            .restart(node_letter(node), &self.context.node(node).server);
     }
 
     /// Ends all active faults and prevents new ones.
     pub fn heal(&self) {
-        self.stage.paths.heal();
+        self.context.paths.heal();
         let stopped = std::mem::take(&mut *self.stopped.borrow_mut());
         for node in stopped {
-            self.stage.node(node).went_on.set(self.stage.now());
-            self.stage.node(node).server.borrow_mut().stop(false);
+            self.context.node(node).resumed_at.set(self.context.now());
+            self.context.node(node).server.borrow_mut().stop(false);
         }
-        resume_sentinels(&self.stage);
-        self.stage.healed.set(true);
-        self.stage.line(
+        resume_sentinels(&self.context);
+        self.context.healed.set(true);
+        self.context.record_line(
             "lab",
             LineEvent::Mark {
                 what: "healed".to_owned(),
@@ -247,26 +251,26 @@ impl Script {
     }
 
     fn signal(&self, node: NodeId, sig: &str) {
-        self.stage.line(
+        self.context.record_line(
             "lab",
             LineEvent::Signal {
-                node: letter(node),
+                node: node_letter(node),
                 sig: sig.to_owned(),
             },
         );
     }
 
     /// Records the start or end of a path fault for each replication and bus proxy that it affects.
-    fn say_paths(&self, pairs: &[(HostId, HostId)], fault: PathFault, begins: bool) {
-        let stage = &self.stage;
-        for to in stage.ids() {
+    fn record_path_fault(&self, pairs: &[(HostId, HostId)], fault: PathFault, begins: bool) {
+        let context = &self.context;
+        for to in context.ids() {
             let ends: [(String, &dyn Fn(NodeId) -> HostId); 2] = [
-                (format!("P{}", letter(to)), &|node| stage.host(node)),
-                (bus_of(to), &|node| stage.plan.bus_host(node)),
+                (format!("P{}", node_letter(to)), &|node| context.host(node)),
+                (bus_proxy_name(to), &|node| context.plan.bus_host(node)),
             ];
-            let on_the_bus = stage.plan.cluster.is_some();
+            let on_the_bus = context.plan.cluster.is_some();
             for (who, host) in ends.into_iter().take(1 + usize::from(on_the_bus)) {
-                let others = || stage.ids().filter(|from| *from != to);
+                let others = || context.ids().filter(|from| *from != to);
                 let hit: Vec<NodeId> = others()
                     .filter(|from| pairs.contains(&(host(*from), host(to))))
                     .collect();
@@ -279,8 +283,8 @@ impl Script {
                     hit.into_iter().map(Some).collect()
                 };
                 for from in whose {
-                    if let Some(event) = said_of(fault, begins, from.map(letter)) {
-                        stage.line(&who, event);
+                    if let Some(event) = fault_line(fault, begins, from.map(node_letter)) {
+                        context.record_line(&who, event);
                     }
                 }
             }
@@ -290,13 +294,13 @@ impl Script {
 
 /// Returns the recording line for a fault on the connections of `from`, or on all connections.
 /// Packet loss has no line.
-fn said_of(fault: PathFault, begins: bool, from: Option<String>) -> Option<LineEvent> {
+fn fault_line(fault: PathFault, begins: bool, from: Option<String>) -> Option<LineEvent> {
     match fault {
         PathFault::Cut(only) | PathFault::Clog(only) => {
             let dirs = match only {
-                None => vec![Way::C2s, Way::S2c],
-                Some(Direction::Forward) => vec![Way::C2s],
-                Some(Direction::Backward) => vec![Way::S2c],
+                None => vec![ProxyDirection::C2s, ProxyDirection::S2c],
+                Some(Direction::Forward) => vec![ProxyDirection::C2s],
+                Some(Direction::Backward) => vec![ProxyDirection::S2c],
             };
             Some(if begins {
                 LineEvent::PxHold { dirs, from }
@@ -317,108 +321,114 @@ fn said_of(fault: PathFault, begins: bool, from: Option<String>) -> Option<LineE
 }
 
 /// Applies a timeline action to a Sentinel.
-fn act_on_sentinel(script: &Script, which: WhichSentinel, action: &SentinelAction) {
-    let stage = &script.stage;
+fn act_on_sentinel(timeline: &LiveTimeline, which: WhichSentinel, action: &SentinelAction) {
+    let context = &timeline.context;
     let id = match which {
         WhichSentinel::This(id) => id,
-        WhichSentinel::Leader => match stage.leader.get() {
+        WhichSentinel::Leader => match context.leader.get() {
             Some(id) => id,
             None => return,
         },
     };
-    let watcher = stage.sentinel(id);
+    let sentinel = context.sentinel(id);
     let signal = |sig: &str| {
-        let (node, sig) = (called(id), sig.to_owned());
-        stage.line("lab", LineEvent::Signal { node, sig });
+        let (node, sig) = (sentinel_name(id), sig.to_owned());
+        context.record_line("lab", LineEvent::Signal { node, sig });
     };
     match *action {
         SentinelAction::Commands(ref commands) => {
-            let (stage, commands) = (stage.clone(), commands.clone());
-            tokio::task::spawn_local(async move { command_sentinel(&stage, id, &commands).await });
+            let (context, commands) = (context.clone(), commands.clone());
+            tokio::task::spawn_local(
+                async move { command_sentinel(&context, id, &commands).await },
+            );
         }
         SentinelAction::Pause(lasts) => {
-            if watcher.server.borrow_mut().runs() {
+            if sentinel.server.borrow_mut().is_running() {
                 signal("SIGSTOP");
-                watcher.stopped.set(watcher.stopped.get() + 1);
-                watcher.server.borrow_mut().stop(true);
-                script.after(lasts, move |script| {
-                    let watcher = script.stage.sentinel(id);
-                    watcher.stopped.set(watcher.stopped.get().saturating_sub(1));
-                    if watcher.stopped.get() == 0 {
-                        watcher.server.borrow_mut().stop(false);
+                sentinel.stopped.set(sentinel.stopped.get() + 1);
+                sentinel.server.borrow_mut().stop(true);
+                timeline.after(lasts, move |timeline| {
+                    let sentinel = timeline.context.sentinel(id);
+                    sentinel
+                        .stopped
+                        .set(sentinel.stopped.get().saturating_sub(1));
+                    if sentinel.stopped.get() == 0 {
+                        sentinel.server.borrow_mut().stop(false);
                     }
                 });
             }
         }
         SentinelAction::Crash(restart) => {
             signal("SIGKILL");
-            watcher.server.borrow_mut().kill();
-            watcher.stopped.set(0);
-            stage.paths.announce();
+            sentinel.server.borrow_mut().kill();
+            sentinel.stopped.set(0);
+            context.paths.notify_change();
             if let Some(after) = restart {
-                script.after(after, move |script| restart_sentinel(&script.stage, id));
+                timeline.after(after, move |timeline| {
+                    restart_sentinel(&timeline.context, id)
+                });
             }
         }
-        SentinelAction::Restart => restart_sentinel(stage, id),
+        SentinelAction::Restart => restart_sentinel(context, id),
         SentinelAction::HostDown(_) => {
-            stage.fail("the timeline takes a Sentinel's machine down".to_owned());
+            context.fail("the timeline takes a Sentinel's machine down".to_owned());
         }
     }
 }
 
-fn restart_sentinel(stage: &Stage, id: SentinelId) {
-    stage.restart(called(id), &stage.sentinel(id).server);
+fn restart_sentinel(context: &LiveContext, id: SentinelId) {
+    context.restart(sentinel_name(id), &context.sentinel(id).server);
 }
 
 /// Sends operator commands to a Sentinel. An error reply is no failure, because the scenario may
 /// expect it.
-async fn command_sentinel(stage: &Stage, id: SentinelId, commands: &[SentinelCommand]) {
-    let Ok(mut line) = Line::open(stage.sentinel(id).ports.own).await else {
+async fn command_sentinel(context: &LiveContext, id: SentinelId, commands: &[SentinelCommand]) {
+    let Ok(mut line) = DirectConnection::open(context.sentinel(id).ports.own).await else {
         return;
     };
     for command in commands {
         let cmd = match command {
-            SentinelCommand::Failover(FailoverWay::Classic) => {
+            SentinelCommand::Failover(Way::Classic) => {
                 format!("SENTINEL FAILOVER {MONITORED}")
             }
-            SentinelCommand::Failover(FailoverWay::Coordinated) => {
+            SentinelCommand::Failover(Way::Coordinated) => {
                 format!("SENTINEL FAILOVER {MONITORED} COORDINATED")
             }
             SentinelCommand::Reset => "SENTINEL RESET *".to_owned(),
         };
-        let node = called(id);
+        let node = sentinel_name(id);
         let asked = LineEvent::Tx {
             node: node.clone(),
             cmd: cmd.clone(),
         };
-        stage.line("admin", asked);
+        context.record_line("admin", asked);
         // The hand-over may be too short for polls to see, so the proxy detects it from the
         // primary's next outgoing connection.
-        let hands_over = *command == SentinelCommand::Failover(FailoverWay::Coordinated);
-        let ordered = |ordered| {
-            let is_primary = |node: &&Node| node.known.get().role == Some(Role::Primary);
-            for node in stage.nodes.iter().filter(is_primary) {
-                node.ordered.set(ordered);
+        let hands_over = *command == SentinelCommand::Failover(Way::Coordinated);
+        let handing_over = |handing_over| {
+            let is_primary = |node: &&LiveNode| node.known.get().role == Some(Role::Primary);
+            for node in context.nodes.iter().filter(is_primary) {
+                node.handing_over.set(handing_over);
             }
         };
         if hands_over {
-            ordered(true);
+            handing_over(true);
         }
-        let Ok(reply) = line.say(&cmd).await else {
+        let Ok(reply) = line.request(&cmd).await else {
             return;
         };
         if hands_over && matches!(reply, Resp::Error(_)) {
-            ordered(false);
+            handing_over(false);
         }
         let reply = reply.json();
-        stage.line("admin", LineEvent::Rx { node, reply });
+        context.record_line("admin", LineEvent::Rx { node, reply });
     }
 }
 
 /// Resumes every stopped Sentinel.
-fn resume_sentinels(stage: &Stage) {
-    for watcher in &stage.sentinels {
-        watcher.stopped.set(0);
-        watcher.server.borrow_mut().stop(false);
+fn resume_sentinels(context: &LiveContext) {
+    for sentinel in &context.sentinels {
+        sentinel.stopped.set(0);
+        sentinel.server.borrow_mut().stop(false);
     }
 }

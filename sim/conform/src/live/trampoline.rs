@@ -6,8 +6,11 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
+#[doc(hidden)]
+pub use crate::compat::trampoline::*;
+
 /// The first argument that selects the trampoline.
-const WORD: &str = "--become-server";
+const FLAG: &str = "--become-server";
 
 /// Returns a command that runs `server` through the trampoline.
 ///
@@ -15,7 +18,7 @@ const WORD: &str = "--become-server";
 /// Fails if the path of the current executable is unknown.
 pub fn command(server: &Path, arguments: &[OsString]) -> std::io::Result<Command> {
     let mut command = Command::new(std::env::current_exe()?);
-    command.arg(WORD).arg(std::process::id().to_string());
+    command.arg(FLAG).arg(std::process::id().to_string());
     command.arg(server).args(arguments);
     Ok(command)
 }
@@ -25,9 +28,9 @@ pub fn command(server: &Path, arguments: &[OsString]) -> std::io::Result<Command
 ///
 /// A program that starts real servers must call this first in `main`, because [`command`] runs the
 /// program's own executable.
-pub fn if_asked(complain: impl Fn(&str)) -> Option<u8> {
+pub fn exec_if_requested(complain: impl Fn(&str)) -> Option<u8> {
     let mut arguments = std::env::args_os().skip(1);
-    if arguments.next()? != WORD {
+    if arguments.next()? != FLAG {
         return None;
     }
     let parent = arguments.next()?.to_str()?.parse::<i32>().ok()?;

@@ -6,17 +6,17 @@ use std::time::Duration;
 use rebound_sim::client::Workload;
 use rebound_sim::valkey::NodeId;
 
-use super::context::Stage;
-use super::net::admin_connection::Line;
+use super::context::LiveContext;
+use super::net::admin_connection::DirectConnection;
 use crate::answer::Resp;
 
 /// Timeout for each server, because a stopped one does not reply.
-const PATIENCE: Duration = Duration::from_millis(200);
+const TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Unblocks every `BLPOP`, if the workload has any without a timeout.
-pub(crate) async fn end_pops(stage: &Stage) {
+pub(crate) async fn unblock_pops(context: &LiveContext) {
     let endless = |workload: &Workload| workload.mix.blpop > 0 && workload.blpop_timeout.0 == 0;
-    if !stage
+    if !context
         .plan
         .groups
         .iter()
@@ -24,21 +24,23 @@ pub(crate) async fn end_pops(stage: &Stage) {
     {
         return;
     }
-    for node in stage.ids() {
-        if stage.node(node).server.borrow_mut().runs() {
+    for node in context.ids() {
+        if context.node(node).server.borrow_mut().is_running() {
             // The caller retries, so a server that does not reply now is asked again.
-            let _ = tokio::time::timeout(PATIENCE, unblock(stage, node)).await;
+            let _ = tokio::time::timeout(TIMEOUT, unblock(context, node)).await;
         }
     }
 }
 
-async fn unblock(stage: &Stage, node: NodeId) -> std::io::Result<()> {
-    let mut line = Line::open(stage.node(node).ports.own).await?;
-    let Resp::Bulk(clients) = line.say("CLIENT LIST").await? else {
+async fn unblock(context: &LiveContext, node: NodeId) -> std::io::Result<()> {
+    let mut connection = DirectConnection::open(context.node(node).ports.own).await?;
+    let Resp::Bulk(clients) = connection.request("CLIENT LIST").await? else {
         return Ok(());
     };
     for id in popping(&String::from_utf8_lossy(&clients)) {
-        line.say(&format!("CLIENT UNBLOCK {id} TIMEOUT")).await?;
+        connection
+            .request(&format!("CLIENT UNBLOCK {id} TIMEOUT"))
+            .await?;
     }
     Ok(())
 }

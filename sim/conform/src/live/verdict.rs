@@ -9,13 +9,16 @@ use serde::Serialize;
 use super::drive::LiveRun;
 use super::error::LiveError;
 use crate::agreement::observation;
-use crate::observe::findings::{Judged, judged_live};
+use crate::observe::findings::{LiveFindings, check_live_support};
 use crate::{Difference, Observation};
+
+#[doc(hidden)]
+pub use crate::compat::verdict::*;
 
 /// The verdict of real servers on a finding of the model.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Verdict {
+#[serde(rename = "Verdict", rename_all = "kebab-case")]
+pub enum LiveVerdict {
     /// The real servers have the finding too.
     Confirmed,
     /// The real servers do not have the finding.
@@ -26,11 +29,12 @@ pub enum Verdict {
 
 /// One check's findings in a model run, with the verdict of real servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct FindingJudged {
+#[serde(rename = "FindingJudged")]
+pub struct FindingVerdict {
     /// The check.
     pub check: CheckId,
     /// The verdict of the real servers.
-    pub verdict: Verdict,
+    pub verdict: LiveVerdict,
     /// The number of findings in the model, and the first of them.
     pub model: String,
     /// The result on the real servers, or the reason that it cannot be observed.
@@ -38,7 +42,7 @@ pub struct FindingJudged {
 }
 
 /// Returns a verdict for each check that has findings in the model's run.
-pub fn findings(model: &RunReport, judged: &Judged) -> Vec<FindingJudged> {
+pub fn judge_findings(model: &RunReport, live: &LiveFindings) -> Vec<FindingVerdict> {
     let mut found = Vec::new();
     let totals: &BTreeMap<String, u64> = &model.findings_total;
     for check in CheckId::ALL {
@@ -47,8 +51,8 @@ pub fn findings(model: &RunReport, judged: &Judged) -> Vec<FindingJudged> {
         };
         let first = model.findings.iter().find(|finding| finding.check == check);
         let first = first.map_or("", |finding| finding.why.as_str());
-        let (verdict, seen) = verdict(check, judged);
-        found.push(FindingJudged {
+        let (verdict, seen) = verdict(check, live);
+        found.push(FindingVerdict {
             check,
             verdict,
             model: format!("{total}, the first: {first}"),
@@ -58,30 +62,30 @@ pub fn findings(model: &RunReport, judged: &Judged) -> Vec<FindingJudged> {
     found
 }
 
-fn verdict(check: CheckId, judged: &Judged) -> (Verdict, String) {
-    if let Err(why) = judged_live(check) {
-        return (Verdict::CannotBeJudged, why.to_owned());
+fn verdict(check: CheckId, live: &LiveFindings) -> (LiveVerdict, String) {
+    if let Err(why) = check_live_support(check) {
+        return (LiveVerdict::CannotBeJudged, why.to_owned());
     }
-    match judged.totals.get(&check) {
+    match live.totals.get(&check) {
         Some(total) => {
-            let first = judged
-                .found
-                .iter()
-                .find(|found| found.cause.check() == check);
+            let first = live.found.iter().find(|found| found.cause.check() == check);
             let first = first.map_or("", |found| found.why.as_str());
-            (Verdict::Confirmed, format!("{total}, the first: {first}"))
+            (
+                LiveVerdict::Confirmed,
+                format!("{total}, the first: {first}"),
+            )
         }
         // Later writes to the same keys can hide a lost write.
         None if check == CheckId::LostWrite => (
-            Verdict::CannotBeJudged,
+            LiveVerdict::CannotBeJudged,
             "no key shows that its last write is lost".to_owned(),
         ),
-        None => (Verdict::Refuted, "no finding".to_owned()),
+        None => (LiveVerdict::Refuted, "no finding".to_owned()),
     }
 }
 
 /// Checks that the model has an equivalent for every reply of the real servers.
-pub fn sound(run: &LiveRun) -> Vec<Observation> {
+pub fn check_replies(run: &LiveRun) -> Vec<Observation> {
     let unknown = run.unknown.iter().map(|(at, what)| Difference {
         at_ms: at.0 as f64 / 1e6,
         recorded: what.clone(),
@@ -96,7 +100,7 @@ pub fn sound(run: &LiveRun) -> Vec<Observation> {
 
 /// Returns the difference for a run that a server's exit or hang has ended. The model's servers do
 /// neither.
-pub fn no_end(error: &LiveError) -> Observation {
+pub fn aborted_run(error: &LiveError) -> Observation {
     let difference = Difference {
         at_ms: 0.0,
         recorded: error.to_string(),

@@ -14,7 +14,7 @@ use rebound_view::Run;
 ///
 /// # Errors
 /// Returns the reason if the check needs information that is not visible from outside.
-pub const fn judged_live(check: CheckId) -> Result<(), &'static str> {
+pub const fn check_live_support(check: CheckId) -> Result<(), &'static str> {
     match check {
         CheckId::Bounce
         | CheckId::TwoPrimaries
@@ -49,7 +49,7 @@ pub const fn judged_live(check: CheckId) -> Result<(), &'static str> {
 
 /// The findings of the checks in a live run.
 #[derive(Clone, Debug, Default)]
-pub struct Judged {
+pub struct LiveFindings {
     /// The number of findings of each check that has any.
     pub totals: BTreeMap<CheckId, u64>,
     /// The first few findings, in time order.
@@ -62,15 +62,15 @@ pub struct Judged {
 /// `run` must have observed all of the records. `nodes` holds each node's writes, whether it is a
 /// primary and whether it is running. `waits` describes what a client's unfinished command waits
 /// for.
-pub fn judge(
+pub fn run_checks(
     run: &Run,
     records: &[Record],
     until: Time,
     nodes: &[(Data, bool, bool)],
     waits: impl Fn(ClientId) -> (Option<Waits>, String),
-) -> Judged {
+) -> LiveFindings {
     let plan = run.plan();
-    let mut checks = Checks::new(plan, |check| judged_live(check).is_ok());
+    let mut checks = Checks::new(plan, |check| check_live_support(check).is_ok());
     for record in records {
         checks.observe(record.at, &record.event);
     }
@@ -101,7 +101,7 @@ pub fn judge(
         let total = checks.total(check);
         (total > 0).then_some((check, total))
     });
-    Judged {
+    LiveFindings {
         totals: totals.collect(),
         found: checks.take_found(),
     }

@@ -14,12 +14,12 @@ use rebound_sim::valkey::NodeId;
 /// Warm-up time for each level of chained replication. A sub-replica is refused while its own
 /// primary is not connected, and retries a second later. The warm-up is kept short because idle
 /// links may be about to time out.
-const OF_EACH_IN_A_CHAIN: Duration = Duration::secs(1);
+const WARM_UP_PER_LEVEL: Duration = Duration::secs(1);
 /// Upper bound on the sequential messages of a replication handshake, including TCP's.
-const HANDSHAKE: u64 = 20;
+const HANDSHAKE_MESSAGES: u64 = 20;
 
 /// Returns a time by which all replicas of the model have connected.
-fn peace(plan: &Plan) -> Time {
+fn warm_up_end(plan: &Plan) -> Time {
     let above = |node: &NodeId| plan.nodes[usize::from(node.0)].replica_of;
     let nodes = (0..plan.nodes.len() as u16).map(NodeId);
     let longest = nodes.map(|node| successors(Some(node), above).count() as u64);
@@ -28,37 +28,38 @@ fn peace(plan: &Plan) -> Time {
         // Only the default distribution can run live, and it is shorter than this.
         Distribution::Uniform { .. } | Distribution::Table(_) => Duration::millis(1),
     });
-    let handshake = latencies.max().unwrap_or_default().0 * HANDSHAKE;
+    let handshake = latencies.max().unwrap_or_default().0 * HANDSHAKE_MESSAGES;
     let chained = longest.max().unwrap_or(0).saturating_sub(2);
-    Time(OF_EACH_IN_A_CHAIN.0 * chained + handshake)
+    Time(WARM_UP_PER_LEVEL.0 * chained + handshake)
 }
 
 /// Delays everything in `plan` until all replicas have connected. Returns the new plan and the end
 /// of the warm-up.
-pub fn at_peace(plan: &Plan) -> (Plan, Time) {
-    let begins = peace(plan);
-    let mut plan = later(plan, begins.since(Time::ZERO));
-    on_one_machine(&mut plan, true);
+pub fn after_warm_up(plan: &Plan) -> (Plan, Time) {
+    let begins = warm_up_end(plan);
+    let mut plan = postpone(plan, begins.since(Time::ZERO));
+    use_loopback_tcp(&mut plan, true);
     plan.unnamed = AS_DRIVEN;
     if let Some(cluster) = &mut plan.cluster {
         cluster.loaded = true;
     }
     if let Some(sentinel) = &mut plan.sentinel {
         sentinel.config.config_write =
-            Distribution::log_normal(SAVED.0, SAVED.1).unwrap_or(Distribution::Constant(SAVED.0));
+            Distribution::log_normal(SENTINEL_CONFIG_WRITE.0, SENTINEL_CONFIG_WRITE.1)
+                .unwrap_or(Distribution::Constant(SENTINEL_CONFIG_WRITE.0));
     }
     (plan, begins)
 }
 
 /// Configures TCP as on loopback. A cluster bus packet is one segment there, so its ACK is delayed.
 /// If `proxied`, the ACK comes from the proxy between the nodes.
-pub(crate) fn on_one_machine(plan: &mut Plan, proxied: bool) {
+pub(crate) fn use_loopback_tcp(plan: &mut Plan, proxied: bool) {
     plan.network.tcp.delayed_ack = TcpTimers::DELAYED_ACK;
     plan.network.tcp.proxied = proxied;
 }
 
 /// Returns `plan` with every scheduled time moved later by `by`.
-fn later(plan: &Plan, by: Duration) -> Plan {
+fn postpone(plan: &Plan, by: Duration) -> Plan {
     let mut later = plan.clone();
     let limits = &mut later.limits;
     for time in [
@@ -93,29 +94,29 @@ fn later(plan: &Plan, by: Duration) -> Plan {
 /// Longest time that replication links may have been idle when a live run starts. The driver waits
 /// for an ACK (sent once a second), then for a random time, so that cron phases differ between
 /// runs.
-const SILENT: Duration = Duration::millis(1_500);
+const MAX_IDLE: Duration = Duration::millis(1_500);
 
 /// Median and 99th percentile of the time a Sentinel takes to rewrite its configuration file on a
 /// shared machine.
-const SAVED: (Duration, Duration) = (Duration::millis(9), Duration::millis(150));
+const SENTINEL_CONFIG_WRITE: (Duration, Duration) = (Duration::millis(9), Duration::millis(150));
 
 /// Timing jitter of a live step. Each proxy adds up to 1 ms to a message, and a run is discarded if
 /// the driver lags by more than this.
-pub(crate) const UNPUNCTUAL: Duration = Duration::millis(20);
+pub(crate) const STEP_JITTER: Duration = Duration::millis(20);
 
 /// Startup time of a real process beyond the model's. 9.1.2 spends about 30 ms just on calibrating
 /// the processor's clock.
-pub(crate) const START: Duration = Duration::millis(50);
+pub(crate) const START_JITTER: Duration = Duration::millis(50);
 
 /// Extra startup time of a Sentinel, which first writes its configuration file.
-const SENTINELS_START: Duration = Duration::millis(150);
+const SENTINEL_START_JITTER: Duration = Duration::millis(150);
 
 /// Time a cluster node may take to save `nodes.conf`, during which it sends no packet
 /// (`clusterBeforeSleep`). Saving takes no time in the model.
-const SAVING: Duration = Duration::millis(40);
+const NODES_CONF_WRITE: Duration = Duration::millis(40);
 
 /// Adds a random delay of up to `by` to each message between the selected hosts.
-fn delay(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
+fn add_jitter(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
     let network = &mut plan.network;
     let mut slower = |profile: usize| {
         let mut other = network.profiles[profile].clone();
@@ -166,21 +167,21 @@ fn delay(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
 /// Timed steps and the end of the load move earlier or later, steps with a polled trigger move
 /// later, and processes start more slowly. The whole plan is also delayed by the returned duration,
 /// during which the links are idle.
-pub(crate) fn unpunctual(plan: &Plan, seed: u64) -> (Plan, Duration) {
-    let mut chance = Chooser::default();
-    let stream = chance.stream("unpunctual");
-    chance.reset(seed);
-    let mut below = |limit: Duration| Duration(chance.below(stream, "shift", limit.0));
-    let silent = below(SILENT);
-    let mut other = later(plan, silent);
+pub(crate) fn with_jitter(plan: &Plan, seed: u64) -> (Plan, Duration) {
+    let mut chooser = Chooser::default();
+    let stream = chooser.stream("unpunctual");
+    chooser.reset(seed);
+    let mut below = |limit: Duration| Duration(chooser.below(stream, "shift", limit.0));
+    let idle = below(MAX_IDLE);
+    let mut other = postpone(plan, idle);
     // Events that are simultaneous in the model happen in either order on real servers.
     if seed % 2 == 1 {
         other.tie_break = TieBreak::Seeded;
     }
     let shift = |time: &mut Time, later: Duration| {
-        *time = Time((*time + later).0.saturating_sub(UNPUNCTUAL.0));
+        *time = Time((*time + later).0.saturating_sub(STEP_JITTER.0));
     };
-    let either_way = Duration(2 * UNPUNCTUAL.0);
+    let either_way = Duration(2 * STEP_JITTER.0);
     shift(&mut other.limits.load_until, below(either_way));
     other.limits.load_until = other.limits.load_until.max(other.limits.heal_at);
     for item in &mut other.timeline {
@@ -189,7 +190,7 @@ pub(crate) fn unpunctual(plan: &Plan, seed: u64) -> (Plan, Duration) {
             Occasion::When { trigger, .. }
                 if is_polled(*trigger) || item.after > Duration::ZERO =>
             {
-                item.after += below(UNPUNCTUAL);
+                item.after += below(STEP_JITTER);
             }
             // The proxy holds the message until the step is done.
             Occasion::When { .. } => {}
@@ -197,21 +198,21 @@ pub(crate) fn unpunctual(plan: &Plan, seed: u64) -> (Plan, Duration) {
     }
     for item in &mut other.timeline {
         if let Action::Sentinel(_, SentinelAction::Crash(Some(after))) = &mut item.action {
-            *after += below(SENTINELS_START);
+            *after += below(SENTINEL_START_JITTER);
         }
     }
     for node in &mut other.nodes {
-        node.config.boot += below(START);
+        node.config.boot += below(START_JITTER);
     }
     if seed % 2 == 1 && other.cluster.is_some() {
-        delay(&mut other, (Selector::Bus, Selector::Bus), SAVING);
+        add_jitter(&mut other, (Selector::Bus, Selector::Bus), NODES_CONF_WRITE);
     }
     if seed % 2 == 1 && other.sentinel.is_some() {
         // A Sentinel's two connections to a crashed node close at different times.
         let watching = (Selector::Sentinels, Selector::Nodes);
-        delay(&mut other, watching, UNPUNCTUAL);
+        add_jitter(&mut other, watching, STEP_JITTER);
     }
-    (other, silent)
+    (other, idle)
 }
 
 /// Returns whether a live run detects `trigger` by polling. Proxies see messages directly.
@@ -263,9 +264,9 @@ mod tests {
             {"at": "510ms", "do": {"command": {"node": "a", "run": ["PING"]}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "close.json").expect("a scenario");
         let times = |seed| {
-            let (plan, silent) = unpunctual(&plan, seed);
+            let (plan, idle) = with_jitter(&plan, seed);
             let times = plan.timeline.iter().map(|item| match item.occasion {
-                Occasion::At(time) => Time(time.0 - silent.0),
+                Occasion::At(time) => Time(time.0 - idle.0),
                 Occasion::When { .. } => panic!("it has a time"),
             });
             times.collect::<Vec<Time>>()
@@ -285,7 +286,7 @@ mod tests {
             "network": {"latency": "1ms", "paths": [{"from": "a@bus", "to": "bus", "latency": "50ms"}]}}"#;
         let plan = rebound_sim::scenario::parse(text, "bus.json").expect("a scenario");
         let latency = |seed, from, to| {
-            let (plan, _) = unpunctual(&plan, seed);
+            let (plan, _) = with_jitter(&plan, seed);
             let mut paths = plan.network.paths.iter().rev();
             let path = paths.find(|p| plan.selects(p.from, from) && plan.selects(p.to, to));
             plan.network.profiles[path.map_or(0, |path| path.forward)]
@@ -334,11 +335,11 @@ mod tests {
             {"when": {"node": "a", "sends": "handshake-ping"}, "do": {"crash": {"node": "a"}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "late.json").expect("a scenario");
         let late = |item: usize| {
-            let seeds = (0..20).map(|seed| unpunctual(&plan, seed).0.timeline[item].after);
+            let seeds = (0..20).map(|seed| with_jitter(&plan, seed).0.timeline[item].after);
             seeds.collect::<BTreeSet<Duration>>()
         };
         assert_eq!(late(0).len(), 20);
-        assert!(late(0).iter().all(|after| *after < UNPUNCTUAL));
+        assert!(late(0).iter().all(|after| *after < STEP_JITTER));
         assert_eq!(late(1), BTreeSet::from([Duration::ZERO]));
     }
 }

@@ -30,7 +30,7 @@ pub struct Often {
 
 /// The replication handshake on one connection between two nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Exchange {
+pub struct ObservedHandshake {
     /// The time of its first message.
     pub at: Time,
     /// The requests of the connecting node, in order.
@@ -39,7 +39,7 @@ pub struct Exchange {
     pub answers: Vec<String>,
 }
 
-impl Exchange {
+impl ObservedHandshake {
     fn ask(&mut self, what: &str) {
         // Real servers send the port and the address as two commands, and the model as one.
         if self.asks.last().is_none_or(|last| last != what) {
@@ -55,9 +55,9 @@ impl Exchange {
 }
 
 /// The observable behaviour of one run. Trace records enter through [`Sink`], and the handshakes of
-/// real servers through [`Seen::record_request`] and [`Seen::record_reply`].
+/// real servers through [`ObservedRun::record_request`] and [`ObservedRun::record_reply`].
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub struct ObservedRun {
     plan: Arc<Plan>,
     /// The end of the warm-up, which differs between runs and is not compared.
     pub(crate) begins: Time,
@@ -66,7 +66,7 @@ pub struct Seen {
     /// Each node's states, with their start times.
     pub states: Vec<Vec<(Time, String)>>,
     /// The handshakes, by connecting node, accepting node and connection number.
-    pub exchanges: BTreeMap<(NodeId, NodeId, u64), Exchange>,
+    pub exchanges: BTreeMap<(NodeId, NodeId, u64), ObservedHandshake>,
     /// The command outcomes, by client group and description.
     pub commands: BTreeMap<(usize, String), Often>,
     run: Run,
@@ -74,10 +74,10 @@ pub struct Seen {
     early: BTreeSet<(NodeId, NodeId, u64)>,
 }
 
-impl Seen {
+impl ObservedRun {
     /// Starts an empty observation. The nodes' warm-up before `begins` is ignored.
-    pub fn new(plan: &Arc<Plan>, begins: Time) -> Seen {
-        Seen {
+    pub fn new(plan: &Arc<Plan>, begins: Time) -> ObservedRun {
+        ObservedRun {
             begins,
             operator: BTreeMap::new(),
             states: vec![Vec::new(); plan.nodes.len()],
@@ -90,20 +90,25 @@ impl Seen {
     }
 
     /// Records a handshake request on connection `link`.
-    pub fn asked(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: &str) {
+    pub fn record_request(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: &str) {
         if let Some(exchange) = self.exchange(at, ends, link) {
             exchange.ask(what);
         }
     }
 
     /// Records a handshake reply on connection `link`.
-    pub fn answered(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: String) {
+    pub fn record_reply(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: String) {
         if let Some(exchange) = self.exchange(at, ends, link) {
             exchange.answer(what);
         }
     }
 
-    fn exchange(&mut self, at: Time, ends: (NodeId, NodeId), link: u64) -> Option<&mut Exchange> {
+    fn exchange(
+        &mut self,
+        at: Time,
+        ends: (NodeId, NodeId),
+        link: u64,
+    ) -> Option<&mut ObservedHandshake> {
         let key = (ends.0, ends.1, link);
         if at < self.begins {
             self.early.insert(key);
@@ -111,9 +116,9 @@ impl Seen {
         if self.early.contains(&key) {
             return None;
         }
-        let new = || Exchange {
+        let new = || ObservedHandshake {
             at,
-            ..Exchange::default()
+            ..ObservedHandshake::default()
         };
         Some(self.exchanges.entry(key).or_insert_with(new))
     }
@@ -129,14 +134,16 @@ impl Seen {
         let open = clients.flat_map(|(id, client)| client.open().map(move |open| (id, open)));
         let open = open.map(|(id, command)| (id, command.kind, self.path(command)));
         for (client, kind, path) in open.collect::<Vec<_>>() {
-            self.class(self.run.at(), client, kind, "unfinished", &path);
+            self.count_outcome(self.run.at(), client, kind, "unfinished", &path);
         }
     }
 
     /// Returns each node's final state.
     pub(crate) fn last_states(&self) -> Vec<String> {
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
-        nodes.map(|node| state(self.run.node(node))).collect()
+        nodes
+            .map(|node| describe_state(self.run.node(node)))
+            .collect()
     }
 
     fn node(&self, addr: Addr) -> String {
@@ -146,25 +153,32 @@ impl Seen {
         }
     }
 
-    fn class(&mut self, at: Time, whose: ClientId, kind: CommandKind, how: &str, path: &[NodeId]) {
+    fn count_outcome(
+        &mut self,
+        at: Time,
+        whose: ClientId,
+        kind: CommandKind,
+        how: &str,
+        path: &[NodeId],
+    ) {
         let group = self.plan.group_of(whose.0).0;
         let way = match path {
             [] => String::new(),
-            [_, _] => format!(" after 1 redirect, {}", self.way(path)),
-            [_, _, _] => format!(" after 2 redirects, {}", self.way(path)),
+            [_, _] => format!(" after 1 redirect, {}", self.describe_path(path)),
+            [_, _, _] => format!(" after 2 redirects, {}", self.describe_path(path)),
             [..] => " after 3 redirects or more".to_owned(),
         };
         let class = format!("{} {how}{way}", kind.name());
-        let often = self.commands.entry((group, class)).or_insert(Often {
+        let outcome = self.commands.entry((group, class)).or_insert(Often {
             count: 0,
             first: at,
             redirects: 0,
         });
-        often.count += 1;
-        often.redirects += path.len().saturating_sub(1) as u64;
+        outcome.count += 1;
+        outcome.redirects += path.len().saturating_sub(1) as u64;
     }
 
-    fn way(&self, path: &[NodeId]) -> String {
+    fn describe_path(&self, path: &[NodeId]) -> String {
         let names: Vec<&str> = path.iter().map(|node| self.plan.node_name(*node)).collect();
         names.join(" > ")
     }
@@ -179,9 +193,9 @@ impl Seen {
         from.into_iter().chain(to).take(4).collect()
     }
 
-    fn became(&mut self, at: Time, node: NodeId) {
+    fn record_state(&mut self, at: Time, node: NodeId) {
         let place = usize::from(node.0);
-        let state = state(self.run.node(node));
+        let state = describe_state(self.run.node(node));
         let states = &mut self.states[place];
         if at < self.begins {
             states.clear();
@@ -198,29 +212,35 @@ impl Seen {
         }
     }
 
-    fn said(&mut self, at: Time, node: NodeId, command: CommandKind, reply: Reply) {
+    fn record_operator_reply(
+        &mut self,
+        at: Time,
+        node: NodeId,
+        command: CommandKind,
+        reply: Reply,
+    ) {
         if let Reply::Info { .. } = reply {
             return;
         }
-        let told = match up_to_chance(command, reply) {
+        let text = match incomparable_type(command, reply) {
             Some(kind) => kind.to_owned(),
             None => reply_text(reply, |addr| self.node(addr)),
         };
-        let said = format!("{} {told}", command.name());
+        let said = format!("{} {text}", command.name());
         self.operator.entry(node).or_default().push((at, said));
     }
 
-    fn delivered(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, message: Message) {
+    fn record_message(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, message: Message) {
         match message {
             Message::Request(request) => {
-                if let Some(what) = asked(request.command) {
-                    self.asked(at, ends, link, what);
+                if let Some(what) = handshake_step(request.command) {
+                    self.record_request(at, ends, link, what);
                 }
             }
             Message::Reply { reply, .. } => {
                 if reply != Reply::NewLine {
-                    let told = reply_text(reply, |addr| self.node(addr));
-                    self.answered(at, (ends.1, ends.0), link, told);
+                    let text = reply_text(reply, |addr| self.node(addr));
+                    self.record_reply(at, (ends.1, ends.0), link, text);
                 }
             }
             Message::Stream(_) | Message::Snapshot(_) | Message::Bus(_) | Message::Bytes { .. } => {
@@ -231,7 +251,7 @@ impl Seen {
 
 /// Returns the type of an operator's reply whose value cannot be compared, because it depends on
 /// the latest client commands or counts the driver's own connections.
-fn up_to_chance(command: CommandKind, reply: Reply) -> Option<&'static str> {
+fn incomparable_type(command: CommandKind, reply: Reply) -> Option<&'static str> {
     match (command, reply) {
         // A value that a script has written does not identify its write.
         (_, Reply::Value(_)) => Some("a value"),
@@ -250,7 +270,7 @@ fn up_to_chance(command: CommandKind, reply: Reply) -> Option<&'static str> {
 }
 
 /// Returns the name of a handshake step, or `None` for a command of the replication stream.
-fn asked(command: Command) -> Option<&'static str> {
+fn record_request(command: Command) -> Option<&'static str> {
     if command == Command::Ping {
         Some("PING")
     } else if let Command::ReplConfAddress(_) = command {
@@ -270,8 +290,8 @@ fn asked(command: Command) -> Option<&'static str> {
 pub(crate) const NOT_RUNNING: &str = "not running";
 
 /// Describes a node's role, link and failover state.
-fn state(node: &Node) -> String {
-    let Some(Said { role, link, .. }) = node.said() else {
+fn describe_state(node: &Node) -> String {
+    let Some(Said { role, link, .. }) = node.record_operator_reply() else {
         return NOT_RUNNING.to_owned();
     };
     let role = match (role, link) {
@@ -291,22 +311,22 @@ fn state(node: &Node) -> String {
     }
 }
 
-impl Sink for Seen {
+impl Sink for ObservedRun {
     fn record(&mut self, record: &Record) {
         let at = record.at;
         self.run.observe(record);
         match record.event {
             Event::Node(node, NodeNote::Operator { command, reply, .. }) => {
-                self.said(at, node, command, reply)
+                self.record_operator_reply(at, node, command, reply)
             }
             Event::Node(node, NodeNote::Role { .. } | NodeNote::Failover { .. }) => {
-                self.became(at, node);
+                self.record_state(at, node);
             }
             Event::Fault {
                 kind: FaultKind::Crash,
                 from,
                 ..
-            } => self.became(at, NodeId(from.0 as u16)),
+            } => self.record_state(at, NodeId(from.0 as u16)),
             Event::Client(
                 client,
                 ClientNote::Ended {
@@ -326,7 +346,7 @@ impl Sink for Seen {
                     CommandOutcome::Disconnected => "loses its connection",
                     CommandOutcome::Unreachable => "cannot connect",
                 };
-                self.class(at, client, kind, how, &path.unwrap_or_default());
+                self.count_outcome(at, client, kind, how, &path.unwrap_or_default());
             }
             Event::Net(NetNote::Delivered {
                 conn,
@@ -339,7 +359,7 @@ impl Sink for Seen {
                 if from.0 < nodes && to.0 < nodes {
                     let link = u64::from(conn.index) | u64::from(conn.generation) << 32;
                     let ends = (NodeId(from.0 as u16), NodeId(to.0 as u16));
-                    self.delivered(at, ends, link, message);
+                    self.record_message(at, ends, link, message);
                 }
             }
             Event::Net(
@@ -401,11 +421,11 @@ mod tests {
 
     #[test]
     fn what_clients_decide_is_compared_by_its_kind() {
-        assert_eq!(up_to_chance(CommandKind::Get, Reply::Nil), None);
-        assert_eq!(up_to_chance(CommandKind::Wait, Reply::Int(1)), None);
-        let value = |write| up_to_chance(CommandKind::Get, Reply::Value(write));
+        assert_eq!(incomparable_type(CommandKind::Get, Reply::Nil), None);
+        assert_eq!(incomparable_type(CommandKind::Wait, Reply::Int(1)), None);
+        let value = |write| incomparable_type(CommandKind::Get, Reply::Value(write));
         assert!(value(WriteId(7)).is_some() && value(WriteId(7)) == value(WriteId::NONE));
-        let killed = |count| up_to_chance(CommandKind::ClientKill, Reply::Int(count));
+        let killed = |count| incomparable_type(CommandKind::ClientKill, Reply::Int(count));
         assert!(killed(0).is_some() && killed(0) == killed(1));
     }
 }

@@ -24,35 +24,39 @@ use serde_json::Value;
 use crate::observe::cluster::manual::run::{Mark, Op};
 use compaction::commands::{kind, reply};
 
+#[doc(hidden)]
+pub use crate::compat::recording::*;
+
 /// The script family (`scenario` in `meta`) of a recording that a live run has made.
 pub const DRIVEN: &str = "live";
 
 /// One line of a recording.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Line {
+#[serde(rename = "Line")]
+pub struct RecordedLine {
     /// Milliseconds since the start.
     pub t: f64,
     /// The source of the line.
     pub who: String,
     /// The event.
     #[serde(flatten)]
-    pub event: Event,
+    pub event: LineEvent,
 }
 
-impl Line {
+impl RecordedLine {
     /// Returns every timestamp in the line, `t` first.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "most lines name no other instant"
     )]
-    pub(crate) fn instants(&mut self) -> Vec<&mut f64> {
+    pub(crate) fn timestamps(&mut self) -> Vec<&mut f64> {
         let mut instants = vec![&mut self.t];
         match &mut self.event {
-            Event::Probe { t0, .. } => instants.push(t0),
-            Event::Op { t0, hops, errs, .. } => {
+            LineEvent::Probe { t0, .. } => instants.push(t0),
+            LineEvent::Op { t0, hops, errs, .. } => {
                 instants.push(t0);
-                instants.extend(hops.iter_mut().map(|Hop(_, at, _)| at));
-                instants.extend(errs.iter_mut().map(|Failure(_, at, _)| at));
+                instants.extend(hops.iter_mut().map(|RecordedHop(_, at, _)| at));
+                instants.extend(errs.iter_mut().map(|FailedAttempt(_, at, _)| at));
             }
             _ => {}
         }
@@ -60,8 +64,8 @@ impl Line {
     }
 
     /// Returns the latency of an `op` or `probe` line, and zero for any other.
-    pub(crate) fn took(&self) -> f64 {
-        if let Event::Op { lat, .. } | Event::Probe { lat, .. } = self.event {
+    pub(crate) fn latency(&self) -> f64 {
+        if let LineEvent::Op { lat, .. } | LineEvent::Probe { lat, .. } = self.event {
             lat
         } else {
             0.0
@@ -71,8 +75,8 @@ impl Line {
 
 /// A direction through a proxy.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Way {
+#[serde(rename = "Way", rename_all = "lowercase")]
+pub enum ProxyDirection {
     /// From the connecting side to the server behind the proxy.
     C2s,
     /// From the server to the connecting side.
@@ -81,27 +85,30 @@ pub enum Way {
 
 /// A redirect that a command received: the node, the time and the reply.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Hop(pub String, pub f64, pub String);
+#[serde(rename = "Hop")]
+pub struct RecordedHop(pub String, pub f64, pub String);
 
 /// A failed attempt of a command: the node, the time and the error.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Failure(pub String, pub f64, pub String);
+#[serde(rename = "Failure")]
+pub struct FailedAttempt(pub String, pub f64, pub String);
 
 /// One entry of `CLUSTER NODES`: flags such as `master,fail`, the primary or `-`, the config epoch,
 /// the link state and the slots.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct NodeSeen(pub String, pub String, pub u64, pub String, pub String);
+#[serde(rename = "NodeSeen")]
+pub struct ClusterNodesEntry(pub String, pub String, pub u64, pub String, pub String);
 
 /// Deserializes a name, with `null` as the empty string.
-fn or_nobody<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+fn null_as_empty<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     Option::deserialize(from).map(Option::unwrap_or_default)
 }
 
 /// The content of a line, tagged by `ev`. Each variant's description starts with its source, if
 /// that is fixed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(tag = "ev", rename_all = "snake_case")]
-pub enum Event {
+#[serde(rename = "Event", tag = "ev", rename_all = "snake_case")]
+pub enum LineEvent {
     /// `lab`: the first line, which identifies the recording.
     Meta {
         /// Short name of the version, such as `8.1.8`.
@@ -270,7 +277,7 @@ pub enum Event {
         #[serde(default)]
         start: String,
         /// The node that sent the final reply. Empty if the library does not expose it.
-        #[serde(default, deserialize_with = "or_nobody")]
+        #[serde(default, deserialize_with = "null_as_empty")]
         node: String,
         /// The final reply, or null if there was none.
         #[serde(rename = "final")]
@@ -283,10 +290,10 @@ pub enum Event {
         back: u32,
         /// The first twelve redirects.
         #[serde(default)]
-        hops: Vec<Hop>,
+        hops: Vec<RecordedHop>,
         /// A sample of the failed attempts.
         #[serde(default)]
-        errs: Vec<Failure>,
+        errs: Vec<FailedAttempt>,
         /// The total number of failed attempts.
         nerr: u32,
         /// Milliseconds from issue to end.
@@ -298,7 +305,7 @@ pub enum Event {
         phase: String,
         /// The target node.
         node: String,
-        /// As in [`Event::Op`].
+        /// As in [`LineEvent::Op`].
         kind: String,
         /// The command.
         cmd: String,
@@ -315,7 +322,7 @@ pub enum Event {
     Push {
         /// The node that sent it.
         node: String,
-        /// As in [`Event::Rx`].
+        /// As in [`LineEvent::Rx`].
         reply: Value,
     },
     /// A client switches to another node after a failure.
@@ -341,7 +348,7 @@ pub enum Event {
     /// A cluster node: polled changes in its `CLUSTER NODES`.
     Nodes {
         /// The changed entries, by node.
-        d: BTreeMap<String, NodeSeen>,
+        d: BTreeMap<String, ClusterNodesEntry>,
     },
     /// A cluster node: polled changes in its `CLUSTER INFO`.
     ClusterInfo {
@@ -381,7 +388,7 @@ pub enum Event {
         /// The connection.
         link: u32,
         /// The direction.
-        dir: Way,
+        dir: ProxyDirection,
         /// The number of bytes.
         n: u64,
         /// The first bytes, one character each.
@@ -392,7 +399,7 @@ pub enum Event {
         /// The connection.
         link: u32,
         /// The direction.
-        dir: Way,
+        dir: ProxyDirection,
         /// The number of bytes.
         n: u64,
         /// The first bytes, one character each.
@@ -409,7 +416,7 @@ pub enum Event {
     /// A proxy: it starts to hold arriving bytes.
     PxHold {
         /// The held directions.
-        dirs: Vec<Way>,
+        dirs: Vec<ProxyDirection>,
         /// The node whose connections are affected. Absent for all nodes.
         #[serde(default, rename = "frm", skip_serializing_if = "Option::is_none")]
         from: Option<String>,
@@ -417,7 +424,7 @@ pub enum Event {
     /// A proxy: it forwards the held bytes and stops holding.
     PxRelease {
         /// The released directions.
-        dirs: Vec<Way>,
+        dirs: Vec<ProxyDirection>,
         /// The node whose connections are affected. Absent for all nodes.
         #[serde(default, rename = "frm", skip_serializing_if = "Option::is_none")]
         from: Option<String>,
@@ -446,7 +453,7 @@ pub enum Event {
         /// The connection.
         link: u32,
         /// The direction in which the close travels.
-        dir: Way,
+        dir: ProxyDirection,
     },
     /// A proxy: it cannot connect to its server.
     PxTargetError {
@@ -486,9 +493,9 @@ pub(crate) fn client_group(who: &str) -> &str {
 }
 
 /// Returns the recording's version, script and run number.
-pub(crate) fn run_name(recording: &[Line]) -> String {
+pub(crate) fn run_name(recording: &[RecordedLine]) -> String {
     match recording.first().map(|line| &line.event) {
-        Some(Event::Meta {
+        Some(LineEvent::Meta {
             label, variant, n, ..
         }) => format!("{label}, {variant} {n}"),
         Some(_) | None => "a recording".to_owned(),

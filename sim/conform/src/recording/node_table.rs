@@ -4,11 +4,11 @@ use rebound_sim::scenario::{cut, quoted};
 use rebound_sim::valkey::{AddressBook, NodeId};
 
 use super::error::RecordingError;
-use super::{Event, Line};
+use super::{LineEvent, RecordedLine};
 
 /// A server of a recording.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Member {
+pub struct RecordedNode {
     /// The name: `A`, `B`, ….
     pub name: String,
     /// The server's own port.
@@ -19,23 +19,23 @@ pub struct Member {
 
 /// The servers of a recording, in the order of their first start.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Members {
-    members: Vec<Member>,
+pub struct NodeTable {
+    servers: Vec<RecordedNode>,
     host: String,
 }
 
 /// Limit on the list of names in an error message, in characters.
-const LONGEST: usize = 80;
+const MAX_NAMES_LENGTH: usize = 80;
 
-impl Members {
+impl NodeTable {
     /// Reads the servers from a recording's `start` lines.
     ///
     /// # Errors
     /// Fails if there are fewer than the two that a failover needs.
-    pub fn of(recording: &[Line]) -> Result<Members, RecordingError> {
-        let mut members: Vec<Member> = Vec::new();
+    pub fn of(recording: &[RecordedLine]) -> Result<NodeTable, RecordingError> {
+        let mut servers: Vec<RecordedNode> = Vec::new();
         for (index, line) in recording.iter().enumerate() {
-            let Event::Start {
+            let LineEvent::Start {
                 node,
                 port,
                 announced,
@@ -50,53 +50,53 @@ impl Members {
                     RecordingError::at(index, format!("port {port}"), expected)
                 })?,
             };
-            if members.iter().all(|member| member.name != *node) {
-                members.push(Member {
+            if servers.iter().all(|entry| entry.name != *node) {
+                servers.push(RecordedNode {
                     name: node.clone(),
                     port: *port,
                     announced,
                 });
             }
         }
-        if members.len() < 2 {
+        if servers.len() < 2 {
             return Err(RecordingError::whole(
-                format!("{} \"start\" lines", members.len()),
+                format!("{} \"start\" lines", servers.len()),
                 "two servers at least, each with a line \"start\"",
             ));
         }
-        let mut members = Members {
-            members,
+        let mut servers = NodeTable {
+            servers,
             host: "127.0.0.1".to_owned(),
         };
         if let Some(host) = recording
             .iter()
-            .find_map(|line| members.announced_host(line))
+            .find_map(|line| servers.announced_host(line))
         {
-            members.host = host;
+            servers.host = host;
         }
-        Ok(members)
+        Ok(servers)
     }
 
     /// Returns the host that an operator's command names together with a proxy's port.
-    fn announced_host(&self, line: &Line) -> Option<String> {
-        let Event::Tx { cmd, .. } = &line.event else {
+    fn announced_host(&self, line: &RecordedLine) -> Option<String> {
+        let LineEvent::Tx { cmd, .. } = &line.event else {
             return None;
         };
         let words: Vec<&str> = cmd.split_ascii_whitespace().collect();
         let pair = words.windows(2).find(|pair| {
             let port = pair[1].parse().ok();
-            port.is_some_and(|port: u16| self.members.iter().any(|m| m.announced == port))
+            port.is_some_and(|port: u16| self.servers.iter().any(|m| m.announced == port))
         });
         pair.map(|pair| pair[0].to_owned())
     }
 
-    pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &Member)> {
-        let numbered = self.members.iter().enumerate();
-        numbered.map(|(index, member)| (NodeId(index as u16), member))
+    pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &RecordedNode)> {
+        let numbered = self.servers.iter().enumerate();
+        numbered.map(|(index, entry)| (NodeId(index as u16), entry))
     }
 
     pub fn node(&self, name: &str) -> Option<NodeId> {
-        let (id, _) = self.nodes().find(|(_, member)| member.name == name)?;
+        let (id, _) = self.nodes().find(|(_, entry)| entry.name == name)?;
         Some(id)
     }
 
@@ -104,50 +104,53 @@ impl Members {
     ///
     /// # Errors
     /// Fails if no such server was started.
-    pub fn known(&self, name: &str, index: usize) -> Result<NodeId, RecordingError> {
+    pub fn require(&self, name: &str, index: usize) -> Result<NodeId, RecordingError> {
         self.node(name).ok_or_else(|| {
-            let names: Vec<&str> = self.members.iter().map(|m| m.name.as_str()).collect();
+            let names: Vec<&str> = self.servers.iter().map(|m| m.name.as_str()).collect();
             RecordingError::at(
                 index,
                 format!("the server {}", quoted(name)),
-                format!("one that was started: {}", cut(&names.join(", "), LONGEST)),
+                format!(
+                    "one that was started: {}",
+                    cut(&names.join(", "), MAX_NAMES_LENGTH)
+                ),
             )
         })
     }
 
     /// Returns the server behind a proxy: `PB` is in front of `B`.
-    pub(crate) fn behind(&self, proxy: &str) -> Option<NodeId> {
+    pub(crate) fn behind_proxy(&self, proxy: &str) -> Option<NodeId> {
         self.node(proxy.strip_prefix('P')?)
     }
 
     /// Returns the node that connects to the proxy of `of`: the `named` one, or else the only other
     /// server.
-    pub(crate) fn dialler(&self, named: Option<&str>, of: NodeId) -> Option<NodeId> {
-        let only = (self.members.len() == 2).then(|| self.after(of));
+    pub(crate) fn opener(&self, named: Option<&str>, of: NodeId) -> Option<NodeId> {
+        let only = (self.servers.len() == 2).then(|| self.next_node(of));
         named.and_then(|name| self.node(name)).or(only)
     }
 
     /// Returns the server that listens on or announces `port`.
     pub(crate) fn at_port(&self, port: u16) -> Option<NodeId> {
-        let has = |member: &Member| member.port == port || member.announced == port;
-        let (id, _) = self.nodes().find(|(_, member)| has(member))?;
+        let has = |entry: &RecordedNode| entry.port == port || entry.announced == port;
+        let (id, _) = self.nodes().find(|(_, entry)| has(entry))?;
         Some(id)
     }
 
     pub fn name(&self, node: NodeId) -> &str {
-        &self.members[usize::from(node.0)].name
+        &self.servers[usize::from(node.0)].name
     }
 
     /// Returns the next server in round-robin order, which a client tries if it cannot reach
     /// `node`.
-    pub fn after(&self, node: NodeId) -> NodeId {
-        NodeId((node.0 + 1) % self.members.len() as u16)
+    pub fn next_node(&self, node: NodeId) -> NodeId {
+        NodeId((node.0 + 1) % self.servers.len() as u16)
     }
 
     /// Returns the servers' announced addresses.
     pub fn addresses(&self) -> AddressBook {
         let announced = self
-            .members
+            .servers
             .iter()
             .map(|m| (self.host.clone(), m.announced));
         AddressBook::new(announced)
@@ -161,7 +164,7 @@ impl Members {
             let found = port.and_then(|port| Some((self.at_port(port)?, port)));
             match found {
                 None => word.to_owned(),
-                Some((node, port)) if self.members[usize::from(node.0)].announced == port => {
+                Some((node, port)) if self.servers[usize::from(node.0)].announced == port => {
                     self.name(node).to_owned()
                 }
                 Some((node, _)) => format!("{}'s own port", self.name(node)),
@@ -176,11 +179,11 @@ impl Members {
 mod tests {
     use super::*;
 
-    fn start(node: &str, port: u16, announced: Option<u16>) -> Line {
-        Line {
+    fn start(node: &str, port: u16, announced: Option<u16>) -> RecordedLine {
+        RecordedLine {
             t: 0.0,
             who: "lab".to_owned(),
-            event: Event::Start {
+            event: LineEvent::Start {
                 node: node.to_owned(),
                 port,
                 announced,
@@ -190,31 +193,31 @@ mod tests {
 
     #[test]
     fn servers_are_known_by_name_port_and_proxy() {
-        let members = Members::of(&[start("A", 7001, None), start("B", 7002, Some(9999))]);
-        let members = members.expect("two servers");
-        assert_eq!(members.node("B"), Some(NodeId(1)));
-        assert_eq!(members.behind("PB"), Some(NodeId(1)));
-        assert_eq!(members.at_port(7011), Some(NodeId(0)));
+        let servers = NodeTable::of(&[start("A", 7001, None), start("B", 7002, Some(9999))]);
+        let servers = servers.expect("two servers");
+        assert_eq!(servers.node("B"), Some(NodeId(1)));
+        assert_eq!(servers.behind_proxy("PB"), Some(NodeId(1)));
+        assert_eq!(servers.at_port(7011), Some(NodeId(0)));
         assert_eq!(
-            members.with_names("-REDIRECT 127.0.0.1:9999"),
+            servers.with_names("-REDIRECT 127.0.0.1:9999"),
             "-REDIRECT B"
         );
         assert_eq!(
-            members.with_names("-REDIRECT 127.0.0.1:7002"),
+            servers.with_names("-REDIRECT 127.0.0.1:7002"),
             "-REDIRECT B's own port"
         );
-        assert_eq!(members.with_names("-MOVED 3 127.0.0.1:7011"), "-MOVED 3 A");
-        assert_eq!(members.after(NodeId(1)), NodeId(0));
+        assert_eq!(servers.with_names("-MOVED 3 127.0.0.1:7011"), "-MOVED 3 A");
+        assert_eq!(servers.next_node(NodeId(1)), NodeId(0));
     }
 
     #[test]
     fn one_server_is_no_failover() {
-        let error = Members::of(&[start("A", 7001, None)]).expect_err("one server");
+        let error = NodeTable::of(&[start("A", 7001, None)]).expect_err("one server");
         assert_eq!(
             error.to_string(),
             "found 1 \"start\" lines, expected two servers at least, each with a line \"start\""
         );
-        let error = Members::of(&[start("A", 65530, None)]).expect_err("no port for the proxy");
+        let error = NodeTable::of(&[start("A", 65530, None)]).expect_err("no port for the proxy");
         assert!(
             error.to_string().contains("line 1: found port 65530"),
             "{error}"

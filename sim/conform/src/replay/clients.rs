@@ -9,12 +9,12 @@ use rebound_sim::valkey::{Command, NodeId};
 use super::command_parser::Words;
 use super::replies;
 use crate::recording::error::RecordingError;
-use crate::recording::node_table::Members;
-use crate::recording::{Event, Hop, Line, instant, length};
+use crate::recording::node_table::NodeTable;
+use crate::recording::{LineEvent, RecordedHop, RecordedLine, instant, length};
 
 /// The setup commands that a client sends on each connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Kind {
+pub enum ClientSetup {
     /// No setup commands.
     Plain,
     /// `CLIENT CAPA redirect`.
@@ -23,12 +23,12 @@ pub enum Kind {
     CapaReadOnly,
 }
 
-impl Kind {
-    fn of(text: &str, place: usize) -> Result<Kind, RecordingError> {
+impl ClientSetup {
+    fn of(text: &str, place: usize) -> Result<ClientSetup, RecordingError> {
         match text {
-            "plain" => Ok(Kind::Plain),
-            "capa" => Ok(Kind::Capa),
-            "capa+ro" => Ok(Kind::CapaReadOnly),
+            "plain" => Ok(ClientSetup::Plain),
+            "capa" => Ok(ClientSetup::Capa),
+            "capa+ro" => Ok(ClientSetup::CapaReadOnly),
             _ => Err(RecordingError::at(
                 place,
                 format!("the kind of client {}", quoted(text)),
@@ -39,16 +39,16 @@ impl Kind {
 
     pub(crate) fn preamble(self) -> &'static [Command] {
         match self {
-            Kind::Plain => &[],
-            Kind::Capa => &[Command::ClientCapa],
-            Kind::CapaReadOnly => &[Command::ClientCapa, Command::ReadOnly],
+            ClientSetup::Plain => &[],
+            ClientSetup::Capa => &[Command::ClientCapa],
+            ClientSetup::CapaReadOnly => &[Command::ClientCapa, Command::ReadOnly],
         }
     }
 }
 
 /// A redirect that a command received.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Redirect {
+pub struct RedirectReply {
     pub at: Time,
     pub by: NodeId,
     /// The reply, with the target's name in place of its address.
@@ -57,12 +57,12 @@ pub struct Redirect {
 
 /// A recorded command of a client that follows redirects, from issue to final reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Op {
+pub struct RecordedCommand {
     /// Zero-based index of its line in the recording.
     pub line: usize,
     /// The client's name.
     pub who: String,
-    pub kind: Kind,
+    pub kind: ClientSetup,
     pub text: String,
     /// The parsed command, or the reason that the model does not support it.
     pub command: Result<Command, String>,
@@ -70,7 +70,7 @@ pub struct Op {
     /// The node that it was first sent to.
     pub start: NodeId,
     /// The recorded redirects, which may be only the first few.
-    pub redirects: Vec<Redirect>,
+    pub redirects: Vec<RedirectReply>,
     /// The total number of redirects.
     pub count: u32,
     /// The number of failed attempts.
@@ -82,7 +82,7 @@ pub struct Op {
     pub ended: Time,
 }
 
-impl Op {
+impl RecordedCommand {
     /// Returns the time from the redirect with this index to the next reply.
     pub fn pace(&self, redirect: usize) -> Duration {
         let at = |place: usize| self.redirects.get(place).map(|r| r.at);
@@ -111,7 +111,7 @@ impl Op {
         }
     }
 
-    /// Like [`Op::pace`], on the assumption that the server was slow to read the last attempt.
+    /// Like [`RecordedCommand::pace`], on the assumption that the server was slow to read the last attempt.
     pub fn late(&self, redirect: usize) -> Duration {
         let last = self
             .redirects
@@ -135,7 +135,7 @@ impl Op {
 
 /// A command sent on a probe connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Send {
+pub struct ProbeRequest {
     pub at: Time,
     pub text: String,
     /// The parsed command, or the reason that the model does not support it.
@@ -146,7 +146,7 @@ pub struct Send {
 
 /// A reply or Pub/Sub message received on a probe connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Heard {
+pub struct ProbeItem {
     pub at: Time,
     pub text: String,
     /// False for a Pub/Sub message.
@@ -155,34 +155,34 @@ pub struct Heard {
 
 /// A probe: a recorded connection whose client follows no redirects.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Probe {
+pub struct RecordedProbe {
     /// The client's name.
     pub who: String,
     pub node: NodeId,
-    pub made: Time,
-    pub sends: Vec<Send>,
-    pub heard: Vec<Heard>,
+    pub opened_at: Time,
+    pub requests: Vec<ProbeRequest>,
+    pub received: Vec<ProbeItem>,
     /// The time at which the server closed the connection.
     pub closed: Option<Time>,
     /// The time at which the client closed it.
     pub left: Option<Time>,
     /// The reason for each command that was skipped.
-    pub left_out: Vec<String>,
+    pub skipped: Vec<String>,
     /// The reason that the rest of the connection is not compared.
     pub cut_short: Option<String>,
     /// Pub/Sub messages that an `rx` line has reported and a `push` line may report again.
-    said_twice: usize,
+    duplicated_messages: usize,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Clients {
+pub struct ReplayClients {
     /// Commands that follow redirects, in order of issue.
-    pub ops: Vec<Op>,
+    pub ops: Vec<RecordedCommand>,
     /// Probe connections, in order of opening.
-    pub probes: Vec<Probe>,
+    pub probes: Vec<RecordedProbe>,
 }
 
-impl Clients {
+impl ReplayClients {
     /// Reads the clients of a recording.
     ///
     /// # Errors
@@ -192,60 +192,64 @@ impl Clients {
         reason = "of many kinds of lines a few say this"
     )]
     pub fn of(
-        recording: &[Line],
-        members: &Members,
+        recording: &[RecordedLine],
+        node_table: &NodeTable,
         words: &mut Words,
-    ) -> Result<Clients, RecordingError> {
-        let mut clients = Clients::default();
+    ) -> Result<ReplayClients, RecordingError> {
+        let mut clients = ReplayClients::default();
         let mut open: BTreeMap<&str, usize> = BTreeMap::new();
-        let told_by_line: Vec<&str> = recording
+        let with_tx_lines: Vec<&str> = recording
             .iter()
-            .filter(|line| matches!(line.event, Event::Tx { .. }))
+            .filter(|line| matches!(line.event, LineEvent::Tx { .. }))
             .map(|line| line.who.as_str())
             .collect();
         for (place, line) in recording.iter().enumerate() {
             let who = line.who.as_str();
-            if who == "lab" || who == "admin" || members.node(who).is_some() {
+            if who == "lab" || who == "admin" || node_table.node(who).is_some() {
                 continue;
             }
             match &line.event {
-                Event::Op { .. } => clients.ops.push(op(line, place, members, words)?),
-                Event::Connect { node, .. } => {
-                    let node = members.known(node, place)?;
+                LineEvent::Op { .. } => clients
+                    .ops
+                    .push(read_command(line, place, node_table, words)?),
+                LineEvent::Connect { node, .. } => {
+                    let node = node_table.require(node, place)?;
                     open.insert(who, clients.probes.len());
-                    clients.probes.push(Probe::new(who, node, instant(line.t)));
+                    clients
+                        .probes
+                        .push(RecordedProbe::new(who, node, instant(line.t)));
                 }
                 // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
                 // dropped.
-                Event::Probe { node, .. } if !told_by_line.contains(&who) => {
-                    let node = members.known(node, place)?;
-                    let mut probe = Probe::new(who, node, instant(line.t));
-                    whole_probe(&mut probe, line, place, members, words)?;
+                LineEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
+                    let node = node_table.require(node, place)?;
+                    let mut probe = RecordedProbe::new(who, node, instant(line.t));
+                    read_probe(&mut probe, line, place, node_table, words)?;
                     clients.probes.push(probe);
                 }
                 event => {
                     if let Some(probe) = open.get(who) {
-                        clients.probes[*probe].line(event, instant(line.t), members, words);
+                        clients.probes[*probe].read_line(event, instant(line.t), node_table, words);
                     }
                 }
             }
         }
         clients.ops.sort_by_key(|op| op.issued);
-        clients.probes.sort_by_key(|probe| probe.made);
+        clients.probes.sort_by_key(|probe| probe.opened_at);
         for probe in &mut clients.probes {
-            probe.leave_out();
+            probe.skip_unsupported();
         }
         Ok(clients)
     }
 }
 
-fn op(
-    line: &Line,
+fn read_command(
+    line: &RecordedLine,
     place: usize,
-    members: &Members,
+    node_table: &NodeTable,
     words: &mut Words,
-) -> Result<Op, RecordingError> {
-    let Event::Op {
+) -> Result<RecordedCommand, RecordingError> {
+    let LineEvent::Op {
         kind,
         cmd,
         t0,
@@ -261,38 +265,38 @@ fn op(
     else {
         unreachable!("asked of lines of whole commands only");
     };
-    let redirect = |hop: &Hop| {
-        Ok(Redirect {
+    let redirect = |hop: &RecordedHop| {
+        Ok(RedirectReply {
             at: instant(hop.1),
-            by: members.known(&hop.0, place)?,
-            text: members.with_names(&hop.2),
+            by: node_table.require(&hop.0, place)?,
+            text: node_table.with_names(&hop.2),
         })
     };
-    Ok(Op {
+    Ok(RecordedCommand {
         line: place,
         who: line.who.clone(),
-        kind: Kind::of(kind, place)?,
+        kind: ClientSetup::of(kind, place)?,
         text: cmd.clone(),
         command: words.command(cmd),
         issued: instant(*t0),
-        start: members.known(start, place)?,
+        start: node_table.require(start, place)?,
         redirects: hops.iter().map(redirect).collect::<Result<_, _>>()?,
         count: *red,
         failures: *nerr,
-        by: members.known(node, place)?,
-        last: replies::recorded(last, cmd, members),
+        by: node_table.require(node, place)?,
+        last: replies::recorded(last, cmd, node_table),
         ended: instant(*t0) + length(*lat),
     })
 }
 
-fn whole_probe(
-    probe: &mut Probe,
-    line: &Line,
+fn read_probe(
+    probe: &mut RecordedProbe,
+    line: &RecordedLine,
     place: usize,
-    members: &Members,
+    node_table: &NodeTable,
     words: &mut Words,
 ) -> Result<(), RecordingError> {
-    let Event::Probe {
+    let LineEvent::Probe {
         kind,
         cmd,
         reply,
@@ -304,54 +308,54 @@ fn whole_probe(
         unreachable!("asked of lines of probes only");
     };
     let at = instant(*t0);
-    probe.made = at;
-    let kind = Kind::of(kind, place)?;
+    probe.opened_at = at;
+    let kind = ClientSetup::of(kind, place)?;
     for command in kind.preamble() {
-        probe.sends.push(Send {
+        probe.requests.push(ProbeRequest {
             at,
             text: command.kind().name().to_owned(),
             command: Ok(*command),
-            after: probe.heard.len(),
+            after: probe.received.len(),
         });
         // The replies to the setup commands were not recorded, so any reply matches.
-        probe.heard.push(Heard {
+        probe.received.push(ProbeItem {
             at,
             text: "anything".to_owned(),
             answers: true,
         });
     }
-    probe.line(
-        &Event::Tx {
+    probe.read_line(
+        &LineEvent::Tx {
             node: String::new(),
             cmd: cmd.clone(),
         },
         at,
-        members,
+        node_table,
         words,
     );
     if !reply.is_null() {
-        probe.heard.push(Heard {
+        probe.received.push(ProbeItem {
             at: at + length(*lat),
-            text: replies::recorded(reply, cmd, members),
+            text: replies::recorded(reply, cmd, node_table),
             answers: true,
         });
     }
     Ok(())
 }
 
-impl Probe {
-    fn new(who: &str, node: NodeId, made: Time) -> Probe {
-        Probe {
+impl RecordedProbe {
+    fn new(who: &str, node: NodeId, opened_at: Time) -> RecordedProbe {
+        RecordedProbe {
             who: who.to_owned(),
             node,
-            made,
-            sends: Vec::new(),
-            heard: Vec::new(),
+            opened_at,
+            requests: Vec::new(),
+            received: Vec::new(),
             closed: None,
             left: None,
-            left_out: Vec::new(),
+            skipped: Vec::new(),
             cut_short: None,
-            said_twice: 0,
+            duplicated_messages: 0,
         }
     }
 
@@ -359,41 +363,51 @@ impl Probe {
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of lines a few say this"
     )]
-    fn line(&mut self, event: &Event, at: Time, members: &Members, words: &mut Words) {
-        let answers = self.heard.iter().filter(|heard| heard.answers).count();
+    fn read_line(
+        &mut self,
+        event: &LineEvent,
+        at: Time,
+        node_table: &NodeTable,
+        words: &mut Words,
+    ) {
+        let answers = self
+            .received
+            .iter()
+            .filter(|received| received.answers)
+            .count();
         match event {
-            Event::Tx { cmd, .. } => self.sends.push(Send {
+            LineEvent::Tx { cmd, .. } => self.requests.push(ProbeRequest {
                 at,
                 text: cmd.clone(),
                 command: words.command(cmd),
                 after: answers,
             }),
-            Event::Rx { reply, .. } => {
-                let cmd = self.sends.get(answers).map_or("", |send| &send.text);
-                let text = replies::recorded(reply, cmd, members);
+            LineEvent::Rx { reply, .. } => {
+                let cmd = self.requests.get(answers).map_or("", |send| &send.text);
+                let text = replies::recorded(reply, cmd, node_table);
                 let answers = text != replies::MESSAGE;
-                self.said_twice += usize::from(!answers);
-                self.heard.push(Heard { at, text, answers });
+                self.duplicated_messages += usize::from(!answers);
+                self.received.push(ProbeItem { at, text, answers });
             }
             // Some recordings report a message with both `rx` and `push`.
-            Event::Push { .. } if self.said_twice > 0 => self.said_twice -= 1,
-            Event::Push { reply, .. } => self.heard.push(Heard {
+            LineEvent::Push { .. } if self.duplicated_messages > 0 => self.duplicated_messages -= 1,
+            LineEvent::Push { reply, .. } => self.received.push(ProbeItem {
                 at,
-                text: replies::recorded(reply, "", members),
+                text: replies::recorded(reply, "", node_table),
                 answers: false,
             }),
-            Event::ClosedByServer { .. } => self.closed = Some(at),
-            Event::Close { .. } => self.left = Some(at),
+            LineEvent::ClosedByServer { .. } => self.closed = Some(at),
+            LineEvent::Close { .. } => self.left = Some(at),
             _ => {}
         }
     }
 
     /// Removes commands that the model does not support. Inside a transaction it removes all later
     /// commands too, because they depend on the removed one.
-    fn leave_out(&mut self) {
+    fn skip_unsupported(&mut self) {
         let mut in_multi = false;
         let mut place = 0;
-        while let Some(send) = self.sends.get(place) {
+        while let Some(send) = self.requests.get(place) {
             match (&send.command, in_multi) {
                 (Ok(command), _) => {
                     in_multi |= *command == Command::Multi;
@@ -401,8 +415,8 @@ impl Probe {
                     place += 1;
                 }
                 (Err(why), false) => {
-                    self.left_out.push(why.clone());
-                    self.leave_out_one(place);
+                    self.skipped.push(why.clone());
+                    self.skip_command(place);
                 }
                 (Err(why), true) => {
                     self.cut_short = Some(why.clone());
@@ -414,29 +428,29 @@ impl Probe {
 
     fn answer(&self, nth: usize) -> Option<usize> {
         let answers = self
-            .heard
+            .received
             .iter()
             .enumerate()
-            .filter(|(_, heard)| heard.answers);
+            .filter(|(_, received)| received.answers);
         answers.map(|(place, _)| place).nth(nth)
     }
 
-    fn leave_out_one(&mut self, place: usize) {
-        self.sends.remove(place);
+    fn skip_command(&mut self, place: usize) {
+        self.requests.remove(place);
         if let Some(answer) = self.answer(place) {
-            self.heard.remove(answer);
+            self.received.remove(answer);
         }
-        for later in &mut self.sends[place..] {
+        for later in &mut self.requests[place..] {
             later.after -= usize::from(later.after > place);
         }
     }
 
     fn cut_short(&mut self, place: usize) {
-        self.sends.truncate(place);
+        self.requests.truncate(place);
         let mut answers = 0;
-        self.heard.retain(|heard| {
-            answers += usize::from(heard.answers);
-            !heard.answers || answers <= place
+        self.received.retain(|received| {
+            answers += usize::from(received.answers);
+            !received.answers || answers <= place
         });
         self.closed = None;
         self.left = None;
@@ -447,18 +461,18 @@ impl Probe {
 mod tests {
     use super::*;
 
-    fn clients(lines: &[&str]) -> Result<Clients, RecordingError> {
+    fn clients(lines: &[&str]) -> Result<ReplayClients, RecordingError> {
         let start = [
             r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}"#,
             r#"{"t":0,"who":"lab","ev":"start","node":"B","port":7002}"#,
         ];
-        let lines: Vec<Line> = start
+        let lines: Vec<RecordedLine> = start
             .iter()
             .chain(lines)
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
-        let members = Members::of(&lines)?;
-        Clients::of(&lines, &members, &mut Words::new(members.addresses()))
+        let node_table = NodeTable::of(&lines)?;
+        ReplayClients::of(&lines, &node_table, &mut Words::new(node_table.addresses()))
     }
 
     #[test]
@@ -487,10 +501,10 @@ mod tests {
             r#"{"t":16,"who":"x","ev":"rx","node":"A","reply":"+QUEUED"}"#,
         ];
         let probe = &clients(&lines).expect("a probe").probes[0];
-        assert_eq!(probe.left_out.len(), 1);
-        assert_eq!((probe.sends.len(), probe.sends[0].after), (1, 0));
-        assert_eq!(probe.heard.len(), 1);
-        assert_eq!(probe.heard[0].text, "+OK");
+        assert_eq!(probe.skipped.len(), 1);
+        assert_eq!((probe.requests.len(), probe.requests[0].after), (1, 0));
+        assert_eq!(probe.received.len(), 1);
+        assert_eq!(probe.received[0].text, "+OK");
         assert!(probe.cut_short.is_some());
     }
 
@@ -505,7 +519,11 @@ mod tests {
             r#"{"t":14,"who":"x","ev":"push","node":"A","reply":["$message","$c","$m"]}"#,
         ];
         let probe = &clients(&lines).expect("a probe").probes[0];
-        let answers: Vec<bool> = probe.heard.iter().map(|heard| heard.answers).collect();
+        let answers: Vec<bool> = probe
+            .received
+            .iter()
+            .map(|received| received.answers)
+            .collect();
         assert_eq!(answers, [true, false, false]);
     }
 

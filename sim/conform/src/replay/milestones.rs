@@ -14,12 +14,12 @@ use std::fmt;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverEnd, FailoverState, NodeId, Note, Role};
 
-use crate::recording::node_table::Members;
-use crate::recording::{Event as Recorded, Line, instant};
+use crate::recording::node_table::NodeTable;
+use crate::recording::{LineEvent, RecordedLine, instant};
 
 /// The kinds of milestone in a standalone failover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Mark {
+pub enum FailoverMark {
     /// `FAILOVER` is accepted.
     Requested,
     /// The old primary demotes itself and connects to the target.
@@ -32,51 +32,51 @@ pub enum Mark {
     Demoted,
 }
 
-impl fmt::Display for Mark {
+impl fmt::Display for FailoverMark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Mark::Requested => "failover requested",
-            Mark::InProgress => "failing over",
-            Mark::Over(FailoverEnd::Success) => "failover done",
-            Mark::Over(FailoverEnd::Aborted) => "failover aborted by the operator",
-            Mark::Over(FailoverEnd::TimedOut) => "failover aborted, never caught up",
-            Mark::Over(FailoverEnd::Rejected) => "failover aborted, target rejected PSYNC",
-            Mark::Over(FailoverEnd::Underway | FailoverEnd::Forced) => "failover under way",
-            Mark::Promoted => "primary now",
-            Mark::Demoted => "replica now, by the operator",
+            FailoverMark::Requested => "failover requested",
+            FailoverMark::InProgress => "failing over",
+            FailoverMark::Over(FailoverEnd::Success) => "failover done",
+            FailoverMark::Over(FailoverEnd::Aborted) => "failover aborted by the operator",
+            FailoverMark::Over(FailoverEnd::TimedOut) => "failover aborted, never caught up",
+            FailoverMark::Over(FailoverEnd::Rejected) => "failover aborted, target rejected PSYNC",
+            FailoverMark::Over(FailoverEnd::Underway | FailoverEnd::Forced) => "failover under way",
+            FailoverMark::Promoted => "primary now",
+            FailoverMark::Demoted => "replica now, by the operator",
         })
     }
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Milestone {
+pub struct FailoverMilestone {
     pub at: Time,
     pub node: NodeId,
-    pub what: Mark,
+    pub what: FailoverMark,
 }
 
 /// The mean error of a log timestamp, which is truncated to milliseconds.
 const ROUNDING: Duration = Duration::micros(500);
 
 /// Returns the milestones in a recording's logs.
-pub fn recorded(recording: &[Line], members: &Members) -> Vec<Milestone> {
-    let mut in_progress = vec![false; members.nodes().count()];
+pub fn recorded(recording: &[RecordedLine], node_table: &NodeTable) -> Vec<FailoverMilestone> {
+    let mut in_progress = vec![false; node_table.nodes().count()];
     let mut found = Vec::new();
     for line in recording {
-        let (Some(node), Recorded::Log { line: text }) = (members.node(&line.who), &line.event)
+        let (Some(node), LineEvent::Log { line: text }) = (node_table.node(&line.who), &line.event)
         else {
             continue;
         };
         let progress = &mut in_progress[usize::from(node.0)];
-        let Some(what) = of_log(text, *progress) else {
+        let Some(what) = parse_log_line(text, *progress) else {
             continue;
         };
         match what {
-            Mark::InProgress => *progress = true,
-            Mark::Over(_) => *progress = false,
-            Mark::Requested | Mark::Promoted | Mark::Demoted => {}
+            FailoverMark::InProgress => *progress = true,
+            FailoverMark::Over(_) => *progress = false,
+            FailoverMark::Requested | FailoverMark::Promoted | FailoverMark::Demoted => {}
         }
-        found.push(Milestone {
+        found.push(FailoverMilestone {
             at: instant(line.t) + ROUNDING,
             node,
             what,
@@ -85,15 +85,15 @@ pub fn recorded(recording: &[Line], members: &Members) -> Vec<Milestone> {
     found
 }
 
-fn of_log(text: &str, in_progress: bool) -> Option<Mark> {
+fn parse_log_line(text: &str, in_progress: bool) -> Option<FailoverMark> {
     let begins = |with| text.starts_with(with);
     Some(if begins("FAILOVER requested") {
-        Mark::Requested
+        FailoverMark::Requested
     } else if text.ends_with(", failing over.") {
-        Mark::InProgress
+        FailoverMark::InProgress
     } else if begins("FAILOVER") && text.contains(" aborted: ") {
         let (_, why) = text.split_once(" aborted: ")?;
-        Mark::Over(match why {
+        FailoverMark::Over(match why {
             "Failover manually aborted" => FailoverEnd::Aborted,
             "Replica never caught up before timeout" => FailoverEnd::TimedOut,
             _ => FailoverEnd::Rejected,
@@ -101,11 +101,11 @@ fn of_log(text: &str, in_progress: bool) -> Option<Mark> {
     } else if in_progress
         && (begins("Successful partial resynchronization with") || begins("Full resync from"))
     {
-        Mark::Over(FailoverEnd::Success)
+        FailoverMark::Over(FailoverEnd::Success)
     } else if text.contains(" MODE enabled (") {
-        Mark::Promoted
+        FailoverMark::Promoted
     } else if begins("REPLICAOF") && text.contains(" enabled (") {
-        Mark::Demoted
+        FailoverMark::Demoted
     } else {
         return None;
     })
@@ -113,33 +113,33 @@ fn of_log(text: &str, in_progress: bool) -> Option<Mark> {
 
 /// Collects milestones from the model's trace events.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Passing {
+pub(crate) struct MilestoneTracker {
     states: Vec<(Option<Role>, FailoverState)>,
-    pub passed: Vec<Milestone>,
+    pub passed: Vec<FailoverMilestone>,
 }
 
-impl Passing {
+impl MilestoneTracker {
     pub fn note(&mut self, at: Time, node: NodeId, note: &Note) {
         match *note {
             Note::Failover { state, how, .. } => {
                 self.of(node).1 = state;
                 let what = match state {
-                    FailoverState::NoFailover => Mark::Over(how),
-                    FailoverState::WaitForSync => Mark::Requested,
-                    FailoverState::InProgress => Mark::InProgress,
+                    FailoverState::NoFailover => FailoverMark::Over(how),
+                    FailoverState::WaitForSync => FailoverMark::Requested,
+                    FailoverState::InProgress => FailoverMark::InProgress,
                 };
-                self.passed.push(Milestone { at, node, what });
+                self.passed.push(FailoverMilestone { at, node, what });
             }
             Note::Role { role, .. } => {
                 let state = self.of(node);
                 let before = state.0.replace(role);
                 let outside = state.1 == FailoverState::NoFailover;
                 let what = match (before, role) {
-                    (Some(Role::Replica), Role::Primary) if outside => Mark::Promoted,
-                    (Some(Role::Primary), Role::Replica) if outside => Mark::Demoted,
+                    (Some(Role::Replica), Role::Primary) if outside => FailoverMark::Promoted,
+                    (Some(Role::Primary), Role::Replica) if outside => FailoverMark::Demoted,
                     (_, Role::Primary | Role::Replica) => return,
                 };
-                self.passed.push(Milestone { at, node, what });
+                self.passed.push(FailoverMilestone { at, node, what });
             }
             Note::Gate { .. }
             | Note::Released { .. }
@@ -168,11 +168,16 @@ impl Passing {
 }
 
 /// Pairs each recorded milestone with the model's of the same server, kind and ordinal.
-pub fn pairs(recorded: &[Milestone], modelled: &[Milestone]) -> Vec<(Milestone, Milestone)> {
+pub fn pairs(
+    recorded: &[FailoverMilestone],
+    modelled: &[FailoverMilestone],
+) -> Vec<(FailoverMilestone, FailoverMilestone)> {
     let mut used = vec![false; modelled.len()];
     let mut pairs = Vec::new();
     for milestone in recorded {
-        let same = |other: &Milestone| other.node == milestone.node && other.what == milestone.what;
+        let same = |other: &FailoverMilestone| {
+            other.node == milestone.node && other.what == milestone.what
+        };
         let found = (0..modelled.len()).find(|place| !used[*place] && same(&modelled[*place]));
         if let Some(place) = found {
             used[place] = true;
@@ -189,31 +194,34 @@ mod tests {
     #[test]
     fn logs_of_every_version_tell_milestones() {
         let all = [
-            ("FAILOVER requested to any replica.", Some(Mark::Requested)),
+            (
+                "FAILOVER requested to any replica.",
+                Some(FailoverMark::Requested),
+            ),
             (
                 "Failover target 127.0.0.1:7012 is synced, failing over.",
-                Some(Mark::InProgress),
+                Some(FailoverMark::InProgress),
             ),
             (
                 "FAILOVER to 127.0.0.1:7012 time out exceeded, failing over.",
-                Some(Mark::InProgress),
+                Some(FailoverMark::InProgress),
             ),
             (
                 "FAILOVER to 127.0.0.1:7012 aborted: Failover target rejected psync request",
-                Some(Mark::Over(FailoverEnd::Rejected)),
+                Some(FailoverMark::Over(FailoverEnd::Rejected)),
             ),
             (
                 "MASTER MODE enabled (failover request from 'id=4')",
-                Some(Mark::Promoted),
+                Some(FailoverMark::Promoted),
             ),
             ("Full resync from primary: 0:0", None),
         ];
         for (text, mark) in all {
-            assert_eq!(of_log(text, false), mark, "{text}");
+            assert_eq!(parse_log_line(text, false), mark, "{text}");
         }
         assert_eq!(
-            of_log("Full resync from primary: 0:0", true),
-            Some(Mark::Over(FailoverEnd::Success))
+            parse_log_line("Full resync from primary: 0:0", true),
+            Some(FailoverMark::Over(FailoverEnd::Success))
         );
     }
 }

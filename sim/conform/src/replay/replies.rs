@@ -5,13 +5,13 @@ use rebound_sim::valkey::{CommandKind, FailoverState, LinkState, NodeId, Reply, 
 use serde_json::Value;
 
 use super::command_parser::Words;
-use crate::recording::node_table::Members;
+use crate::recording::node_table::NodeTable;
 
 /// The canonical text of a message to a subscriber.
 pub(crate) const MESSAGE: &str = "a message";
 
 /// Returns the canonical text of a recorded reply to `cmd`.
-pub fn recorded(reply: &Value, cmd: &str, members: &Members) -> String {
+pub fn recorded(reply: &Value, cmd: &str, members: &NodeTable) -> String {
     match reply {
         Value::Null => "no reply".to_owned(),
         Value::String(text) => match text.as_bytes().first() {
@@ -27,7 +27,7 @@ pub fn recorded(reply: &Value, cmd: &str, members: &Members) -> String {
     }
 }
 
-fn array(parts: &[Value], cmd: &str, members: &Members) -> String {
+fn array(parts: &[Value], cmd: &str, members: &NodeTable) -> String {
     let text = |index: usize| parts.get(index).and_then(Value::as_str).unwrap_or("");
     match (text(0), cmd) {
         ("$subscribe", _) => "subscribed".to_owned(),
@@ -49,7 +49,7 @@ fn array(parts: &[Value], cmd: &str, members: &Members) -> String {
 }
 
 /// Returns the canonical text of the model's reply to `command`.
-pub fn answer(reply: &Reply, command: CommandKind, words: &Words, members: &Members) -> String {
+pub fn answer(reply: &Reply, command: CommandKind, words: &Words, members: &NodeTable) -> String {
     match (reply, command) {
         (Reply::Int(_), CommandKind::DbSize) => "a number".to_owned(),
         _ => modelled(reply, words, members),
@@ -61,7 +61,7 @@ pub fn answer(reply: &Reply, command: CommandKind, words: &Words, members: &Memb
     clippy::wildcard_enum_match_arm,
     reason = "other replies compare by their summary"
 )]
-pub(crate) fn modelled(reply: &Reply, words: &Words, members: &Members) -> String {
+pub(crate) fn modelled(reply: &Reply, words: &Words, members: &NodeTable) -> String {
     let redirect = |to| members.with_names(&words.addresses.text(to));
     match *reply {
         Reply::Value(_) => "a value".to_owned(),
@@ -89,7 +89,7 @@ pub(crate) fn modelled(reply: &Reply, words: &Words, members: &Members) -> Strin
 }
 
 /// Returns the target of a redirect, given its canonical text.
-pub fn target(text: &str, members: &Members) -> Option<NodeId> {
+pub fn target(text: &str, members: &NodeTable) -> Option<NodeId> {
     members.node(text.strip_prefix("-REDIRECT ")?)
 }
 

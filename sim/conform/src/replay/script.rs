@@ -8,16 +8,16 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, FailoverState, NodeId, Role};
 
-use super::calibration::{Delay, Rejection, Stop};
+use super::calibration::{InferredDelay, ProcessStop, RejectionChange};
 use super::command_parser::Words;
 use crate::recording::error::RecordingError;
-use crate::recording::node_table::Members;
-use crate::recording::traffic::{openers, talks};
-use crate::recording::{Event, Line, Way, instant, length};
+use crate::recording::node_table::NodeTable;
+use crate::recording::traffic::{handshakes, openers};
+use crate::recording::{LineEvent, ProxyDirection, RecordedLine, instant, length};
 
 /// A condition that the script waits for.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Wait {
+pub enum ScriptCondition {
     /// There are replicas, and the link of each is up.
     Paired,
     /// A server has this failover state.
@@ -29,7 +29,7 @@ pub enum Wait {
     /// A replica is online at its primary. For a primary, all of its replicas are.
     Online(NodeId),
     /// A handshake has reached this many requests and replies.
-    Said {
+    Handshake {
         from: NodeId,
         to: NodeId,
         asked: usize,
@@ -41,7 +41,7 @@ pub enum Wait {
 
 /// An action of the script.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Act {
+pub enum ScriptAction {
     /// Starts a server.
     Start {
         node: NodeId,
@@ -51,7 +51,7 @@ pub enum Act {
         again: bool,
     },
     /// Sends an operator's command.
-    Say {
+    Command {
         node: NodeId,
         text: String,
         /// The parsed command, or the reason that the model does not support it.
@@ -60,9 +60,9 @@ pub enum Act {
         anew: bool,
     },
     /// Makes a node's proxy hold these directions.
-    Hold(NodeId, Vec<Way>),
+    Hold(NodeId, Vec<ProxyDirection>),
     /// Releases held directions.
-    Release(NodeId, Vec<Way>),
+    Release(NodeId, Vec<ProxyDirection>),
     /// Breaks a connection at a proxy. Data that the proxy has seen and does not hold was
     /// forwarded.
     Cut {
@@ -76,7 +76,7 @@ pub enum Act {
     /// Sets whether a node's proxy resets connections as soon as they are established.
     Reject(NodeId, bool),
     /// Sets the extra latency of one direction of a node's proxy.
-    Delay(NodeId, Way, Duration),
+    Delay(NodeId, ProxyDirection, Duration),
     /// Stops or resumes a process.
     Stop(NodeId, bool),
     /// Kills a process.
@@ -90,31 +90,31 @@ pub enum Act {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
-    Wait(Wait),
-    Do(Act),
+pub enum StepKind {
+    Wait(ScriptCondition),
+    Do(ScriptAction),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct ScriptStep {
     /// The time in the recording.
     pub at: Time,
     /// Zero-based index of its line in the recording.
     pub line: usize,
-    pub what: What,
+    pub what: StepKind,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Script {
+pub struct ReplayScript {
     /// The steps in order. The last one is always `End`.
-    pub steps: Vec<Step>,
+    pub steps: Vec<ScriptStep>,
     /// The recorder's largest lag.
     pub lag: Duration,
     /// Awaited conditions that are unknown. Playback follows the clock there instead.
     pub unknown: Vec<String>,
 }
 
-impl Script {
+impl ReplayScript {
     /// Reads the script of a recording.
     ///
     /// # Errors
@@ -124,56 +124,56 @@ impl Script {
         reason = "of many kinds of lines a few say this"
     )]
     pub fn of(
-        recording: &[Line],
-        members: &Members,
+        recording: &[RecordedLine],
+        node_table: &NodeTable,
         words: &mut Words,
-    ) -> Result<Script, RecordingError> {
-        let mut script = Script {
+    ) -> Result<ReplayScript, RecordingError> {
+        let mut script = ReplayScript {
             steps: Vec::new(),
             lag: Duration::ZERO,
             unknown: Vec::new(),
         };
-        let operator = |line: &&Line| line.who == "admin";
+        let operator = |line: &&RecordedLine| line.who == "admin";
         let connects = recording.iter().filter(operator);
-        let connects = connects.filter(|line| matches!(line.event, Event::Connect { .. }));
+        let connects = connects.filter(|line| matches!(line.event, LineEvent::Connect { .. }));
         let one_by_one = connects.count() == 0;
         let mut anew = true;
         for (place, line) in recording.iter().enumerate() {
             match line.who.as_str() {
-                "lab" => script.laboratory(recording, place, members)?,
+                "lab" => script.read_recorder_line(recording, place, node_table)?,
                 "admin" => match &line.event {
-                    Event::Connect { .. } => anew = true,
-                    Event::Tx { node, cmd } => {
-                        let act = Act::Say {
-                            node: members.known(node, place)?,
+                    LineEvent::Connect { .. } => anew = true,
+                    LineEvent::Tx { node, cmd } => {
+                        let act = ScriptAction::Command {
+                            node: node_table.require(node, place)?,
                             text: cmd.clone(),
                             command: words.command(cmd),
                             anew: anew || one_by_one,
                         };
                         anew = false;
-                        script.push(line, place, What::Do(act));
+                        script.push(line, place, StepKind::Do(act));
                     }
                     _ => {}
                 },
                 proxy => {
-                    if let Some(node) = members.behind(proxy) {
-                        script.proxy(recording, place, members, node);
+                    if let Some(node) = node_table.behind_proxy(proxy) {
+                        script.read_proxy_line(recording, place, node_table, node);
                     }
                 }
             }
         }
         let over = recording.last().map_or(0, |_| recording.len() - 1);
         let end = recording.iter().map(|line| instant(line.t)).max();
-        script.steps.push(Step {
+        script.steps.push(ScriptStep {
             at: end.unwrap_or_default(),
             line: over,
-            what: What::Do(Act::End),
+            what: StepKind::Do(ScriptAction::End),
         });
         Ok(script)
     }
 
-    fn push(&mut self, line: &Line, place: usize, what: What) {
-        self.steps.push(Step {
+    fn push(&mut self, line: &RecordedLine, place: usize, what: StepKind) {
+        self.steps.push(ScriptStep {
             at: instant(line.t),
             line: place,
             what,
@@ -184,53 +184,55 @@ impl Script {
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of lines a few say this"
     )]
-    fn laboratory(
+    fn read_recorder_line(
         &mut self,
-        recording: &[Line],
+        recording: &[RecordedLine],
         place: usize,
-        members: &Members,
+        node_table: &NodeTable,
     ) -> Result<(), RecordingError> {
         let line = &recording[place];
         let what = match &line.event {
-            Event::Start { node, .. } => {
-                let node = members.known(node, place)?;
-                let same = |step: &Step| {
+            LineEvent::Start { node, .. } => {
+                let node = node_table.require(node, place)?;
+                let same = |step: &ScriptStep| {
                     let act = step.act();
-                    matches!(act, Some(Act::Start { node: other, .. }) if *other == node)
+                    matches!(act, Some(ScriptAction::Start { node: other, .. }) if *other == node)
                 };
-                What::Do(Act::Start {
+                StepKind::Do(ScriptAction::Start {
                     node,
-                    primary: configured(&recording[place + 1..], members, node),
+                    primary: configured_primary(&recording[place + 1..], node_table, node),
                     again: self.steps.iter().any(same),
                 })
             }
-            Event::Paired => What::Wait(Wait::Paired),
-            Event::Mark { what } if what == "psync-failover-seen" => {
-                What::Wait(Wait::PsyncFailover)
+            LineEvent::Paired => StepKind::Wait(ScriptCondition::Paired),
+            LineEvent::Mark { what } if what == "psync-failover-seen" => {
+                StepKind::Wait(ScriptCondition::PsyncFailover)
             }
-            Event::Mark { what } => match what.strip_suffix(" listens again") {
+            LineEvent::Mark { what } => match what.strip_suffix(" listens again") {
                 Some(proxy) => {
-                    let node = members.behind(proxy).ok_or_else(|| {
+                    let node = node_table.behind_proxy(proxy).ok_or_else(|| {
                         RecordingError::at(place, quoted(what), "a proxy's name in it")
                     })?;
-                    What::Do(Act::Refuse(node, false))
+                    StepKind::Do(ScriptAction::Refuse(node, false))
                 }
                 // Any other mark only names a position in the script.
                 None => return Ok(()),
             },
-            Event::Reached { node, what } => match reached(node, what, place, members)? {
-                Some(wait) => What::Wait(wait),
-                None => {
-                    self.unknown.push(what.clone());
-                    return Ok(());
+            LineEvent::Reached { node, what } => {
+                match parse_condition(node, what, place, node_table)? {
+                    Some(wait) => StepKind::Wait(wait),
+                    None => {
+                        self.unknown.push(what.clone());
+                        return Ok(());
+                    }
                 }
-            },
-            Event::Signal { node, sig } => {
-                let node = members.known(node, place)?;
-                What::Do(match sig.as_str() {
-                    "SIGSTOP" => Act::Stop(node, true),
-                    "SIGCONT" => Act::Stop(node, false),
-                    "SIGKILL" => Act::Kill(node),
+            }
+            LineEvent::Signal { node, sig } => {
+                let node = node_table.require(node, place)?;
+                StepKind::Do(match sig.as_str() {
+                    "SIGSTOP" => ScriptAction::Stop(node, true),
+                    "SIGCONT" => ScriptAction::Stop(node, false),
+                    "SIGKILL" => ScriptAction::Kill(node),
                     _ => {
                         return Err(RecordingError::at(
                             place,
@@ -240,7 +242,7 @@ impl Script {
                     }
                 })
             }
-            Event::End { loop_maxlag_ms } => {
+            LineEvent::End { loop_maxlag_ms } => {
                 self.lag = length(*loop_maxlag_ms);
                 return Ok(());
             }
@@ -254,37 +256,56 @@ impl Script {
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of lines a few say this"
     )]
-    fn proxy(&mut self, recording: &[Line], place: usize, members: &Members, node: NodeId) {
+    fn read_proxy_line(
+        &mut self,
+        recording: &[RecordedLine],
+        place: usize,
+        node_table: &NodeTable,
+        node: NodeId,
+    ) {
         let line = &recording[place];
         match &line.event {
-            Event::PxHold { dirs, .. } => {
-                let word = last_word(&recording[..place], members, node, None);
-                self.follow(word, recording, None);
-                self.push(line, place, What::Do(Act::Hold(node, dirs.clone())));
+            LineEvent::PxHold { dirs, .. } => {
+                let message = last_handshake_message(&recording[..place], node_table, node, None);
+                self.wait_for_message(message, recording, None);
+                self.push(
+                    line,
+                    place,
+                    StepKind::Do(ScriptAction::Hold(node, dirs.clone())),
+                );
             }
-            Event::PxRelease { dirs, .. } => {
-                self.push(line, place, What::Do(Act::Release(node, dirs.clone())));
+            LineEvent::PxRelease { dirs, .. } => {
+                self.push(
+                    line,
+                    place,
+                    StepKind::Do(ScriptAction::Release(node, dirs.clone())),
+                );
             }
-            Event::PxCut { link, why } => {
-                let word = last_word(&recording[..place], members, node, Some(*link));
+            LineEvent::PxCut { link, why } => {
+                let message =
+                    last_handshake_message(&recording[..place], node_table, node, Some(*link));
                 // With `cutbefore`, the message itself was not forwarded.
-                let withheld = word
+                let withheld = message
                     .filter(|_| why == "cutbefore")
-                    .map(|word| vec![word.way]);
-                let hold = withheld.clone().map(|ways| Act::Hold(node, ways));
-                self.follow(word, recording, hold);
-                let from = openers(recording, members, node).get(link).copied();
-                self.push(line, place, What::Do(Act::Cut { node, from }));
+                    .map(|message| vec![message.way]);
+                let hold = withheld.clone().map(|ways| ScriptAction::Hold(node, ways));
+                self.wait_for_message(message, recording, hold);
+                let from = openers(recording, node_table, node).get(link).copied();
+                self.push(line, place, StepKind::Do(ScriptAction::Cut { node, from }));
                 if let Some(ways) = withheld {
-                    self.push(line, place, What::Do(Act::Release(node, ways)));
+                    self.push(line, place, StepKind::Do(ScriptAction::Release(node, ways)));
                 }
             }
-            Event::PxRefuse => self.push(line, place, What::Do(Act::Refuse(node, true))),
-            Event::PxListen => self.push(line, place, What::Do(Act::Refuse(node, false))),
-            Event::PxDelay { ms, .. } => {
-                for way in [Way::C2s, Way::S2c] {
-                    let act = Act::Delay(node, way, length(*ms));
-                    self.push(line, place, What::Do(act));
+            LineEvent::PxRefuse => {
+                self.push(line, place, StepKind::Do(ScriptAction::Refuse(node, true)))
+            }
+            LineEvent::PxListen => {
+                self.push(line, place, StepKind::Do(ScriptAction::Refuse(node, false)))
+            }
+            LineEvent::PxDelay { ms, .. } => {
+                for way in [ProxyDirection::C2s, ProxyDirection::S2c] {
+                    let act = ScriptAction::Delay(node, way, length(*ms));
+                    self.push(line, place, StepKind::Do(act));
                 }
             }
             _ => {}
@@ -292,34 +313,42 @@ impl Script {
     }
 
     /// Inserts a wait for the handshake message that the next step reacted to, and `act` after it.
-    fn follow(&mut self, word: Option<Word>, recording: &[Line], act: Option<Act>) {
-        let Some(word) = word else { return };
-        let after = self.steps.partition_point(|step| step.line <= word.line);
-        let step = |what| Step {
-            at: instant(recording[word.line].t),
-            line: word.line,
+    fn wait_for_message(
+        &mut self,
+        message: Option<HandshakeMessage>,
+        recording: &[RecordedLine],
+        act: Option<ScriptAction>,
+    ) {
+        let Some(message) = message else { return };
+        let after = self.steps.partition_point(|step| step.line <= message.line);
+        let step = |what| ScriptStep {
+            at: instant(recording[message.line].t),
+            line: message.line,
             what,
         };
-        let steps = [Some(What::Wait(word.said)), act.map(What::Do)];
+        let steps = [
+            Some(StepKind::Wait(message.condition)),
+            act.map(StepKind::Do),
+        ];
         let steps = steps.into_iter().flatten().map(step);
         self.steps.splice(after..after, steps);
     }
 
     /// Returns the time and index of the step that ends the initial sync.
     pub fn begin(&self) -> Option<(Time, usize)> {
-        let waits = |step: &Step| step.what == What::Wait(Wait::Paired);
+        let waits = |step: &ScriptStep| step.what == StepKind::Wait(ScriptCondition::Paired);
         let place = self.steps.iter().position(waits)?;
         Some((self.steps[place].at, place))
     }
 
     /// Returns the periods in which processes were stopped.
-    pub(crate) fn stops(&self) -> Vec<Stop> {
-        let mut stops: Vec<Stop> = Vec::new();
+    pub(crate) fn stops(&self) -> Vec<ProcessStop> {
+        let mut stops: Vec<ProcessStop> = Vec::new();
         for step in &self.steps {
-            if let What::Do(Act::Stop(node, stopped)) = step.what {
-                let open = |stop: &&mut Stop| stop.node == node && stop.to == Time::NEVER;
+            if let StepKind::Do(ScriptAction::Stop(node, stopped)) = step.what {
+                let open = |stop: &&mut ProcessStop| stop.node == node && stop.to == Time::NEVER;
                 match (stopped, stops.iter_mut().find(open)) {
-                    (true, None) => stops.push(Stop {
+                    (true, None) => stops.push(ProcessStop {
                         node,
                         from: step.at,
                         to: Time::NEVER,
@@ -333,16 +362,19 @@ impl Script {
     }
 
     /// Inserts the inferred changes of proxy delays.
-    pub fn delay(&mut self, delays: &[Delay]) {
+    pub fn delay(&mut self, delays: &[InferredDelay]) {
         for delay in delays {
-            self.insert(delay.at, Act::Delay(delay.node, delay.way, delay.by));
+            self.insert(
+                delay.at,
+                ScriptAction::Delay(delay.node, delay.way, delay.by),
+            );
         }
     }
 
     /// Inserts the inferred periods in which proxies reset connections.
-    pub(crate) fn reject(&mut self, rejections: &[Rejection]) {
-        for Rejection { at, node, begins } in rejections {
-            self.insert(*at, Act::Reject(*node, *begins));
+    pub(crate) fn reject(&mut self, rejections: &[RejectionChange]) {
+        for RejectionChange { at, node, begins } in rejections {
+            self.insert(*at, ScriptAction::Reject(*node, *begins));
         }
     }
 
@@ -352,7 +384,7 @@ impl Script {
             let commands = ["SET seed again", "WAIT 1 1000"];
             let commands = commands.map(|text| words.command(text));
             if let [Ok(set), Ok(wait)] = commands {
-                self.insert(*at, Act::Acknowledge(*node, [set, wait]));
+                self.insert(*at, ScriptAction::Acknowledge(*node, [set, wait]));
             }
         }
     }
@@ -361,7 +393,7 @@ impl Script {
     /// client writes that the replica had not yet acknowledged.
     pub(crate) fn write_before(&mut self, at: Time, words: &mut Words) {
         let mut spoken = self.steps.iter().filter_map(|step| {
-            let Some(Act::Say { node, .. }) = step.act() else {
+            let Some(ScriptAction::Command { node, .. }) = step.act() else {
                 return None;
             };
             (step.at == at).then_some(*node)
@@ -369,127 +401,143 @@ impl Script {
         let spoken = spoken.next();
         if let (Some(node), Ok(set)) = (spoken, words.command("SET left out")) {
             let before = Time(at.0.saturating_sub(Duration::millis(2).0));
-            self.insert(before, Act::Write(node, set));
+            self.insert(before, ScriptAction::Write(node, set));
         }
     }
 
-    fn insert(&mut self, at: Time, act: Act) {
+    fn insert(&mut self, at: Time, act: ScriptAction) {
         let place = self.steps.partition_point(|step| step.at <= at);
         // `End` stays last.
         let place = place.min(self.steps.len() - 1);
         let line = self.steps[place].line;
-        let what = What::Do(act);
-        self.steps.insert(place, Step { at, line, what });
+        let what = StepKind::Do(act);
+        self.steps.insert(place, ScriptStep { at, line, what });
     }
 }
 
 /// A handshake message that a proxy saw.
 #[derive(Copy, Clone)]
-struct Word {
+struct HandshakeMessage {
     /// Zero-based index of its line in the recording.
     line: usize,
-    way: Way,
+    way: ProxyDirection,
     /// The condition that this message and all before it were sent.
-    said: Wait,
+    condition: ScriptCondition,
 }
 
 /// Returns the last message at a proxy, on connection `of` or on any, if it is part of a handshake.
 /// The proxy's next action may have been a reaction to it. Stream data arrives all the time and
 /// triggers nothing.
-fn last_word(before: &[Line], members: &Members, to: NodeId, of: Option<u32>) -> Option<Word> {
-    let word = before.iter().enumerate().rev().find_map(|(place, line)| {
-        let Event::Px { link, dir, .. } = &line.event else {
+fn last_handshake_message(
+    before: &[RecordedLine],
+    node_table: &NodeTable,
+    to: NodeId,
+    of: Option<u32>,
+) -> Option<HandshakeMessage> {
+    let message = before.iter().enumerate().rev().find_map(|(place, line)| {
+        let LineEvent::Px { link, dir, .. } = &line.event else {
             return None;
         };
-        let mine = members.behind(&line.who) == Some(to) && of.is_none_or(|of| of == *link);
+        let mine =
+            node_table.behind_proxy(&line.who) == Some(to) && of.is_none_or(|of| of == *link);
         mine.then_some((place, *link, *dir))
     });
-    let (line, link, way) = word?;
-    let talk = |lines| Some(talks(lines, members, to).remove(&link)?.1);
-    if talk(&before[..line])?.is_over() {
+    let (line, link, way) = message?;
+    let handshake = |lines| Some(handshakes(lines, node_table, to).remove(&link)?.1);
+    if handshake(&before[..line])?.is_over() {
         return None;
     }
-    let from = *openers(before, members, to).get(&link)?;
-    let talk = talk(&before[..=line])?;
-    let said = Wait::Said {
+    let from = *openers(before, node_table, to).get(&link)?;
+    let handshake = handshake(&before[..=line])?;
+    let condition = ScriptCondition::Handshake {
         from,
         to,
-        asked: talk.said.len(),
-        answered: talk.answered.len(),
+        asked: handshake.requests.len(),
+        answered: handshake.replies.len(),
     };
-    Some(Word { line, way, said })
+    Some(HandshakeMessage {
+        line,
+        way,
+        condition,
+    })
 }
 
 /// Infers the primary in a server's configuration file from its first connection attempt or its
 /// first `INFO`. Returns `None` if `REPLICAOF` or a failover comes first.
-fn configured(after: &[Line], members: &Members, node: NodeId) -> Option<NodeId> {
+fn configured_primary(
+    after: &[RecordedLine],
+    node_table: &NodeTable,
+    node: NodeId,
+) -> Option<NodeId> {
     for line in after {
-        if let Event::Tx { node: to, cmd } = &line.event {
+        if let LineEvent::Tx { node: to, cmd } = &line.event {
             let moves = ["REPLICAOF", "SLAVEOF", "FAILOVER"];
-            if members.node(to) == Some(node) && moves.iter().any(|word| cmd.starts_with(word)) {
+            if node_table.node(to) == Some(node)
+                && moves.iter().any(|message| cmd.starts_with(message))
+            {
                 return None;
             }
         }
-        if let Event::Start { node: other, .. } = &line.event
-            && members.node(other) == Some(node)
+        if let LineEvent::Start { node: other, .. } = &line.event
+            && node_table.node(other) == Some(node)
         {
             return None;
         }
-        if members.node(&line.who) != Some(node) {
+        if node_table.node(&line.who) != Some(node) {
             continue;
         }
-        if let Event::Log { line } = &line.event {
+        if let LineEvent::Log { line } = &line.event {
             if line.starts_with("Before turning into a replica") {
                 return None;
             }
             let to = line.strip_prefix("Connecting to ");
             if let Some((_, port)) = to.and_then(|to| to.rsplit_once(':')) {
-                return members.at_port(port.parse().ok()?);
+                return node_table.at_port(port.parse().ok()?);
             }
         }
-        if let Event::Info { d } = &line.event
+        if let LineEvent::Info { d } = &line.event
             && d.contains_key("role")
         {
             let port = d.get("master_port")?.as_str()?;
-            return members.at_port(port.parse().ok()?);
+            return node_table.at_port(port.parse().ok()?);
         }
     }
     None
 }
 
 /// Parses the condition of a `reached` line. Returns `None` if it is unknown.
-fn reached(
+fn parse_condition(
     node: &str,
     what: &str,
     place: usize,
-    members: &Members,
-) -> Result<Option<Wait>, RecordingError> {
-    let node = members.known(node, place)?;
+    node_table: &NodeTable,
+) -> Result<Option<ScriptCondition>, RecordingError> {
+    let node = node_table.require(node, place)?;
     // Some recordings repeat the node's name in the condition.
     let what = match what.split_once(' ') {
-        Some((name, rest)) if members.node(name) == Some(node) => rest,
+        Some((name, rest)) if node_table.node(name) == Some(node) => rest,
         _ => what,
     };
     Ok(match what {
-        "waiting-for-sync" => Some(Wait::Failover(node, FailoverState::WaitForSync)),
+        "waiting-for-sync" => Some(ScriptCondition::Failover(node, FailoverState::WaitForSync)),
         "in-progress" | "failover-in-progress" => {
-            Some(Wait::Failover(node, FailoverState::InProgress))
+            Some(ScriptCondition::Failover(node, FailoverState::InProgress))
         }
-        "no-failover" => Some(Wait::Failover(node, FailoverState::NoFailover)),
-        "master" | "primary" => Some(Wait::Role(node, Role::Primary)),
-        "slave" | "replica" | "is a replica" => Some(Wait::Role(node, Role::Replica)),
-        "linked" => Some(Wait::Linked(node)),
-        "online" | "replica online" => Some(Wait::Online(node)),
+        "no-failover" => Some(ScriptCondition::Failover(node, FailoverState::NoFailover)),
+        "master" | "primary" => Some(ScriptCondition::Role(node, Role::Primary)),
+        "slave" | "replica" | "is a replica" => Some(ScriptCondition::Role(node, Role::Replica)),
+        "linked" => Some(ScriptCondition::Linked(node)),
+        "online" | "replica online" => Some(ScriptCondition::Online(node)),
         _ => None,
     })
 }
 
-impl Step {
+impl ScriptStep {
     /// Returns the step's action, or `None` if it is a wait.
-    pub fn act(&self) -> Option<&Act> {
+    pub fn act(&self) -> Option<&ScriptAction> {
         match &self.what {
-            What::Do(act) => Some(act),
-            What::Wait(_) => None,
+            StepKind::Do(act) => Some(act),
+            StepKind::Wait(_) => None,
         }
     }
 }
@@ -498,14 +546,14 @@ impl Step {
 mod tests {
     use super::*;
 
-    fn script(lines: &[&str]) -> Result<Script, RecordingError> {
-        let lines: Vec<Line> = lines
+    fn script(lines: &[&str]) -> Result<ReplayScript, RecordingError> {
+        let lines: Vec<RecordedLine> = lines
             .iter()
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
-        let members = Members::of(&lines)?;
-        let mut words = Words::new(members.addresses());
-        Script::of(&lines, &members, &mut words)
+        let node_table = NodeTable::of(&lines)?;
+        let mut words = Words::new(node_table.addresses());
+        ReplayScript::of(&lines, &node_table, &mut words)
     }
 
     const START: [&str; 2] = [
@@ -525,13 +573,22 @@ mod tests {
             r#"{"t":6.5,"who":"lab","ev":"end","loop_maxlag_ms":2.5}"#,
         ])
         .expect("a script");
-        let what: Vec<&What> = script.steps.iter().map(|step| &step.what).collect();
+        let what: Vec<&StepKind> = script.steps.iter().map(|step| &step.what).collect();
         let b = NodeId(1);
-        assert_eq!(what[2], &What::Do(Act::Hold(b, vec![Way::C2s])));
-        assert!(matches!(what[3], What::Do(Act::Say { command: Ok(_), .. })));
-        assert_eq!(what[4], &What::Wait(Wait::Role(b, Role::Primary)));
-        assert_eq!(what[5], &What::Do(Act::Refuse(b, false)));
-        assert_eq!(what[6], &What::Do(Act::End));
+        assert_eq!(
+            what[2],
+            &StepKind::Do(ScriptAction::Hold(b, vec![ProxyDirection::C2s]))
+        );
+        assert!(matches!(
+            what[3],
+            StepKind::Do(ScriptAction::Command { command: Ok(_), .. })
+        ));
+        assert_eq!(
+            what[4],
+            &StepKind::Wait(ScriptCondition::Role(b, Role::Primary))
+        );
+        assert_eq!(what[5], &StepKind::Do(ScriptAction::Refuse(b, false)));
+        assert_eq!(what[6], &StepKind::Do(ScriptAction::End));
         assert_eq!(script.steps[6].at, Time(6_500_000));
         assert_eq!(script.lag, Duration(2_500_000));
     }

@@ -11,7 +11,7 @@ pub struct TimeMap {
 
 impl TimeMap {
     /// Builds the map through these pairs, raising any modelled time that would run backwards.
-    pub(crate) fn joining(mut knots: Vec<(Time, Time)>) -> TimeMap {
+    pub(crate) fn through(mut knots: Vec<(Time, Time)>) -> TimeMap {
         knots.sort_unstable();
         let mut latest = Time::ZERO;
         for (_, modelled) in &mut knots {
@@ -44,17 +44,17 @@ impl TimeMap {
     }
 
     /// Returns the index of the segment that contains a recorded time.
-    pub(crate) fn place_recorded(&self, at: Time) -> usize {
+    pub(crate) fn recorded_segment(&self, at: Time) -> usize {
         self.knots.partition_point(|(recorded, _)| *recorded <= at)
     }
 
     /// Returns the index of the segment that contains a modelled time.
-    pub(crate) fn place_modelled(&self, at: Time) -> usize {
+    pub(crate) fn modelled_segment(&self, at: Time) -> usize {
         self.knots.partition_point(|(_, modelled)| *modelled <= at)
     }
 
     /// Returns the largest difference from `other` at this map's knots.
-    pub(crate) fn farthest(&self, other: &TimeMap) -> Duration {
+    pub(crate) fn max_distance(&self, other: &TimeMap) -> Duration {
         let apart = self.knots.iter().map(|(recorded, modelled)| {
             let other = other.modelled(*recorded);
             other.since(*modelled).max(modelled.since(other))
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn it_is_straight_between_knots_and_of_slope_one_beyond() {
-        let time_map = TimeMap::joining(vec![(Time(100), Time(200)), (Time(200), Time(250))]);
+        let time_map = TimeMap::through(vec![(Time(100), Time(200)), (Time(200), Time(250))]);
         let modelled = |at| time_map.modelled(Time(at)).0;
         assert_eq!(modelled(90), 190);
         assert_eq!(modelled(100), 200);
@@ -77,8 +77,8 @@ mod tests {
         assert_eq!(modelled(200), 250);
         assert_eq!(modelled(230), 280);
         assert_eq!(TimeMap::default().modelled(Time(7)), Time(7));
-        assert_eq!(time_map.place_recorded(Time(150)), 1);
-        assert_eq!(time_map.place_modelled(Time(250)), 2);
+        assert_eq!(time_map.recorded_segment(Time(150)), 1);
+        assert_eq!(time_map.modelled_segment(Time(250)), 2);
     }
 
     #[test]
@@ -89,7 +89,7 @@ mod tests {
             (Time(20), Time(60)),
             (Time(30), Time(55)),
         ];
-        let time_map = TimeMap::joining(knots);
+        let time_map = TimeMap::through(knots);
         let all: Vec<Time> = (0..50).map(|at| time_map.modelled(Time(at))).collect();
         assert!(all.is_sorted(), "{all:?}");
         assert_eq!(time_map.modelled(Time(20)), Time(60));

@@ -6,7 +6,7 @@ use rebound_sim::valkey::{
     AddressBook, Command, ErrorKind, Redirect, Reply, UnblockReason, WriteId,
 };
 
-use rebound_conform::bench::{A, B, Bench};
+use rebound_conform::harness::{A, B, Harness};
 
 use crate::conformance::versions::{ALL, CAPABLE, FIXED};
 
@@ -25,34 +25,34 @@ fn redirected(reply: Option<Reply>) -> bool {
 }
 
 /// A client that is postponed at A in a failover, and its id.
-fn postponed(version: &str) -> (Bench, rebound_conform::bench::Client, u32) {
-    let mut bench = Bench::waiting(version, None);
-    let client = bench.connect(A);
-    let set = bench.set();
-    assert_eq!(bench.ask(client, set), None);
-    let id = bench.id(client);
-    (bench, client, id)
+fn postponed(version: &str) -> (Harness, rebound_conform::harness::ClientHandle, u32) {
+    let mut harness = Harness::waiting(version, None);
+    let client = harness.connect(A);
+    let set = harness.set();
+    assert_eq!(harness.ask(client, set), None);
+    let id = harness.id(client);
+    (harness, client, id)
 }
 
 /// C36.
 #[test]
 fn c36_client_unblock_with_error_drops_a_postponed_command_up_to_8_0() {
     for version in ALL {
-        let (mut bench, client, id) = postponed(version);
-        let admin = bench.connect(A);
-        let reply = bench.ask(admin, Command::ClientUnblock(id, UnblockReason::Error));
+        let (mut harness, client, id) = postponed(version);
+        let admin = harness.connect(A);
+        let reply = harness.ask(admin, Command::ClientUnblock(id, UnblockReason::Error));
         if PANICKING.contains(&version) {
             assert_eq!(reply, Some(Reply::Int(1)));
             let unblocked = Some(Reply::Error(ErrorKind::UnblockedByClient));
-            assert_eq!(bench.reply(client), unblocked, "{version}");
-            assert!(bench.is_open(client));
-            bench.ask(admin, Command::FailoverAbort);
-            assert_eq!(bench.reply(client), None, "it never runs");
+            assert_eq!(harness.reply(client), unblocked, "{version}");
+            assert!(harness.is_open(client));
+            harness.ask(admin, Command::FailoverAbort);
+            assert_eq!(harness.reply(client), None, "it never runs");
         } else {
             assert_eq!(reply, Some(Reply::Int(0)));
-            assert_eq!(bench.reply(client), None, "{version}");
-            bench.ask(admin, Command::FailoverAbort);
-            assert_eq!(bench.reply(client), Some(Reply::Ok));
+            assert_eq!(harness.reply(client), None, "{version}");
+            harness.ask(admin, Command::FailoverAbort);
+            assert_eq!(harness.reply(client), Some(Reply::Ok));
         }
     }
 }
@@ -61,23 +61,23 @@ fn c36_client_unblock_with_error_drops_a_postponed_command_up_to_8_0() {
 #[test]
 fn c37_client_unblock_of_a_postponed_client_ends_the_process_up_to_8_0() {
     for version in ALL {
-        let (mut bench, client, id) = postponed(version);
-        let admin = bench.connect(A);
-        let reply = bench.ask(admin, Command::ClientUnblock(id, UnblockReason::Timeout));
+        let (mut harness, client, id) = postponed(version);
+        let admin = harness.connect(A);
+        let reply = harness.ask(admin, Command::ClientUnblock(id, UnblockReason::Timeout));
         let panics = PANICKING.contains(&version);
-        assert_eq!(bench.is_running(A), !panics, "{version}");
-        assert_eq!(bench.is_open(admin), !panics);
+        assert_eq!(harness.is_running(A), !panics, "{version}");
+        assert_eq!(harness.is_open(admin), !panics);
         assert_eq!(reply, (!panics).then_some(Reply::Int(0)));
-        assert_eq!(bench.reply(client), None);
+        assert_eq!(harness.reply(client), None);
     }
 }
 
 #[test]
 fn client_unblock_ends_a_blocking_command() {
     for version in ALL {
-        let mut bench = Bench::new(version, 2);
-        let (admin, client) = (bench.connect(A), bench.connect(A));
-        let id = bench.id(client);
+        let mut harness = Harness::new(version, 2);
+        let (admin, client) = (harness.connect(A), harness.connect(A));
+        let id = harness.id(client);
         let wait = Command::Wait {
             replicas: 5,
             timeout_ms: 0,
@@ -91,14 +91,14 @@ fn client_unblock_ends_a_blocking_command() {
             ),
             (wait, UnblockReason::Timeout, Reply::Int(1)),
         ] {
-            assert_eq!(bench.ask(client, command), None);
-            let said = bench.ask(admin, Command::ClientUnblock(id, reason));
+            assert_eq!(harness.ask(client, command), None);
+            let said = harness.ask(admin, Command::ClientUnblock(id, reason));
             assert_eq!(said, Some(Reply::Int(1)), "{version}");
-            assert_eq!(bench.reply(client), Some(reply));
-            assert!(bench.is_open(client));
+            assert_eq!(harness.reply(client), Some(reply));
+            assert!(harness.is_open(client));
         }
         for id in [id, 9_999] {
-            let said = bench.ask(admin, Command::ClientUnblock(id, UnblockReason::Error));
+            let said = harness.ask(admin, Command::ClientUnblock(id, UnblockReason::Error));
             assert_eq!(said, Some(Reply::Int(0)));
         }
     }
@@ -108,22 +108,22 @@ fn client_unblock_ends_a_blocking_command() {
 #[test]
 fn c38_a_postponed_client_is_not_idle() {
     for version in FIXED {
-        let mut bench =
-            Bench::in_progress_with(version, 2, |config| config.timeout = Duration::secs(1));
-        let (waiting, idle, subscriber) = (bench.capa(A), bench.capa(A), bench.connect(A));
-        assert_eq!(bench.ask(waiting, GET), None);
-        bench.ask(subscriber, Command::Subscribe(4));
-        bench.advance(Duration::secs(1));
-        assert!(bench.is_open(idle));
-        bench.advance(Duration::secs(3));
-        assert!(!bench.is_open(idle), "{version}");
-        assert!(bench.is_open(waiting) && bench.is_open(subscriber));
-        bench.complete();
-        assert!(bench.reply(waiting).is_some());
-        bench.advance(Duration::millis(500));
-        assert!(bench.is_open(waiting), "it has just been answered");
-        bench.advance(Duration::secs(3));
-        assert!(!bench.is_open(waiting));
+        let mut harness =
+            Harness::in_progress_with(version, 2, |config| config.timeout = Duration::secs(1));
+        let (waiting, idle, subscriber) = (harness.capa(A), harness.capa(A), harness.connect(A));
+        assert_eq!(harness.ask(waiting, GET), None);
+        harness.ask(subscriber, Command::Subscribe(4));
+        harness.advance(Duration::secs(1));
+        assert!(harness.is_open(idle));
+        harness.advance(Duration::secs(3));
+        assert!(!harness.is_open(idle), "{version}");
+        assert!(harness.is_open(waiting) && harness.is_open(subscriber));
+        harness.complete();
+        assert!(harness.reply(waiting).is_some());
+        harness.advance(Duration::millis(500));
+        assert!(harness.is_open(waiting), "it has just been answered");
+        harness.advance(Duration::secs(3));
+        assert!(!harness.is_open(waiting));
     }
 }
 
@@ -132,16 +132,16 @@ fn c38_a_postponed_client_is_not_idle() {
 #[test]
 fn a_process_that_goes_on_looks_at_its_timers_first() {
     for version in ALL {
-        let mut bench = Bench::with(version, 2, |config| config.timeout = Duration::secs(1));
-        let client = bench.connect(A);
-        assert!(bench.ask(client, GET).is_some());
-        bench.stop(A, true);
-        assert_eq!(bench.ask(client, GET), None);
-        bench.advance(Duration::secs(3));
-        assert!(bench.is_open(client));
-        bench.stop(A, false);
-        assert!(!bench.is_open(client), "{version}");
-        assert_eq!(bench.reply(client), None);
+        let mut harness = Harness::with(version, 2, |config| config.timeout = Duration::secs(1));
+        let client = harness.connect(A);
+        assert!(harness.ask(client, GET).is_some());
+        harness.stop(A, true);
+        assert_eq!(harness.ask(client, GET), None);
+        harness.advance(Duration::secs(3));
+        assert!(harness.is_open(client));
+        harness.stop(A, false);
+        assert!(!harness.is_open(client), "{version}");
+        assert_eq!(harness.reply(client), None);
     }
 }
 
@@ -153,15 +153,15 @@ fn c55_c56_a_redirect_names_the_primary_as_replicaof_did() {
             ("::1", 6379, "::1:6379"),
             ("primary.example.org", 6380, "primary.example.org:6380"),
         ] {
-            let mut bench = Bench::new(version, 2);
-            let address = bench.address(host, port);
-            let admin = bench.connect(B);
-            bench.ask(admin, Command::ReplicaOf(Some(address)));
-            let client = bench.capa(B);
-            let Some(Reply::Redirect(Redirect { to, .. })) = bench.ask(client, GET) else {
+            let mut harness = Harness::new(version, 2);
+            let address = harness.address(host, port);
+            let admin = harness.connect(B);
+            harness.ask(admin, Command::ReplicaOf(Some(address)));
+            let client = harness.capa(B);
+            let Some(Reply::Redirect(Redirect { to, .. })) = harness.ask(client, GET) else {
                 panic!("{version}: no redirect")
             };
-            assert_eq!(bench.text(to), text);
+            assert_eq!(harness.text(to), text);
         }
     }
 }
@@ -169,39 +169,39 @@ fn c55_c56_a_redirect_names_the_primary_as_replicaof_did() {
 /// C57.
 #[test]
 fn c57_capabilities_that_nobody_knows_are_passed_over() {
-    let mut bench = Bench::new("7.2.7", 2);
-    let client = bench.connect(A);
+    let mut harness = Harness::new("7.2.7", 2);
+    let client = harness.connect(A);
     let unknown = Some(Reply::Error(ErrorKind::UnknownCapa));
     for command in [
         Command::ClientCapa,
         Command::ClientCapaUnknown,
         Command::ClientCapaBare,
     ] {
-        assert_eq!(bench.ask(client, command), unknown);
+        assert_eq!(harness.ask(client, command), unknown);
     }
     let disabled = Some(Reply::Error(ErrorKind::ClusterDisabled));
-    assert_eq!(bench.ask(client, Command::ReadOnly), disabled);
+    assert_eq!(harness.ask(client, Command::ReadOnly), disabled);
     for version in CAPABLE {
-        let mut bench = Bench::new(version, 2);
-        let client = bench.connect(B);
+        let mut harness = Harness::new(version, 2);
+        let client = harness.connect(B);
         assert_eq!(
-            bench.ask(client, Command::ClientCapaUnknown),
+            harness.ask(client, Command::ClientCapaUnknown),
             Some(Reply::Ok)
         );
         let arity = Some(Reply::Error(ErrorKind::CapaArity));
         assert_eq!(
-            bench.ask(client, Command::ClientCapaBare),
+            harness.ask(client, Command::ClientCapaBare),
             arity,
             "{version}"
         );
-        assert_eq!(bench.ask(client, GET), Some(Reply::Nil), "no effect");
-        assert_eq!(bench.ask(client, Command::ClientCapa), Some(Reply::Ok));
-        assert!(redirected(bench.ask(client, GET)));
+        assert_eq!(harness.ask(client, GET), Some(Reply::Nil), "no effect");
+        assert_eq!(harness.ask(client, Command::ClientCapa), Some(Reply::Ok));
+        assert!(redirected(harness.ask(client, GET)));
         assert_eq!(
-            bench.ask(client, Command::ClientCapaUnknown),
+            harness.ask(client, Command::ClientCapaUnknown),
             Some(Reply::Ok)
         );
-        assert!(redirected(bench.ask(client, GET)), "it cannot be unsaid");
+        assert!(redirected(harness.ask(client, GET)), "it cannot be unsaid");
     }
 }
 
@@ -209,28 +209,28 @@ fn c57_capabilities_that_nobody_knows_are_passed_over() {
 #[test]
 fn c58_reset_forgets_readonly_and_not_the_capability() {
     for version in CAPABLE {
-        let mut bench = Bench::new(version, 2);
-        let client = bench.capa(B);
-        bench.ask(client, Command::ReadOnly);
-        assert_eq!(bench.ask(client, GET), Some(Reply::Nil));
-        assert_eq!(bench.ask(client, Command::Reset), Some(Reply::Reset));
-        assert!(redirected(bench.ask(client, GET)), "{version}");
+        let mut harness = Harness::new(version, 2);
+        let client = harness.capa(B);
+        harness.ask(client, Command::ReadOnly);
+        assert_eq!(harness.ask(client, GET), Some(Reply::Nil));
+        assert_eq!(harness.ask(client, Command::Reset), Some(Reply::Reset));
+        assert!(redirected(harness.ask(client, GET)), "{version}");
     }
 }
 
 #[test]
 fn reset_ends_transactions_and_subscriptions() {
-    let mut bench = Bench::new("8.0.1", 2);
-    let (client, other) = (bench.connect(A), bench.connect(A));
-    bench.ask(client, Command::Watch(1));
-    bench.ask(client, Command::Multi);
-    assert_eq!(bench.ask(client, Command::Reset), Some(Reply::Reset));
+    let mut harness = Harness::new("8.0.1", 2);
+    let (client, other) = (harness.connect(A), harness.connect(A));
+    harness.ask(client, Command::Watch(1));
+    harness.ask(client, Command::Multi);
+    assert_eq!(harness.ask(client, Command::Reset), Some(Reply::Reset));
     let without = Some(Reply::Error(ErrorKind::ExecWithoutMulti));
-    assert_eq!(bench.ask(client, Command::Exec), without);
-    bench.ask(client, Command::Subscribe(4));
+    assert_eq!(harness.ask(client, Command::Exec), without);
+    harness.ask(client, Command::Subscribe(4));
     let context = Some(Reply::Error(ErrorKind::SubscriberContext));
-    assert_eq!(bench.ask(client, GET), context);
-    assert_eq!(bench.ask(client, Command::Reset), Some(Reply::Reset));
-    assert_eq!(bench.ask(client, GET), Some(Reply::Nil));
-    assert_eq!(bench.ask(other, Command::Publish(4)), Some(Reply::Int(0)));
+    assert_eq!(harness.ask(client, GET), context);
+    assert_eq!(harness.ask(client, Command::Reset), Some(Reply::Reset));
+    assert_eq!(harness.ask(client, GET), Some(Reply::Nil));
+    assert_eq!(harness.ask(other, Command::Publish(4)), Some(Reply::Int(0)));
 }

@@ -3,7 +3,7 @@
 use rebound_engine::Duration;
 use rebound_sim::valkey::{Command, FailoverState, Reply};
 
-use rebound_conform::bench::{A, B, Bench};
+use rebound_conform::harness::{A, B, Harness};
 
 use crate::conformance::faults::{psync_failover_sent, until_psync_is_sent};
 use crate::conformance::versions::ALL;
@@ -13,57 +13,61 @@ use crate::conformance::versions::ALL;
 #[test]
 fn c44_a_reply_that_never_comes_is_a_refusal_after_the_timeout() {
     for version in ALL {
-        let mut bench = Bench::with(version, 2, |config| config.repl_timeout = Duration::secs(4));
-        bench.hold(A, B, false);
-        bench.failover(false, None);
-        until_psync_is_sent(&mut bench, false);
-        assert!(bench.is_primary(B));
-        bench.handshake.clear();
-        bench.advance(Duration::millis(3_500));
-        assert_eq!(bench.state(A), FailoverState::InProgress, "{version}");
-        assert!(bench.handshake.is_empty());
+        let mut harness =
+            Harness::with(version, 2, |config| config.repl_timeout = Duration::secs(4));
+        harness.hold(A, B, false);
+        harness.failover(false, None);
+        until_psync_is_sent(&mut harness, false);
+        assert!(harness.is_primary(B));
+        harness.handshake.clear();
+        harness.advance(Duration::millis(3_500));
+        assert_eq!(harness.state(A), FailoverState::InProgress, "{version}");
+        assert!(harness.handshake.is_empty());
         // The second connection is not held.
         for _ in 0..20 {
-            if bench.handshake.is_empty() {
-                bench.advance(Duration::millis(100));
+            if harness.handshake.is_empty() {
+                harness.advance(Duration::millis(100));
             }
         }
-        bench.release(A, B, false);
-        assert_eq!(psync_failover_sent(&bench), 1, "{version}: asked again");
-        assert!(bench.is_primary(A) && bench.is_primary(B), "{version}");
-        assert_eq!(bench.state(A), FailoverState::NoFailover);
+        harness.release(A, B, false);
+        assert_eq!(psync_failover_sent(&harness), 1, "{version}: asked again");
+        assert!(harness.is_primary(A) && harness.is_primary(B), "{version}");
+        assert_eq!(harness.state(A), FailoverState::NoFailover);
     }
 }
 
 /// FAILOVER is aborted while PSYNC is on its way.
-fn aborted_in_flight(version: &str, handover: Duration, replication: Duration) -> Bench {
-    let mut bench = Bench::new(version, 2);
+fn aborted_in_flight(version: &str, handover: Duration, replication: Duration) -> Harness {
+    let mut harness = Harness::new(version, 2);
     for forward in [true, false] {
-        bench.delay(B, A, forward, replication);
-        bench.delay(A, B, forward, replication);
+        harness.delay(B, A, forward, replication);
+        harness.delay(A, B, forward, replication);
     }
-    bench.delay(A, B, true, handover);
-    bench.advance(Duration::secs(3));
-    bench.failover(false, None);
+    harness.delay(A, B, true, handover);
+    harness.advance(Duration::secs(3));
+    harness.failover(false, None);
     for _ in 0..1_000 {
-        if psync_failover_sent(&bench) > 0 {
+        if psync_failover_sent(&harness) > 0 {
             break;
         }
-        bench.advance(Duration::millis(10));
+        harness.advance(Duration::millis(10));
     }
-    assert!(!bench.is_primary(A) && !bench.is_primary(B), "{version}");
-    let admin = bench.connect(A);
-    assert_eq!(bench.ask(admin, Command::FailoverAbort), Some(Reply::Ok));
-    bench.advance(Duration::secs(3));
-    bench
+    assert!(
+        !harness.is_primary(A) && !harness.is_primary(B),
+        "{version}"
+    );
+    let admin = harness.connect(A);
+    assert_eq!(harness.ask(admin, Command::FailoverAbort), Some(Reply::Ok));
+    harness.advance(Duration::secs(3));
+    harness
 }
 
 /// C45: what is on its way arrives.
 #[test]
 fn c45_an_abort_does_not_call_psync_back() {
     for version in ALL {
-        let bench = aborted_in_flight(version, Duration::millis(50), Duration::millis(50));
-        assert!(bench.is_primary(A) && bench.is_primary(B), "{version}");
+        let harness = aborted_in_flight(version, Duration::millis(50), Duration::millis(50));
+        assert!(harness.is_primary(A) && harness.is_primary(B), "{version}");
     }
 }
 
@@ -71,9 +75,9 @@ fn c45_an_abort_does_not_call_psync_back() {
 #[test]
 fn c46_a_target_that_has_heard_of_the_abort_refuses_psync() {
     for version in ALL {
-        let bench = aborted_in_flight(version, Duration::secs(1), Duration::millis(10));
-        assert!(bench.is_primary(A) && !bench.is_primary(B), "{version}");
-        assert_eq!(bench.server(A).replids(), bench.server(B).replids());
+        let harness = aborted_in_flight(version, Duration::secs(1), Duration::millis(10));
+        assert!(harness.is_primary(A) && !harness.is_primary(B), "{version}");
+        assert_eq!(harness.server(A).replids(), harness.server(B).replids());
     }
 }
 
@@ -82,29 +86,29 @@ fn c46_a_target_that_has_heard_of_the_abort_refuses_psync() {
 #[test]
 fn c48_a_dual_channel_resynchronization_is_taken_for_a_refusal_before_9_1() {
     for version in ALL {
-        let mut bench = Bench::with(version, 2, |config| {
+        let mut harness = Harness::with(version, 2, |config| {
             config.dual_channel_replication_enabled = true;
         });
-        bench.hold(B, A, false);
-        let client = bench.connect(A);
-        let set = bench.set();
-        bench.ask(client, set);
-        assert_eq!(bench.failover(true, Some(100)), Some(Reply::Ok));
-        bench.advance(Duration::millis(250));
-        assert!(bench.is_primary(B), "{version}");
+        harness.hold(B, A, false);
+        let client = harness.connect(A);
+        let set = harness.set();
+        harness.ask(client, set);
+        assert_eq!(harness.failover(true, Some(100)), Some(Reply::Ok));
+        harness.advance(Duration::millis(250));
+        assert!(harness.is_primary(B), "{version}");
         match version {
             // It knows no such resynchronization: the old primary waits for the snapshot.
-            "7.2.7" => assert_eq!(bench.state(A), FailoverState::InProgress),
+            "7.2.7" => assert_eq!(harness.state(A), FailoverState::InProgress),
             "9.1" => {
-                assert_eq!(bench.state(A), FailoverState::NoFailover);
-                assert!(!bench.is_primary(A));
-                bench.advance(Duration::secs(8));
-                assert_eq!(bench.server(A).replids().0, bench.server(B).replids().0);
-                assert!(bench.server(A).belief().to_string().contains("link up"));
+                assert_eq!(harness.state(A), FailoverState::NoFailover);
+                assert!(!harness.is_primary(A));
+                harness.advance(Duration::secs(8));
+                assert_eq!(harness.server(A).replids().0, harness.server(B).replids().0);
+                assert!(harness.server(A).belief().to_string().contains("link up"));
             }
             _ => {
-                assert_eq!(bench.state(A), FailoverState::NoFailover);
-                assert!(bench.is_primary(A), "{version}: two primaries");
+                assert_eq!(harness.state(A), FailoverState::NoFailover);
+                assert!(harness.is_primary(A), "{version}: two primaries");
             }
         }
     }
@@ -113,23 +117,23 @@ fn c48_a_dual_channel_resynchronization_is_taken_for_a_refusal_before_9_1() {
 /// Dual channel or not, a replica that has fallen behind gets a snapshot.
 #[test]
 fn a_replica_resynchronizes_over_two_channels() {
-    let mut bench = Bench::with("8.0.1", 2, |config| {
+    let mut harness = Harness::with("8.0.1", 2, |config| {
         config.dual_channel_replication_enabled = true;
         config.repl_diskless_sync_delay = Duration::ZERO;
         config.repl_backlog_size = 1;
     });
-    bench.cut(B, A);
-    bench.kill(B);
-    let client = bench.connect(A);
-    let sets = [bench.set(), bench.set()];
+    harness.cut(B, A);
+    harness.kill(B);
+    let client = harness.connect(A);
+    let sets = [harness.set(), harness.set()];
     for set in sets {
-        bench.ask(client, set);
-        bench.advance(Duration::millis(100));
+        harness.ask(client, set);
+        harness.advance(Duration::millis(100));
     }
-    bench.start(B);
-    bench.advance(Duration::secs(3));
+    harness.start(B);
+    harness.advance(Duration::secs(3));
     for set in sets {
-        assert!(bench.server(B).data().has(set.write().expect("a write")));
+        assert!(harness.server(B).data().has(set.write().expect("a write")));
     }
 }
 
@@ -137,31 +141,31 @@ fn a_replica_resynchronizes_over_two_channels() {
 #[test]
 fn c63_a_target_that_asks_for_a_password_ends_the_failover() {
     for version in ALL {
-        let mut bench = Bench::new(version, 2);
-        bench.tune(B, |config| config.requirepass = true);
-        bench.handshake.clear();
-        bench.failover(false, None);
-        assert_eq!(psync_failover_sent(&bench), 1, "{version}: PSYNC is sent");
-        assert!(bench.is_primary(A) && !bench.is_primary(B), "{version}");
-        assert_eq!(bench.state(A), FailoverState::NoFailover);
-        bench.advance(Duration::secs(2));
-        bench.tune(A, |config| config.primaryauth = true);
-        bench.handshake.clear();
-        bench.failover(false, None);
-        bench.advance(Duration::secs(2));
-        let said = |name: &str| bench.handshake.iter().any(|(_, what)| what == name);
+        let mut harness = Harness::new(version, 2);
+        harness.tune(B, |config| config.requirepass = true);
+        harness.handshake.clear();
+        harness.failover(false, None);
+        assert_eq!(psync_failover_sent(&harness), 1, "{version}: PSYNC is sent");
+        assert!(harness.is_primary(A) && !harness.is_primary(B), "{version}");
+        assert_eq!(harness.state(A), FailoverState::NoFailover);
+        harness.advance(Duration::secs(2));
+        harness.tune(A, |config| config.primaryauth = true);
+        harness.handshake.clear();
+        harness.failover(false, None);
+        harness.advance(Duration::secs(2));
+        let said = |name: &str| harness.handshake.iter().any(|(_, what)| what == name);
         assert!(said("AUTH"));
-        assert!(bench.is_primary(B) && !bench.is_primary(A), "{version}");
+        assert!(harness.is_primary(B) && !harness.is_primary(A), "{version}");
     }
 }
 
 /// Who says AUTH where nobody asks for it is refused, and tries again for ever.
 #[test]
 fn a_password_that_nobody_asks_for_is_an_error() {
-    let mut bench = Bench::new("8.0.1", 2);
-    bench.tune(A, |config| config.primaryauth = true);
-    bench.failover(false, None);
-    bench.advance(Duration::secs(2));
-    assert_eq!(bench.state(A), FailoverState::InProgress);
-    assert_eq!(psync_failover_sent(&bench), 0);
+    let mut harness = Harness::new("8.0.1", 2);
+    harness.tune(A, |config| config.primaryauth = true);
+    harness.failover(false, None);
+    harness.advance(Duration::secs(2));
+    assert_eq!(harness.state(A), FailoverState::InProgress);
+    assert_eq!(psync_failover_sent(&harness), 0);
 }

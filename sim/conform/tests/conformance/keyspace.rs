@@ -3,7 +3,7 @@
 use rebound_engine::Duration;
 use rebound_sim::valkey::{Command, Encoding, ErrorKind, FailoverState, Reply, WriteId};
 
-use rebound_conform::bench::{A, B, Bench};
+use rebound_conform::harness::{A, B, Harness};
 
 use crate::conformance::versions::ALL;
 
@@ -13,89 +13,89 @@ const GONE: u32 = 5;
 #[test]
 fn c08_an_expired_key_reads_as_absent_and_is_counted_while_writes_are_paused() {
     for version in ALL {
-        let mut bench = Bench::new(version, 2);
-        let client = bench.connect(A);
-        bench.ask(client, Command::Set(GONE, WriteId(300)));
+        let mut harness = Harness::new(version, 2);
+        let client = harness.connect(A);
+        harness.ask(client, Command::Set(GONE, WriteId(300)));
         assert_eq!(
-            bench.ask(client, Command::PExpire(GONE, 200)),
+            harness.ask(client, Command::PExpire(GONE, 200)),
             Some(Reply::Int(1))
         );
-        bench.hold(B, A, false);
-        let set = bench.set();
-        bench.ask(client, set);
-        bench.failover(false, None);
-        bench.advance(Duration::millis(400));
-        assert_eq!(bench.state(A), FailoverState::WaitForSync);
-        assert_eq!(bench.ask(client, Command::Get(GONE)), Some(Reply::Nil));
+        harness.hold(B, A, false);
+        let set = harness.set();
+        harness.ask(client, set);
+        harness.failover(false, None);
+        harness.advance(Duration::millis(400));
+        assert_eq!(harness.state(A), FailoverState::WaitForSync);
+        assert_eq!(harness.ask(client, Command::Get(GONE)), Some(Reply::Nil));
         assert_eq!(
-            bench.ask(client, Command::ObjectEncoding(GONE)),
+            harness.ask(client, Command::ObjectEncoding(GONE)),
             Some(Reply::Nil)
         );
-        assert_eq!(bench.ask(client, Command::DbSize), Some(Reply::Int(2)));
-        assert_eq!(bench.ask(client, Command::Keys), Some(Reply::Array(1)));
-        bench.ask(client, Command::FailoverAbort);
-        bench.release(B, A, false);
-        bench.advance(Duration::millis(200));
+        assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(2)));
+        assert_eq!(harness.ask(client, Command::Keys), Some(Reply::Array(1)));
+        harness.ask(client, Command::FailoverAbort);
+        harness.release(B, A, false);
+        harness.advance(Duration::millis(200));
         for node in [A, B] {
-            assert_eq!(bench.server(node).data().keys().count(), 1, "{version}");
+            assert_eq!(harness.server(node).data().keys().count(), 1, "{version}");
         }
     }
 }
 
 #[test]
 fn a_replica_waits_to_be_told_that_a_key_has_expired() {
-    let mut bench = Bench::new("8.0.1", 2);
-    let (client, reader) = (bench.connect(A), bench.connect(B));
-    bench.ask(client, Command::Set(GONE, WriteId(300)));
-    bench.ask(client, Command::PExpire(GONE, 50));
-    bench.hold(B, A, false);
-    bench.advance(Duration::millis(200));
-    assert_eq!(bench.ask(reader, Command::Get(GONE)), Some(Reply::Nil));
-    assert_eq!(bench.ask(reader, Command::DbSize), Some(Reply::Int(1)));
-    assert_eq!(bench.ask(client, Command::DbSize), Some(Reply::Int(0)));
-    bench.release(B, A, false);
-    assert_eq!(bench.ask(reader, Command::DbSize), Some(Reply::Int(0)));
+    let mut harness = Harness::new("8.0.1", 2);
+    let (client, reader) = (harness.connect(A), harness.connect(B));
+    harness.ask(client, Command::Set(GONE, WriteId(300)));
+    harness.ask(client, Command::PExpire(GONE, 50));
+    harness.hold(B, A, false);
+    harness.advance(Duration::millis(200));
+    assert_eq!(harness.ask(reader, Command::Get(GONE)), Some(Reply::Nil));
+    assert_eq!(harness.ask(reader, Command::DbSize), Some(Reply::Int(1)));
+    assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(0)));
+    harness.release(B, A, false);
+    assert_eq!(harness.ask(reader, Command::DbSize), Some(Reply::Int(0)));
     // What is written anew does not expire, and nor does a counter continue.
-    bench.ask(client, Command::Incr(GONE, WriteId(301)));
-    bench.ask(client, Command::PExpire(GONE, 50));
-    bench.advance(Duration::millis(51));
-    let first = bench.ask(client, Command::Incr(GONE, WriteId(302)));
+    harness.ask(client, Command::Incr(GONE, WriteId(301)));
+    harness.ask(client, Command::PExpire(GONE, 50));
+    harness.advance(Duration::millis(51));
+    let first = harness.ask(client, Command::Incr(GONE, WriteId(302)));
     assert_eq!(first, Some(Reply::Int(1)));
     assert_eq!(
-        bench.ask(client, Command::PExpire(99, 50)),
+        harness.ask(client, Command::PExpire(99, 50)),
         Some(Reply::Int(0))
     );
 }
 
 #[test]
 fn a_transaction_does_not_run_if_what_it_watches_has_changed() {
-    let mut bench = Bench::new("8.0.1", 2);
-    let (client, other) = (bench.connect(A), bench.connect(A));
-    let begin = |bench: &mut Bench| {
-        assert_eq!(bench.ask(client, Command::Watch(1)), Some(Reply::Ok));
-        assert_eq!(bench.ask(client, Command::Multi), Some(Reply::Ok));
-        assert_eq!(bench.ask(client, Command::Get(1)), Some(Reply::Queued));
+    let mut harness = Harness::new("8.0.1", 2);
+    let (client, other) = (harness.connect(A), harness.connect(A));
+    let begin = |harness: &mut Harness| {
+        assert_eq!(harness.ask(client, Command::Watch(1)), Some(Reply::Ok));
+        assert_eq!(harness.ask(client, Command::Multi), Some(Reply::Ok));
+        assert_eq!(harness.ask(client, Command::Get(1)), Some(Reply::Queued));
     };
-    begin(&mut bench);
-    bench.ask(other, Command::Set(2, WriteId(300)));
-    assert_eq!(bench.ask(client, Command::Exec), Some(Reply::Array(1)));
-    begin(&mut bench);
-    bench.ask(other, Command::Set(1, WriteId(301)));
-    assert_eq!(bench.ask(client, Command::Exec), Some(Reply::Nil));
+    begin(&mut harness);
+    harness.ask(other, Command::Set(2, WriteId(300)));
+    assert_eq!(harness.ask(client, Command::Exec), Some(Reply::Array(1)));
+    begin(&mut harness);
+    harness.ask(other, Command::Set(1, WriteId(301)));
+    assert_eq!(harness.ask(client, Command::Exec), Some(Reply::Nil));
     // It was forgotten with the transaction, or by UNWATCH.
-    bench.ask(client, Command::Multi);
-    assert_eq!(bench.ask(client, Command::Exec), Some(Reply::Array(0)));
-    bench.ask(client, Command::Watch(1));
-    bench.ask(other, Command::FlushAll(WriteId(302)));
-    assert_eq!(bench.ask(client, Command::Unwatch), Some(Reply::Ok));
-    bench.ask(client, Command::Multi);
-    assert_eq!(bench.ask(client, Command::Exec), Some(Reply::Array(0)));
+    harness.ask(client, Command::Multi);
+    assert_eq!(harness.ask(client, Command::Exec), Some(Reply::Array(0)));
+    harness.ask(client, Command::Watch(1));
+    harness.ask(other, Command::FlushAll(WriteId(302)));
+    assert_eq!(harness.ask(client, Command::Unwatch), Some(Reply::Ok));
+    harness.ask(client, Command::Multi);
+    assert_eq!(harness.ask(client, Command::Exec), Some(Reply::Array(0)));
     // What reaches a replica from its primary changes keys as well.
-    let reader = bench.connect(B);
-    bench.ask(reader, Command::Watch(1));
-    bench.ask(reader, Command::Multi);
-    bench.ask(other, Command::Set(1, WriteId(303)));
-    assert_eq!(bench.ask(reader, Command::Exec), Some(Reply::Nil));
+    let reader = harness.connect(B);
+    harness.ask(reader, Command::Watch(1));
+    harness.ask(reader, Command::Multi);
+    harness.ask(other, Command::Set(1, WriteId(303)));
+    assert_eq!(harness.ask(reader, Command::Exec), Some(Reply::Nil));
 }
 
 #[test]
@@ -107,45 +107,49 @@ fn watch_and_multi_inside_a_transaction_are_refused_in_the_versions_words() {
             _ => (ErrorKind::NotInTransaction, ErrorKind::NotInTransaction),
         };
         for (command, error) in [(Command::Watch(1), watch), (Command::Multi, multi)] {
-            let mut bench = Bench::new(version, 2);
-            let client = bench.connect(A);
-            bench.ask(client, Command::Multi);
-            let refused = bench.ask(client, command);
+            let mut harness = Harness::new(version, 2);
+            let client = harness.connect(A);
+            harness.ask(client, Command::Multi);
+            let refused = harness.ask(client, command);
             assert_eq!(refused, Some(Reply::Error(error)), "{version}");
-            bench.ask(client, Command::Ping);
+            harness.ask(client, Command::Ping);
             // Up to 7.2 the rest of the transaction is executed all the same.
             let outcome = match version {
                 "7.2.7" => Reply::Array(1),
                 _ => Reply::Error(ErrorKind::ExecAbort),
             };
-            assert_eq!(bench.ask(client, Command::Exec), Some(outcome), "{version}");
+            assert_eq!(
+                harness.ask(client, Command::Exec),
+                Some(outcome),
+                "{version}"
+            );
         }
     }
 }
 
 #[test]
 fn what_there_is() {
-    let mut bench = Bench::new("8.0.1", 2);
-    let client = bench.connect(A);
-    assert_eq!(bench.ask(client, Command::DbSize), Some(Reply::Int(0)));
-    bench.ask(client, Command::Set(1, WriteId(300)));
-    bench.ask(client, Command::RPush(2, WriteId(301)));
-    bench.ask(client, Command::XAdd(3, WriteId(302)));
+    let mut harness = Harness::new("8.0.1", 2);
+    let client = harness.connect(A);
+    assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(0)));
+    harness.ask(client, Command::Set(1, WriteId(300)));
+    harness.ask(client, Command::RPush(2, WriteId(301)));
+    harness.ask(client, Command::XAdd(3, WriteId(302)));
     for (key, encoding) in [
         (1, Encoding::Int),
         (2, Encoding::ListPack),
         (3, Encoding::Stream),
     ] {
-        let reply = bench.ask(client, Command::ObjectEncoding(key));
+        let reply = harness.ask(client, Command::ObjectEncoding(key));
         assert_eq!(reply, Some(Reply::Encoding(encoding)));
     }
-    assert_eq!(bench.ask(client, Command::DbSize), Some(Reply::Int(3)));
-    assert_eq!(bench.ask(client, Command::Scan), Some(Reply::Array(2)));
+    assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(3)));
+    assert_eq!(harness.ask(client, Command::Scan), Some(Reply::Array(2)));
     assert_eq!(
-        bench.ask(client, Command::FlushAll(WriteId(303))),
+        harness.ask(client, Command::FlushAll(WriteId(303))),
         Some(Reply::Ok)
     );
     for node in [A, B] {
-        assert_eq!(bench.server(node).data().keys().count(), 0);
+        assert_eq!(harness.server(node).data().keys().count(), 0);
     }
 }

@@ -1,7 +1,7 @@
 //! Loading: what a server answers before its data are there (`server.loading`). Read in the sources
 //! of 7.2.7 and 8.0.1; a server that loads for seconds was not recorded.
 
-use rebound_conform::bench::{A, B, Bench};
+use rebound_conform::harness::{A, B, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
     AddressBook, Command, Config, ErrorKind, LinkState, LoadedFrom, Note, Persistence,
@@ -15,8 +15,8 @@ fn loads_for(span: Duration) -> impl Fn(&mut Config) {
     }
 }
 
-fn loads(bench: &Bench) -> Vec<ProcessEvent> {
-    let notes = bench.events.iter();
+fn loads(harness: &Harness) -> Vec<ProcessEvent> {
+    let notes = harness.events.iter();
     notes
         .filter_map(|(_, note)| {
             if let Note::Process(what) = note {
@@ -35,36 +35,40 @@ fn a_primary_that_is_started_again_answers_loading_until_its_data_are_there() {
         ("8.0.1", ErrorKind::Loading),
         ("9.1", ErrorKind::Loading),
     ] {
-        let mut bench = Bench::with(version, 2, loads_for(Duration::secs(8)));
-        bench.kill(A);
-        bench.start(A);
+        let mut harness = Harness::with(version, 2, loads_for(Duration::secs(8)));
+        harness.kill(A);
+        harness.start(A);
         assert_eq!(
-            loads(&bench),
+            loads(&harness),
             [ProcessEvent::Loads {
                 from: LoadedFrom::Disk,
                 takes: Duration::secs(8)
             }]
         );
-        let client = bench.connect(A);
+        let client = harness.connect(A);
         let refused = Some(Reply::Error(error));
         for command in [Command::Ping, Command::Get(1), Command::DbSize] {
-            assert_eq!(bench.ask(client, command), refused, "{version}");
+            assert_eq!(harness.ask(client, command), refused, "{version}");
         }
         // The command table allows these.
         assert!(matches!(
-            bench.ask(client, Command::Info),
+            harness.ask(client, Command::Info),
             Some(Reply::Info { .. })
         ));
-        assert_eq!(bench.ask(client, Command::Multi), Some(Reply::Ok));
-        assert_eq!(bench.ask(client, Command::Discard), Some(Reply::Ok));
+        assert_eq!(harness.ask(client, Command::Multi), Some(Reply::Ok));
+        assert_eq!(harness.ask(client, Command::Discard), Some(Reply::Ok));
         // Its replica's handshake ends at the PING.
-        bench.advance(Duration::millis(7_900));
-        assert_eq!(bench.server(B).belief().link, LinkState::Down, "{version}");
-        assert_eq!(bench.ask(client, Command::Get(1)), refused, "{version}");
-        bench.advance(Duration::millis(200));
-        assert_eq!(bench.ask(client, Command::Ping), Some(Reply::Pong));
-        bench.advance(Duration::secs(2));
-        assert_eq!(bench.server(B).belief().link, LinkState::Up, "{version}");
+        harness.advance(Duration::millis(7_900));
+        assert_eq!(
+            harness.server(B).belief().link,
+            LinkState::Down,
+            "{version}"
+        );
+        assert_eq!(harness.ask(client, Command::Get(1)), refused, "{version}");
+        harness.advance(Duration::millis(200));
+        assert_eq!(harness.ask(client, Command::Ping), Some(Reply::Pong));
+        harness.advance(Duration::secs(2));
+        assert_eq!(harness.server(B).belief().link, LinkState::Up, "{version}");
     }
 }
 
@@ -73,13 +77,13 @@ fn a_primary_that_is_started_again_answers_loading_until_its_data_are_there() {
 #[test]
 fn a_replica_dials_when_its_ticks_are_a_whole_second() {
     for (takes, dials_after) in [(2_000, 0), (2_300, 700)] {
-        let mut bench = Bench::with("8.0.1", 2, loads_for(Duration::millis(takes)));
-        bench.kill(B);
-        bench.start(B);
-        bench.advance(Duration::millis(takes + dials_after - 50));
-        assert_eq!(bench.server(B).belief().link, LinkState::Down, "{takes}");
-        bench.advance(Duration::millis(150));
-        assert_ne!(bench.server(B).belief().link, LinkState::Down, "{takes}");
+        let mut harness = Harness::with("8.0.1", 2, loads_for(Duration::millis(takes)));
+        harness.kill(B);
+        harness.start(B);
+        harness.advance(Duration::millis(takes + dials_after - 50));
+        assert_eq!(harness.server(B).belief().link, LinkState::Down, "{takes}");
+        harness.advance(Duration::millis(150));
+        assert_ne!(harness.server(B).belief().link, LinkState::Down, "{takes}");
     }
 }
 
@@ -90,37 +94,37 @@ fn who_has_no_data_or_little_loads_nothing() {
         config.persistence = Persistence::None;
     };
     let little = loads_for(Duration::millis(49));
-    for mut bench in [
-        Bench::with("8.0.1", 2, none),
-        Bench::with("8.0.1", 2, little),
+    for mut harness in [
+        Harness::with("8.0.1", 2, none),
+        Harness::with("8.0.1", 2, little),
     ] {
-        bench.kill(A);
-        bench.start(A);
-        assert_eq!(loads(&bench), []);
-        let client = bench.connect(A);
-        assert_eq!(bench.ask(client, Command::Ping), Some(Reply::Pong));
+        harness.kill(A);
+        harness.start(A);
+        assert_eq!(loads(&harness), []);
+        let client = harness.connect(A);
+        assert_eq!(harness.ask(client, Command::Ping), Some(Reply::Pong));
     }
 }
 
 /// The event loop stands still: an acknowledgement each second is `serverCron`'s.
 #[test]
 fn a_replica_that_loads_a_snapshot_has_no_cron() {
-    let mut bench = Bench::with("8.0.1", 2, |config| {
+    let mut harness = Harness::with("8.0.1", 2, |config| {
         config.repl_diskless_sync_delay = Duration::ZERO;
         config.persistence = Persistence::None;
         config.snapshot_load = Duration::secs(5);
     });
-    bench.kill(B);
-    bench.start(B);
-    bench.advance(Duration::secs(1));
-    let client = bench.connect(B);
+    harness.kill(B);
+    harness.start(B);
+    harness.advance(Duration::secs(1));
+    let client = harness.connect(B);
     let loading = Some(Reply::Error(ErrorKind::Loading));
-    assert_eq!(bench.ask(client, Command::Ping), loading);
+    assert_eq!(harness.ask(client, Command::Ping), loading);
     assert_eq!(
-        bench.ask(client, Command::ReplicaOf(Some(AddressBook::of(A)))),
+        harness.ask(client, Command::ReplicaOf(Some(AddressBook::of(A)))),
         loading
     );
-    bench.advance(Duration::secs(5));
-    assert_eq!(bench.server(B).belief().link, LinkState::Up);
-    assert_eq!(bench.ask(client, Command::Ping), Some(Reply::Pong));
+    harness.advance(Duration::secs(5));
+    assert_eq!(harness.server(B).belief().link, LinkState::Up);
+    assert_eq!(harness.ask(client, Command::Ping), Some(Reply::Pong));
 }

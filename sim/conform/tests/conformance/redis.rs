@@ -7,20 +7,20 @@ use rebound_sim::valkey::{
     WriteId,
 };
 
-use rebound_conform::bench::{A, B, Bench, C, Client, Passed, WireEvent};
+use rebound_conform::harness::{A, B, C, ClientHandle, Harness, WireEvent, WireRecord};
 
 /// The two versions between which the rules changed.
 const BOTH: [&str; 2] = ["6.2", "7.2.7"];
 
-fn put(bench: &mut Bench, client: Client, key: u32) -> Option<Reply> {
-    let set = bench.set_key(key);
-    bench.ask(client, set)
+fn put(harness: &mut Harness, client: ClientHandle, key: u32) -> Option<Reply> {
+    let set = harness.set_key(key);
+    harness.ask(client, set)
 }
 
 /// Full resynchronizations that somebody has asked for.
-fn full(bench: &Bench) -> usize {
+fn full(harness: &Harness) -> usize {
     let full = |(_, note): &&(_, Note)| matches!(note, Note::Resync { how, .. } if *how != Resync::Partial);
-    bench.events.iter().filter(full).count()
+    harness.events.iter().filter(full).count()
 }
 
 /// `replicationSetMaster` disconnects the replicas of who gets a primary, and they hear that it is
@@ -28,23 +28,23 @@ fn full(bench: &Bench) -> usize {
 #[test]
 fn a_failover_begins_with_the_loss_of_all_replicas() {
     for version in BOTH {
-        let mut bench = Bench::new(version, 3);
-        bench.hold(A, B, true);
-        bench.failover(false, None);
-        bench.advance(Duration::millis(1_500));
-        assert_eq!(bench.state(A), FailoverState::InProgress, "{version}");
+        let mut harness = Harness::new(version, 3);
+        harness.hold(A, B, true);
+        harness.failover(false, None);
+        harness.advance(Duration::millis(1_500));
+        assert_eq!(harness.state(A), FailoverState::InProgress, "{version}");
         let expected = match version {
             "6.2" => LinkState::Down,
             _ => LinkState::Up,
         };
         for replica in [B, C] {
-            let link = bench.server(replica).belief().link;
+            let link = harness.server(replica).belief().link;
             assert_eq!(link, expected, "{version}");
         }
-        bench.release(A, B, true);
-        bench.advance(Duration::secs(3));
-        assert!(bench.is_primary(B) && !bench.is_primary(A), "{version}");
-        assert_eq!(bench.server(A).belief().link, LinkState::Up, "{version}");
+        harness.release(A, B, true);
+        harness.advance(Duration::secs(3));
+        assert!(harness.is_primary(B) && !harness.is_primary(A), "{version}");
+        assert_eq!(harness.server(A).belief().link, LinkState::Up, "{version}");
     }
 }
 
@@ -52,13 +52,13 @@ fn a_failover_begins_with_the_loss_of_all_replicas() {
 #[test]
 fn an_unpause_lets_writes_into_a_failover() {
     for version in BOTH {
-        let mut bench = Bench::waiting(version, None);
-        let (client, admin) = (bench.connect(A), bench.connect(A));
-        assert_eq!(put(&mut bench, client, 1), None);
-        assert_eq!(bench.ask(admin, Command::ClientUnpause), Some(Reply::Ok));
+        let mut harness = Harness::waiting(version, None);
+        let (client, admin) = (harness.connect(A), harness.connect(A));
+        assert_eq!(put(&mut harness, client, 1), None);
+        assert_eq!(harness.ask(admin, Command::ClientUnpause), Some(Reply::Ok));
         let expected = (version == "6.2").then_some(Reply::Ok);
-        assert_eq!(bench.reply(client), expected, "{version}");
-        assert_eq!(bench.state(A), FailoverState::WaitForSync, "{version}");
+        assert_eq!(harness.reply(client), expected, "{version}");
+        assert_eq!(harness.state(A), FailoverState::WaitForSync, "{version}");
     }
 }
 
@@ -66,14 +66,14 @@ fn an_unpause_lets_writes_into_a_failover() {
 #[test]
 fn a_short_pause_of_everything_holds_reads_until_the_failover_ends() {
     for version in BOTH {
-        let mut bench = Bench::waiting(version, None);
-        let (client, admin) = (bench.connect(A), bench.connect(A));
+        let mut harness = Harness::waiting(version, None);
+        let (client, admin) = (harness.connect(A), harness.connect(A));
         let pause = Command::ClientPause(PauseKind::All, 200);
-        assert_eq!(bench.ask(admin, pause), Some(Reply::Ok));
-        assert_eq!(bench.ask(client, Command::Get(9)), None);
-        bench.advance(Duration::secs(2));
+        assert_eq!(harness.ask(admin, pause), Some(Reply::Ok));
+        assert_eq!(harness.ask(client, Command::Get(9)), None);
+        harness.advance(Duration::secs(2));
         let expected = (version == "7.2.7").then_some(Reply::Nil);
-        assert_eq!(bench.reply(client), expected, "{version}");
+        assert_eq!(harness.reply(client), expected, "{version}");
     }
 }
 
@@ -81,15 +81,15 @@ fn a_short_pause_of_everything_holds_reads_until_the_failover_ends() {
 #[test]
 fn replicas_of_a_restarted_primary_need_everything() {
     for version in BOTH {
-        let mut bench = Bench::with(version, 2, |config: &mut Config| {
+        let mut harness = Harness::with(version, 2, |config: &mut Config| {
             config.persistence = Persistence::Everything;
         });
-        bench.kill(A);
-        bench.events.clear();
-        bench.start(A);
-        bench.advance(Duration::secs(3));
-        assert_eq!(bench.server(B).belief().link, LinkState::Up, "{version}");
-        assert_eq!(full(&bench), usize::from(version == "6.2"), "{version}");
+        harness.kill(A);
+        harness.events.clear();
+        harness.start(A);
+        harness.advance(Duration::secs(3));
+        assert_eq!(harness.server(B).belief().link, LinkState::Up, "{version}");
+        assert_eq!(full(&harness), usize::from(version == "6.2"), "{version}");
     }
 }
 
@@ -97,16 +97,16 @@ fn replicas_of_a_restarted_primary_need_everything() {
 #[test]
 fn a_full_resynchronization_waits_for_nobody() {
     for version in BOTH {
-        let mut bench = Bench::with(version, 2, |config: &mut Config| {
+        let mut harness = Harness::with(version, 2, |config: &mut Config| {
             config.persistence = Persistence::None;
         });
-        bench.kill(B);
-        bench.start(B);
-        bench.advance(Duration::secs(2));
-        let link = bench.server(B).belief().link;
+        harness.kill(B);
+        harness.start(B);
+        harness.advance(Duration::secs(2));
+        let link = harness.server(B).belief().link;
         assert_eq!(link == LinkState::Up, version == "6.2", "{version}");
-        bench.advance(Duration::secs(5));
-        assert_eq!(bench.server(B).belief().link, LinkState::Up, "{version}");
+        harness.advance(Duration::secs(5));
+        assert_eq!(harness.server(B).belief().link, LinkState::Up, "{version}");
     }
 }
 
@@ -114,29 +114,33 @@ fn a_full_resynchronization_waits_for_nobody() {
 #[test]
 fn a_transfer_that_breaks_off_begins_anew() {
     for version in BOTH {
-        let mut bench = Bench::with(version, 3, |config: &mut Config| {
+        let mut harness = Harness::with(version, 3, |config: &mut Config| {
             config.snapshot_save = Duration::secs(2);
             config.repl_diskless_sync_delay = Duration::ZERO;
         });
         // C has a history of its own, and then follows A again.
-        let admin = bench.connect(C);
+        let admin = harness.connect(C);
         let alone = Command::ReplicaOf(None);
-        assert_eq!(bench.ask(admin, alone), Some(Reply::Ok));
-        assert_eq!(put(&mut bench, admin, 1), Some(Reply::Ok));
+        assert_eq!(harness.ask(admin, alone), Some(Reply::Ok));
+        assert_eq!(put(&mut harness, admin, 1), Some(Reply::Ok));
         let after = Command::ReplicaOf(Some(AddressBook::of(A)));
-        assert_eq!(bench.ask(admin, after), Some(Reply::Ok));
-        bench.advance(Duration::millis(500));
-        assert_eq!(bench.server(C).belief().link, LinkState::Sync, "{version}");
-        bench.wire.clear();
-        bench.cut(C, A);
-        bench.advance(Duration::millis(1_200));
-        let from_nothing = |passed: &&Passed| {
+        assert_eq!(harness.ask(admin, after), Some(Reply::Ok));
+        harness.advance(Duration::millis(500));
+        assert_eq!(
+            harness.server(C).belief().link,
+            LinkState::Sync,
+            "{version}"
+        );
+        harness.wire.clear();
+        harness.cut(C, A);
+        harness.advance(Duration::millis(1_200));
+        let from_nothing = |passed: &&WireRecord| {
             let WireEvent::Sent(Message::Request(request)) = passed.what else {
                 return false;
             };
             passed.from == C && matches!(request.command, Command::Psync { replid: None, .. })
         };
-        let anew = bench.wire.iter().filter(from_nothing).count();
+        let anew = harness.wire.iter().filter(from_nothing).count();
         assert_eq!(anew, usize::from(version == "6.2"), "{version}");
     }
 }
@@ -152,31 +156,31 @@ fn a_shutdown_waits_for_nobody() {
             failover: false,
         })
     };
-    let mut bench = Bench::new("6.2", 2);
-    bench.hold(B, A, true);
-    let client = bench.connect(A);
-    assert_eq!(put(&mut bench, client, 1), Some(Reply::Ok));
+    let mut harness = Harness::new("6.2", 2);
+    harness.hold(B, A, true);
+    let client = harness.connect(A);
+    assert_eq!(put(&mut harness, client, 1), Some(Reply::Ok));
     let syntax = Some(Reply::Error(ErrorKind::Syntax));
-    assert_eq!(bench.ask(client, told(true)), syntax);
-    assert_eq!(bench.ask(client, Command::ShutdownAbort), syntax);
-    assert_eq!(bench.ask(client, Command::Multi), Some(Reply::Ok));
-    assert_eq!(bench.ask(client, told(false)), Some(Reply::Queued));
-    assert_eq!(bench.ask(client, Command::Exec), None);
-    assert!(!bench.is_running(A));
+    assert_eq!(harness.ask(client, told(true)), syntax);
+    assert_eq!(harness.ask(client, Command::ShutdownAbort), syntax);
+    assert_eq!(harness.ask(client, Command::Multi), Some(Reply::Ok));
+    assert_eq!(harness.ask(client, told(false)), Some(Reply::Queued));
+    assert_eq!(harness.ask(client, Command::Exec), None);
+    assert!(!harness.is_running(A));
     let ends = Note::Process(ProcessEvent::ShutsDown { lagging: 1 });
-    assert!(bench.events.contains(&(A, ends)));
+    assert!(harness.events.contains(&(A, ends)));
 }
 
 /// An error inside a script begins with `ERR`, so that no library takes it for `READONLY`.
 #[test]
 fn an_error_in_a_script_loses_its_first_word() {
-    let mut bench = Bench::new("6.2", 2);
-    let (at_a, at_b) = (bench.connect(A), bench.connect(B));
+    let mut harness = Harness::new("6.2", 2);
+    let (at_a, at_b) = (harness.connect(A), harness.connect(B));
     let error = |kind| Some(Reply::Error(kind));
     let write = WriteId(7);
     let set = Command::Script(Script::Set(write), 1);
     let raised = ErrorKind::ScriptRaisedReadOnly;
-    assert_eq!(bench.ask(at_b, set), error(raised));
+    assert_eq!(harness.ask(at_b, set), error(raised));
     assert_eq!(raised.code(), "ERR");
     for (script, kind) in [
         (Script::ShebangSet(write), ErrorKind::ScriptShebang),
@@ -186,13 +190,13 @@ fn an_error_in_a_script_loses_its_first_word() {
         (Script::FunctionRoGet, ErrorKind::UnknownFCallRo),
     ] {
         for client in [at_a, at_b] {
-            let reply = bench.ask(client, Command::Script(script, 1));
+            let reply = harness.ask(client, Command::Script(script, 1));
             assert_eq!(reply, error(kind), "{script:?}");
         }
     }
-    bench.tune(A, |config| config.min_replicas_to_write = 2);
+    harness.tune(A, |config| config.min_replicas_to_write = 2);
     assert_eq!(
-        bench.ask(at_a, set),
+        harness.ask(at_a, set),
         error(ErrorKind::ScriptRaisedNoReplicas)
     );
 }
@@ -202,15 +206,15 @@ fn an_error_in_a_script_loses_its_first_word() {
 #[test]
 fn a_command_whose_keys_are_half_moved_is_sent_on() {
     for version in BOTH {
-        let mut bench = Bench::cluster_with_tags(version, &[None, None], 2, |_| {});
+        let mut harness = Harness::cluster_with_tags(version, &[None, None], 2, |_| {});
         let ours = |key: &u32| HashSlot::of_key(*key, 2).0 < HASH_SLOTS / 2;
         let key = (0..).step_by(2).find(ours).expect("half of all keys are");
-        let client = bench.connect(A);
-        assert_eq!(put(&mut bench, client, key), Some(Reply::Ok), "{version}");
+        let client = harness.connect(A);
+        assert_eq!(put(&mut harness, client, key), Some(Reply::Ok), "{version}");
         let slot = HashSlot::of_key(key, 2);
         let migrating = Command::ClusterSetSlot(slot, SetSlot::Migrating(B));
-        assert_eq!(bench.ask(client, migrating), Some(Reply::Ok), "{version}");
-        let reply = bench.ask(client, Command::MGet(key, 1));
+        assert_eq!(harness.ask(client, migrating), Some(Reply::Ok), "{version}");
+        let reply = harness.ask(client, Command::MGet(key, 1));
         match version {
             "6.2" => assert!(matches!(reply, Some(Reply::Redirect(_))), "{reply:?}"),
             _ => assert_eq!(reply, Some(Reply::Error(ErrorKind::TryAgain))),
@@ -220,10 +224,10 @@ fn a_command_whose_keys_are_half_moved_is_sent_on() {
 
 #[test]
 fn a_node_of_a_cluster_does_not_know_shards() {
-    let mut bench = Bench::cluster("6.2", &[None, Some(A)], |_| {});
-    let client = bench.connect(A);
+    let mut harness = Harness::cluster("6.2", &[None, Some(A)], |_| {});
+    let client = harness.connect(A);
     let unknown = Some(Reply::Error(ErrorKind::UnknownShards));
-    assert_eq!(bench.ask(client, Command::ClusterShards), unknown);
+    assert_eq!(harness.ask(client, Command::ClusterShards), unknown);
 }
 
 /// The command table of 6.2 lets a `PING` through where stale data is not served, and no
@@ -231,31 +235,31 @@ fn a_node_of_a_cluster_does_not_know_shards() {
 #[test]
 fn flags_of_commands_have_changed() {
     for version in BOTH {
-        let mut bench = Bench::with(version, 2, |config: &mut Config| {
+        let mut harness = Harness::with(version, 2, |config: &mut Config| {
             config.replica_serve_stale_data = false;
             config.persistence = Persistence::Everything;
             config.dataset_load = Duration::secs(1);
         });
-        bench.refuse(A, true);
-        bench.cut(B, A);
-        let client = bench.connect(B);
+        harness.refuse(A, true);
+        harness.cut(B, A);
+        let client = harness.connect(B);
         let expected = match version {
             "6.2" => Reply::Pong,
             _ => Reply::Error(ErrorKind::MasterDown),
         };
         assert_eq!(
-            bench.ask(client, Command::Ping),
+            harness.ask(client, Command::Ping),
             Some(expected),
             "{version}"
         );
-        bench.kill(A);
-        bench.start(A);
-        let client = bench.connect(A);
+        harness.kill(A);
+        harness.start(A);
+        let client = harness.connect(A);
         let expected = match version {
             "6.2" => ErrorKind::LoadingRedis,
             _ => ErrorKind::ClusterDisabled,
         };
-        let reply = bench.ask(client, Command::ReadOnly);
+        let reply = harness.ask(client, Command::ReadOnly);
         assert_eq!(reply, Some(Reply::Error(expected)), "{version}");
     }
 }

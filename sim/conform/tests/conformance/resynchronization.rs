@@ -7,7 +7,7 @@ use rebound_sim::valkey::{
     AddressBook, Command, Config, FailoverState, LinkState, Note, PauseKind, Persistence, Reply,
 };
 
-use rebound_conform::bench::{A, B, Bench, C};
+use rebound_conform::harness::{A, B, C, Harness};
 
 use crate::conformance::versions::ALL as VERSIONS;
 use crate::conformance::wait::wait_until;
@@ -18,8 +18,8 @@ fn at_once(config: &mut Config) {
     config.persistence = Persistence::None;
 }
 
-fn link(bench: &Bench, node: rebound_sim::valkey::NodeId) -> LinkState {
-    bench.server(node).belief().link
+fn link(harness: &Harness, node: rebound_sim::valkey::NodeId) -> LinkState {
+    harness.server(node).belief().link
 }
 
 /// 8.1.8 is done within milliseconds; 9.0.0 and 9.1.2 a second later, with the next
@@ -27,45 +27,45 @@ fn link(bench: &Bench, node: rebound_sim::valkey::NodeId) -> LinkState {
 #[test]
 fn from_9_0_on_a_full_resynchronization_ends_with_the_cron() {
     for version in VERSIONS {
-        let mut bench = Bench::with(version, 2, at_once);
-        bench.kill(B);
-        bench.start(B);
-        bench.advance(Duration::millis(950));
+        let mut harness = Harness::with(version, 2, at_once);
+        harness.kill(B);
+        harness.start(B);
+        harness.advance(Duration::millis(950));
         let by_the_cron = matches!(version, "9.0" | "9.1");
         let expected = if by_the_cron {
             LinkState::Sync
         } else {
             LinkState::Up
         };
-        assert_eq!(link(&bench, B), expected, "{version}");
+        assert_eq!(link(&harness, B), expected, "{version}");
         // It counts as online all the while.
-        assert_eq!(bench.failover(false, Some(5_000)), Some(Reply::Ok));
-        bench.advance(Duration::millis(100));
-        assert_eq!(link(&bench, A), LinkState::Up, "{version}: handed over");
-        assert!(bench.is_primary(B), "{version}");
+        assert_eq!(harness.failover(false, Some(5_000)), Some(Reply::Ok));
+        harness.advance(Duration::millis(100));
+        assert_eq!(link(&harness, A), LinkState::Up, "{version}: handed over");
+        assert!(harness.is_primary(B), "{version}");
     }
 }
 
 #[test]
 fn a_process_acknowledges_a_second_after_its_start_whenever_that_was() {
     for wait in [0, 123, 456, 789] {
-        let mut bench = Bench::with("8.1", 2, at_once);
-        bench.kill(B);
-        bench.advance(Duration::millis(wait));
-        bench.start(B);
-        bench.advance(Duration::millis(500));
-        let client = bench.connect(A);
-        let set = bench.set();
-        bench.ask(client, set);
-        bench.failover(false, None);
-        bench.advance(Duration::millis(498));
+        let mut harness = Harness::with("8.1", 2, at_once);
+        harness.kill(B);
+        harness.advance(Duration::millis(wait));
+        harness.start(B);
+        harness.advance(Duration::millis(500));
+        let client = harness.connect(A);
+        let set = harness.set();
+        harness.ask(client, set);
+        harness.failover(false, None);
+        harness.advance(Duration::millis(498));
         assert_eq!(
-            bench.state(A),
+            harness.state(A),
             FailoverState::WaitForSync,
             "after {wait} ms"
         );
-        bench.advance(Duration::millis(5));
-        assert!(bench.is_primary(B), "after {wait} ms");
+        harness.advance(Duration::millis(5));
+        assert!(harness.is_primary(B), "after {wait} ms");
     }
 }
 
@@ -74,15 +74,15 @@ fn a_process_acknowledges_a_second_after_its_start_whenever_that_was() {
 #[test]
 fn a_process_pings_its_replicas_only_after_ten_seconds() {
     for version in VERSIONS {
-        let mut bench = Bench::new(version, 2);
-        let offset = bench.server(A).offset();
-        bench.kill(A);
-        bench.advance(Duration::millis(10));
-        bench.events.clear();
-        bench.start(A);
-        bench.advance(Duration::millis(9_900));
-        assert_eq!(bench.server(A).offset(), offset, "{version}");
-        assert_eq!(link(&bench, B), LinkState::Up);
+        let mut harness = Harness::new(version, 2);
+        let offset = harness.server(A).offset();
+        harness.kill(A);
+        harness.advance(Duration::millis(10));
+        harness.events.clear();
+        harness.start(A);
+        harness.advance(Duration::millis(9_900));
+        assert_eq!(harness.server(A).offset(), offset, "{version}");
+        assert_eq!(link(&harness, B), LinkState::Up);
         let full = |(node, note): &(_, Note)| {
             *node == B
                 && matches!(
@@ -93,9 +93,9 @@ fn a_process_pings_its_replicas_only_after_ten_seconds() {
                     }
                 )
         };
-        assert!(!bench.events.iter().any(full), "{version}: +CONTINUE");
-        bench.advance(Duration::millis(200));
-        assert_eq!(bench.server(A).offset(), offset + 14, "{version}");
+        assert!(!harness.events.iter().any(full), "{version}: +CONTINUE");
+        harness.advance(Duration::millis(200));
+        assert_eq!(harness.server(A).offset(), offset + 14, "{version}");
     }
 }
 
@@ -103,30 +103,30 @@ fn a_process_pings_its_replicas_only_after_ten_seconds() {
 #[test]
 fn a_node_keeps_its_replicas_until_it_loads_another_history() {
     for version in VERSIONS {
-        let mut bench = Bench::with(version, 3, |config| {
+        let mut harness = Harness::with(version, 3, |config| {
             at_once(config);
             config.snapshot_save = Duration::millis(300);
         });
-        let at_b = bench.connect(B);
-        bench.ask(at_b, Command::ReplicaOf(None));
-        let client = bench.connect(A);
-        let set = bench.set();
-        bench.ask(client, set);
-        bench.ask(client, Command::ReplicaOf(Some(AddressBook::of(B))));
-        bench.advance(Duration::millis(250));
-        assert_eq!(link(&bench, A), LinkState::Sync, "{version}");
+        let at_b = harness.connect(B);
+        harness.ask(at_b, Command::ReplicaOf(None));
+        let client = harness.connect(A);
+        let set = harness.set();
+        harness.ask(client, set);
+        harness.ask(client, Command::ReplicaOf(Some(AddressBook::of(B))));
+        harness.advance(Duration::millis(250));
+        assert_eq!(link(&harness, A), LinkState::Sync, "{version}");
         assert_eq!(
-            link(&bench, C),
+            link(&harness, C),
             LinkState::Up,
             "{version}: C has noticed nothing"
         );
         // A has loaded by then, and C has come back to it at once, and not with its own cron.
-        bench.events.clear();
-        wait_until(&mut bench, Duration::millis(1), |bench| {
-            link(bench, A) == LinkState::Up
+        harness.events.clear();
+        wait_until(&mut harness, Duration::millis(1), |harness| {
+            link(harness, A) == LinkState::Up
         });
-        bench.advance(Duration::millis(2));
-        assert_eq!(link(&bench, C), LinkState::Sync, "{version}");
+        harness.advance(Duration::millis(2));
+        assert_eq!(link(&harness, C), LinkState::Sync, "{version}");
     }
 }
 
@@ -135,25 +135,25 @@ fn a_node_keeps_its_replicas_until_it_loads_another_history() {
 fn a_replica_whose_stream_a_pause_holds_asks_for_everything_when_its_link_breaks() {
     for version in VERSIONS {
         for held in [false, true] {
-            let mut bench = Bench::new(version, 2);
-            let at_b = bench.connect(B);
-            bench.ask(at_b, Command::ClientPause(PauseKind::Write, 700));
-            let client = bench.connect(A);
+            let mut harness = Harness::new(version, 2);
+            let at_b = harness.connect(B);
+            harness.ask(at_b, Command::ClientPause(PauseKind::Write, 700));
+            let client = harness.connect(A);
             if held {
-                let set = bench.set();
-                bench.ask(client, set);
+                let set = harness.set();
+                harness.ask(client, set);
             }
-            bench.cut(B, A);
+            harness.cut(B, A);
             let expected = if held {
                 // It waits for the snapshot.
                 LinkState::Down
             } else {
                 LinkState::Up
             };
-            assert_eq!(link(&bench, B), expected, "{version}, held: {held}");
-            bench.advance(Duration::secs(7));
-            assert_eq!(link(&bench, B), LinkState::Up);
-            assert_eq!(bench.server(A).offset(), bench.server(B).offset());
+            assert_eq!(link(&harness, B), expected, "{version}, held: {held}");
+            harness.advance(Duration::secs(7));
+            assert_eq!(link(&harness, B), LinkState::Up);
+            assert_eq!(harness.server(A).offset(), harness.server(B).offset());
         }
     }
 }
@@ -163,21 +163,21 @@ fn a_replica_whose_stream_a_pause_holds_asks_for_everything_when_its_link_breaks
 #[test]
 fn a_link_that_breaks_while_a_snapshot_is_loaded_costs_nothing() {
     for version in VERSIONS {
-        let mut bench = Bench::with(version, 2, |config| {
+        let mut harness = Harness::with(version, 2, |config| {
             at_once(config);
             config.snapshot_load = Duration::millis(500);
         });
-        bench.kill(B);
-        bench.start(B);
+        harness.kill(B);
+        harness.start(B);
         // 9.x begins to load a second after the start.
-        bench.advance(Duration::millis(match version {
+        harness.advance(Duration::millis(match version {
             "9.0" | "9.1" => 1_200,
             _ => 200,
         }));
-        assert_eq!(link(&bench, B), LinkState::Sync, "{version}");
-        bench.cut(B, A);
-        bench.advance(Duration::millis(400));
-        assert_eq!(link(&bench, B), LinkState::Up, "{version}");
+        assert_eq!(link(&harness, B), LinkState::Sync, "{version}");
+        harness.cut(B, A);
+        harness.advance(Duration::millis(400));
+        assert_eq!(link(&harness, B), LinkState::Up, "{version}");
     }
 }
 
@@ -189,17 +189,17 @@ fn a_target_that_has_restarted_cannot_let_the_old_primary_go_on() {
     for version in VERSIONS {
         // Who needs everything waits for a second first.
         let waits = |config: &mut Config| config.repl_diskless_sync_delay = Duration::secs(1);
-        let mut bench = Bench::with(version, 2, waits);
-        bench.refuse(B, true);
-        assert_eq!(bench.failover(false, None), Some(Reply::Ok));
-        assert_eq!(bench.state(A), FailoverState::InProgress);
-        bench.kill(B);
-        bench.start(B);
-        bench.refuse(B, false);
-        bench.advance(Duration::millis(500));
-        assert!(bench.is_primary(B), "{version}");
-        assert_ne!(link(&bench, A), LinkState::Up, "{version}: it went on");
-        bench.advance(Duration::secs(4));
-        assert_eq!(link(&bench, A), LinkState::Up, "{version}");
+        let mut harness = Harness::with(version, 2, waits);
+        harness.refuse(B, true);
+        assert_eq!(harness.failover(false, None), Some(Reply::Ok));
+        assert_eq!(harness.state(A), FailoverState::InProgress);
+        harness.kill(B);
+        harness.start(B);
+        harness.refuse(B, false);
+        harness.advance(Duration::millis(500));
+        assert!(harness.is_primary(B), "{version}");
+        assert_ne!(link(&harness, A), LinkState::Up, "{version}: it went on");
+        harness.advance(Duration::secs(4));
+        assert_eq!(link(&harness, A), LinkState::Up, "{version}");
     }
 }

@@ -1,7 +1,7 @@
 //! `SHUTDOWN`: what a server waits for before it ends, and what is left of it. Read in the sources of
 //! 8.0.1 and 9.0; shutdowns were not recorded.
 
-use rebound_conform::bench::{A, B, Bench, Client};
+use rebound_conform::harness::{A, B, ClientHandle, Harness};
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
     Command, Config, ErrorKind, NodeId, Note, Persistence, ProcessEvent, Reply, Shutdown,
@@ -17,13 +17,13 @@ const fn told(nosave: bool, failover: bool) -> Command {
     })
 }
 
-fn put(bench: &mut Bench, client: Client, key: u32) -> Option<Reply> {
-    let set = bench.set_key(key);
-    bench.ask(client, set)
+fn put(harness: &mut Harness, client: ClientHandle, key: u32) -> Option<Reply> {
+    let set = harness.set_key(key);
+    harness.ask(client, set)
 }
 
-fn ended(bench: &Bench) -> Option<u32> {
-    bench.events.iter().find_map(|(_, note)| {
+fn ended(harness: &Harness) -> Option<u32> {
+    harness.events.iter().find_map(|(_, note)| {
         if let Note::Process(ProcessEvent::ShutsDown { lagging }) = note {
             Some(*lagging)
         } else {
@@ -34,51 +34,51 @@ fn ended(bench: &Bench) -> Option<u32> {
 
 #[test]
 fn a_primary_ends_when_its_replicas_have_everything() {
-    let mut bench = Bench::with("8.0.1", 2, |_| {});
-    let client = bench.connect(A);
-    assert_eq!(put(&mut bench, client, 1), Some(Reply::Ok));
-    let admin = bench.connect(A);
-    assert_eq!(bench.ask(admin, SHUTDOWN), None);
-    assert_eq!(ended(&bench), None);
+    let mut harness = Harness::with("8.0.1", 2, |_| {});
+    let client = harness.connect(A);
+    assert_eq!(put(&mut harness, client, 1), Some(Reply::Ok));
+    let admin = harness.connect(A);
+    assert_eq!(harness.ask(admin, SHUTDOWN), None);
+    assert_eq!(ended(&harness), None);
     // Writes are held meanwhile, and reads are not.
-    assert_eq!(bench.ask(client, Command::Get(2)), Some(Reply::Nil));
-    assert_eq!(put(&mut bench, client, 2), None);
-    bench.advance(Duration::millis(1_200));
-    assert_eq!(ended(&bench), Some(0));
-    assert_eq!(bench.server(B).offset(), bench.server(A).offset());
+    assert_eq!(harness.ask(client, Command::Get(2)), Some(Reply::Nil));
+    assert_eq!(put(&mut harness, client, 2), None);
+    harness.advance(Duration::millis(1_200));
+    assert_eq!(ended(&harness), Some(0));
+    assert_eq!(harness.server(B).offset(), harness.server(A).offset());
 }
 
 #[test]
 fn a_replica_that_is_silent_is_waited_for_until_the_time_is_up() {
-    let mut bench = Bench::with("8.0.1", 2, |config: &mut Config| {
+    let mut harness = Harness::with("8.0.1", 2, |config: &mut Config| {
         config.shutdown_timeout = Duration::secs(3);
     });
-    bench.hold(B, A, true);
-    let client = bench.connect(A);
-    assert_eq!(put(&mut bench, client, 1), Some(Reply::Ok));
-    assert_eq!(bench.ask(client, SHUTDOWN), None);
-    bench.advance(Duration::millis(2_900));
-    assert_eq!(ended(&bench), None);
-    bench.advance(Duration::millis(300));
-    assert_eq!(ended(&bench), Some(1));
+    harness.hold(B, A, true);
+    let client = harness.connect(A);
+    assert_eq!(put(&mut harness, client, 1), Some(Reply::Ok));
+    assert_eq!(harness.ask(client, SHUTDOWN), None);
+    harness.advance(Duration::millis(2_900));
+    assert_eq!(ended(&harness), None);
+    harness.advance(Duration::millis(300));
+    assert_eq!(ended(&harness), Some(1));
 }
 
 #[test]
 fn an_aborted_shutdown_answers_who_asked_and_releases_writes() {
-    let mut bench = Bench::with("8.0.1", 2, |_| {});
-    let admin = bench.connect(A);
+    let mut harness = Harness::with("8.0.1", 2, |_| {});
+    let admin = harness.connect(A);
     let none = Some(Reply::Error(ErrorKind::NoShutdown));
-    assert_eq!(bench.ask(admin, Command::ShutdownAbort), none);
-    let client = bench.connect(A);
-    assert_eq!(put(&mut bench, client, 1), Some(Reply::Ok));
-    let asker = bench.connect(A);
-    assert_eq!(bench.ask(asker, SHUTDOWN), None);
-    assert_eq!(put(&mut bench, client, 2), None);
-    assert_eq!(bench.ask(admin, Command::ShutdownAbort), Some(Reply::Ok));
-    bench.advance(Duration::secs(12));
-    assert_eq!(ended(&bench), None);
+    assert_eq!(harness.ask(admin, Command::ShutdownAbort), none);
+    let client = harness.connect(A);
+    assert_eq!(put(&mut harness, client, 1), Some(Reply::Ok));
+    let asker = harness.connect(A);
+    assert_eq!(harness.ask(asker, SHUTDOWN), None);
+    assert_eq!(put(&mut harness, client, 2), None);
+    assert_eq!(harness.ask(admin, Command::ShutdownAbort), Some(Reply::Ok));
+    harness.advance(Duration::secs(12));
+    assert_eq!(ended(&harness), None);
     // The write that was held.
-    assert_eq!(bench.reply(client), Some(Reply::Ok));
+    assert_eq!(harness.reply(client), Some(Reply::Ok));
 }
 
 /// `last-sync` has save points: what a crash loses, a shutdown saves, unless it is told not to.
@@ -89,37 +89,37 @@ fn a_shutdown_saves_what_a_crash_would_lose() {
         (Persistence::LastSync, true, false),
         (Persistence::None, false, false),
     ] {
-        let mut bench = Bench::with("8.0.1", 1, |config: &mut Config| {
+        let mut harness = Harness::with("8.0.1", 1, |config: &mut Config| {
             config.persistence = persistence;
         });
-        let client = bench.connect(A);
-        assert_eq!(put(&mut bench, client, 1), Some(Reply::Ok));
-        assert_eq!(bench.ask(client, told(nosave, false)), None);
-        assert_eq!(ended(&bench), Some(0));
-        bench.start(A);
-        let client = bench.connect(A);
-        let found = bench.ask(client, Command::Get(1));
+        let client = harness.connect(A);
+        assert_eq!(put(&mut harness, client, 1), Some(Reply::Ok));
+        assert_eq!(harness.ask(client, told(nosave, false)), None);
+        assert_eq!(ended(&harness), Some(0));
+        harness.start(A);
+        let client = harness.connect(A);
+        let found = harness.ask(client, Command::Get(1));
         assert_eq!(found != Some(Reply::Nil), kept, "{persistence:?} {nosave}");
     }
 }
 
 #[test]
 fn failover_is_a_word_of_9_0() {
-    let mut bench = Bench::with("8.1", 1, |_| {});
-    let client = bench.connect(A);
+    let mut harness = Harness::with("8.1", 1, |_| {});
+    let client = harness.connect(A);
     let refused = Some(Reply::Error(ErrorKind::Syntax));
-    assert_eq!(bench.ask(client, told(false, true)), refused);
+    assert_eq!(harness.ask(client, told(false, true)), refused);
 }
 
 #[test]
 fn a_shutdown_with_failover_hands_over_at_once() {
     let replicas = [None, None, None, Some(A)];
-    let mut bench = Bench::cluster("9.0", &replicas, |_| {});
+    let mut harness = Harness::cluster("9.0", &replicas, |_| {});
     let d = NodeId(3);
-    bench.advance(Duration::secs(2));
-    let client = bench.connect(A);
-    assert_eq!(bench.ask(client, told(false, true)), None);
-    bench.advance(Duration::secs(2));
-    assert_eq!(ended(&bench), Some(0));
-    assert!(bench.is_primary(d));
+    harness.advance(Duration::secs(2));
+    let client = harness.connect(A);
+    assert_eq!(harness.ask(client, told(false, true)), None);
+    harness.advance(Duration::secs(2));
+    assert_eq!(ended(&harness), Some(0));
+    assert!(harness.is_primary(d));
 }

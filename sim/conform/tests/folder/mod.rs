@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use flate2::read::MultiGzDecoder;
-use rebound_conform::recording::Line;
+use rebound_conform::recording::RecordedLine;
 use rebound_conform::{Agreement, parse};
 
 /// All recordings below the folder, in order; none if no folder is named.
@@ -30,7 +30,7 @@ fn found(folder: &Path, files: &mut Vec<PathBuf>) {
     }
 }
 
-pub fn read(path: &Path) -> Vec<Line> {
+pub fn read(path: &Path) -> Vec<RecordedLine> {
     let mut text = String::new();
     let file = File::open(path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
     let read = MultiGzDecoder::new(file).read_to_string(&mut text);

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use rebound_conform::recording::Line;
-use rebound_conform::{Agreement, against_model, parse};
+use rebound_conform::recording::RecordedLine;
+use rebound_conform::{Agreement, compare_recording, parse};
 use rebound_sim::valkey::Behaviour;
 
 /// A recording.
@@ -15,7 +15,7 @@ pub struct Recorded {
     /// Its script, such as `S2-hold`.
     pub script: String,
     path: PathBuf,
-    lines: Vec<Line>,
+    lines: Vec<RecordedLine>,
 }
 
 fn sorted(folder: &Path) -> Vec<PathBuf> {
@@ -69,7 +69,7 @@ pub fn of(label: &str, script: &str) -> Vec<&'static Recorded> {
 
 /// Holds one against the model.
 pub fn compare(recorded: &Recorded, behaviour: &'static Behaviour) -> Agreement {
-    against_model(&recorded.lines, behaviour)
+    compare_recording(&recorded.lines, behaviour)
         .unwrap_or_else(|e| panic!("{}: {e}", recorded.path.display()))
 }
 

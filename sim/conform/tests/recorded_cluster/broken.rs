@@ -2,9 +2,12 @@
 //! does with a rule that is broken, and their logs say so in Valkey's words. The sound ones agree, and
 //! each broken rule is given away.
 
-use rebound_conform::cluster::{Milestone, Story, What, against, distributions, stories};
-use rebound_conform::recording::Line;
-use rebound_conform::{Agreement, Observation, against_model, parse};
+use rebound_conform::cluster::{
+    ClusterHistory, ClusterMilestone, MilestoneKind, compare_distributions, compare_histories,
+    histories,
+};
+use rebound_conform::recording::RecordedLine;
+use rebound_conform::{Agreement, Observation, compare_recording, parse};
 use rebound_sim::valkey::{
     Behaviour, ClusterRules, ElectionDelay, ElectionReset, HASH_SLOTS, VoteRefusal,
 };
@@ -13,13 +16,13 @@ use rebound_sim::valkey::{
 const COMPARED: u64 = 20;
 
 /// A cluster and what is done to it: each node with the one it replicates, and lines of a recording.
-struct Script {
+struct ClusterScript {
     nodes: &'static [(&'static str, Option<&'static str>)],
     done: &'static [&'static str],
     lasts: u32,
 }
 
-const CRASH: Script = Script {
+const CRASH: ClusterScript = ClusterScript {
     nodes: &[
         ("A", None),
         ("C", None),
@@ -31,7 +34,7 @@ const CRASH: Script = Script {
     lasts: 7_000,
 };
 
-const TWO_CRASHES: Script = Script {
+const TWO_CRASHES: ClusterScript = ClusterScript {
     nodes: &[
         ("A", None),
         ("C", None),
@@ -48,7 +51,7 @@ const TWO_CRASHES: Script = Script {
     lasts: 7_000,
 };
 
-const TWICE: Script = Script {
+const TWICE: ClusterScript = ClusterScript {
     nodes: &[("A", None), ("C", None), ("D", None), ("B", Some("A"))],
     done: &[
         r#"{"t":900,"who":"bus*","ev":"px_delay","ms":10}"#,
@@ -64,7 +67,7 @@ fn id(node: &str) -> String {
 }
 
 /// The slots of a shard's primary at the start.
-fn slots(script: &Script, node: &str) -> (u16, u16) {
+fn slots(script: &ClusterScript, node: &str) -> (u16, u16) {
     let primaries = script.nodes.iter().filter(|(_, primary)| primary.is_none());
     let primaries: Vec<&str> = primaries.map(|(name, _)| *name).collect();
     let (_, primary) = script
@@ -86,7 +89,7 @@ fn slots(script: &Script, node: &str) -> (u16, u16) {
 }
 
 /// The recording of a script, with what servers tell.
-fn recording(script: &Script, label: &str, told: &[String]) -> Vec<Line> {
+fn recording(script: &ClusterScript, label: &str, told: &[String]) -> Vec<RecordedLine> {
     let mut text = format!(
         r#"{{"t":0,"who":"lab","ev":"meta","label":"{label}","version":"v={label}","scenario":"S0","variant":"made","n":1,"nt":2000}}"#
     );
@@ -107,7 +110,7 @@ fn recording(script: &Script, label: &str, told: &[String]) -> Vec<Line> {
         r#"{{"t":{},"who":"lab","ev":"end","loop_maxlag_ms":1}}"#,
         1_000 + script.lasts
     );
-    let mut lines: Vec<Line> = done
+    let mut lines: Vec<RecordedLine> = done
         .chain(told.iter().cloned())
         .chain([end])
         .map(|line| serde_json::from_str(&line).unwrap_or_else(|e| panic!("{line}: {e}")))
@@ -121,8 +124,8 @@ fn recording(script: &Script, label: &str, told: &[String]) -> Vec<Line> {
 }
 
 /// What a server's log or a poll says of a milestone.
-fn told(script: &Script, milestone: &Milestone) -> Vec<String> {
-    let Milestone { at, node, what } = milestone;
+fn told(script: &ClusterScript, milestone: &ClusterMilestone) -> Vec<String> {
+    let ClusterMilestone { at, node, what } = milestone;
     let (t, who) = (1_000.0 + at, node.to_uppercase());
     let log = |line: String| format!(r#"{{"t":{t:.0},"who":"{who}","ev":"log","line":"{line}"}}"#);
     let seen = |peer: &str, flags: &str, slots: &str| {
@@ -132,50 +135,50 @@ fn told(script: &Script, milestone: &Milestone) -> Vec<String> {
         )
     };
     let lines = match what {
-        What::Suspects(peer) => return vec![seen(peer, "master,fail?", "")],
-        What::TakesBack(peer) => return vec![seen(peer, "master", "")],
-        What::Learns(peer) => {
+        MilestoneKind::Suspects(peer) => return vec![seen(peer, "master,fail?", "")],
+        MilestoneKind::TakesBack(peer) => return vec![seen(peer, "master", "")],
+        MilestoneKind::Learns(peer) => {
             let (first, last) = slots(script, &peer.to_uppercase());
             return vec![seen(peer, "master", &format!("{first}-{last}"))];
         }
-        What::Fails(peer) => vec![format!("Marking node {} () as failing (quorum reached).", id(peer))],
-        What::Down => vec!["Cluster state changed: fail".to_owned()],
-        What::Up => vec!["Cluster state changed: ok".to_owned()],
-        What::Plans { delay, rank, primaries } => vec![format!(
+        MilestoneKind::Fails(peer) => vec![format!("Marking node {} () as failing (quorum reached).", id(peer))],
+        MilestoneKind::Down => vec!["Cluster state changed: fail".to_owned()],
+        MilestoneKind::Up => vec!["Cluster state changed: ok".to_owned()],
+        MilestoneKind::Plans { delay, rank, primaries } => vec![format!(
             "Start of election delayed for {delay} milliseconds (rank #{rank}, primary rank #{primaries}, offset 99)."
         )],
-        What::Moves => vec!["Replica rank updated to #0, added 0 milliseconds of delay.".to_owned()],
-        What::Asks(epoch) => vec![format!(
+        MilestoneKind::Moves => vec!["Replica rank updated to #0, added 0 milliseconds of delay.".to_owned()],
+        MilestoneKind::Asks(epoch) => vec![format!(
             "Starting a failover election for epoch {epoch}, node config epoch is 1"
         )],
-        What::Votes(to, epoch) => vec![format!("Failover auth granted to {} () for epoch {epoch}", id(to))],
-        What::Refuses(to, VoteRefusal::OldSlots) => vec![format!(
+        MilestoneKind::Votes(to, epoch) => vec![format!("Failover auth granted to {} () for epoch {epoch}", id(to))],
+        MilestoneKind::Refuses(to, VoteRefusal::OldSlots) => vec![format!(
             "Failover auth denied to {} (): slot 0 epoch (5) > reqConfigEpoch (1)",
             id(to)
         )],
-        What::Refuses(to, why) => {
+        MilestoneKind::Refuses(to, why) => {
             assert_eq!(*why, VoteRefusal::VotedLately, "no other comes up here");
             vec![format!(
                 "Failover auth denied to {} (): can't vote about this primary before 9 milliseconds",
                 id(to)
             )]
         }
-        What::Wins(epoch) => vec![format!("configEpoch set to {epoch} after successful failover")],
-        What::TakesEpoch(epoch) => vec![format!("New configEpoch set to {epoch}")],
-        What::GivesUp(ElectionReset::ManualFailover) => vec![
+        MilestoneKind::Wins(epoch) => vec![format!("configEpoch set to {epoch} after successful failover")],
+        MilestoneKind::TakesEpoch(epoch) => vec![format!("New configEpoch set to {epoch}")],
+        MilestoneKind::GivesUp(ElectionReset::ManualFailover) => vec![
             "Failover election in progress for epoch 4, but received a new manual failover. Resetting the election.".to_owned(),
         ],
-        What::GivesUp(_) => vec![
+        MilestoneKind::GivesUp(_) => vec![
             "Failover election in progress for epoch 4, but received a claim from node x".to_owned(),
         ],
-        What::Expires => vec!["Currently unable to failover: Failover attempt expired.".to_owned()],
-        What::Accepts => vec!["Manual failover user request accepted (user request from 'id=1').".to_owned()],
-        What::Pauses(by) => vec![format!("Manual failover requested by replica {} ().", id(by))],
-        What::TimesOut => vec!["Manual failover timed out.".to_owned()],
-        What::Promoted => vec!["Setting secondary replication ID to x, valid up to offset: 9.".to_owned()],
-        What::Demoted => vec!["Before turning into a replica, using my own primary parameters".to_owned()],
-        What::GoesOn => vec!["Successful partial resynchronization with primary.".to_owned()],
-        What::StartsOver => vec!["Full resync from primary: x:0".to_owned()],
+        MilestoneKind::Expires => vec!["Currently unable to failover: Failover attempt expired.".to_owned()],
+        MilestoneKind::Accepts => vec!["Manual failover user request accepted (user request from 'id=1').".to_owned()],
+        MilestoneKind::Pauses(by) => vec![format!("Manual failover requested by replica {} ().", id(by))],
+        MilestoneKind::TimesOut => vec!["Manual failover timed out.".to_owned()],
+        MilestoneKind::Promoted => vec!["Setting secondary replication ID to x, valid up to offset: 9.".to_owned()],
+        MilestoneKind::Demoted => vec!["Before turning into a replica, using my own primary parameters".to_owned()],
+        MilestoneKind::GoesOn => vec!["Successful partial resynchronization with primary.".to_owned()],
+        MilestoneKind::StartsOver => vec!["Full resync from primary: x:0".to_owned()],
     };
     lines.into_iter().map(log).collect()
 }
@@ -191,8 +194,8 @@ fn broken(name: &str, rules: impl FnOnce(&mut ClusterRules)) -> &'static Behavio
 }
 
 /// Runs of the model with these rules, none of which a comparison has seen.
-fn runs(script: &Script, behaviour: &'static Behaviour, count: u64) -> Vec<Story> {
-    let (_, mut model) = stories(
+fn runs(script: &ClusterScript, behaviour: &'static Behaviour, count: u64) -> Vec<ClusterHistory> {
+    let (_, mut model) = histories(
         &recording(script, "8.1.8", &[]),
         behaviour,
         COMPARED + count,
@@ -202,7 +205,7 @@ fn runs(script: &Script, behaviour: &'static Behaviour, count: u64) -> Vec<Story
 }
 
 /// A recording of what servers with these rules do, compared with a sound model of the version.
-fn compared(script: &Script, servers: &Story, name: &str) -> Agreement {
+fn compared(script: &ClusterScript, servers: &ClusterHistory, name: &str) -> Agreement {
     let mut told: Vec<String> = servers
         .milestones
         .iter()
@@ -215,7 +218,7 @@ fn compared(script: &Script, servers: &Story, name: &str) -> Agreement {
         ));
     }
     let lines = recording(script, name, &told);
-    against_model(&lines, behaviour(name)).expect("a recording")
+    compare_recording(&lines, behaviour(name)).expect("a recording")
 }
 
 #[test]
@@ -271,7 +274,7 @@ fn broken_rules_of_elections_are_given_away() {
 }
 
 /// What servers of 8.1 do, with each milestone changed.
-fn changed(change: impl Fn(&Milestone) -> Vec<Milestone>) -> Agreement {
+fn changed(change: impl Fn(&ClusterMilestone) -> Vec<ClusterMilestone>) -> Agreement {
     let mut servers = runs(&CRASH, behaviour("8.1"), 1).remove(0);
     servers.milestones = servers.milestones.iter().flat_map(change).collect();
     compared(&CRASH, &servers, "8.1")
@@ -281,7 +284,7 @@ fn changed(change: impl Fn(&Milestone) -> Vec<Milestone>) -> Agreement {
 fn a_replica_without_a_rank_is_given_away() {
     let agreement = changed(|milestone| {
         let mut milestone = milestone.clone();
-        if let What::Plans { rank, .. } = &mut milestone.what {
+        if let MilestoneKind::Plans { rank, .. } = &mut milestone.what {
             *rank = 0;
         }
         vec![milestone]
@@ -293,10 +296,10 @@ fn a_replica_without_a_rank_is_given_away() {
 fn a_second_vote_in_an_election_is_given_away() {
     let agreement = changed(|milestone| {
         let mut votes = vec![milestone.clone()];
-        if let What::Votes(to, epoch) = &milestone.what {
+        if let MilestoneKind::Votes(to, epoch) = &milestone.what {
             let other = if to == "b" { "g" } else { "b" };
-            votes.push(Milestone {
-                what: What::Votes(other.to_owned(), *epoch),
+            votes.push(ClusterMilestone {
+                what: MilestoneKind::Votes(other.to_owned(), *epoch),
                 ..milestone.clone()
             });
         }
@@ -319,7 +322,7 @@ fn what_happens_only_mostly_is_given_away_by_several_recordings() {
         let differ = |rules| {
             let servers = runs(script, rules, 20);
             let model = runs(script, behaviour(name), 60).split_off(20);
-            let observed = distributions(&servers, &model);
+            let observed = compare_distributions(&servers, &model);
             observed.iter().any(Observation::differs)
         };
         assert!(!differ(behaviour(name)), "{name}");
@@ -333,8 +336,8 @@ fn another_owner_in_the_end_is_a_difference() {
     let mut other = model[3].clone();
     other
         .milestones
-        .retain(|m| !matches!(&m.what, What::Learns(_)) || m.node != "c");
-    let observed = against(&[other], &model);
+        .retain(|m| !matches!(&m.what, MilestoneKind::Learns(_)) || m.node != "c");
+    let observed = compare_histories(&[other], &model);
     let differs = observed
         .iter()
         .filter(|o| o.differs())

@@ -1,30 +1,30 @@
 //! Recordings of any clusters, from a folder that is not the project's: each agrees with the model of
 //! its version.
 
-use rebound_conform::against_model;
-use rebound_conform::recording::Event;
+use rebound_conform::compare_recording;
+use rebound_conform::recording::LineEvent;
 use rebound_sim::valkey::Behaviour;
 
-use crate::folder::{all_agree, files, read};
+use crate::folder::{all_agree, files, read_manual_failover};
 
 /// `REBOUND_RECORDINGS` is the folder; without it there is nothing to compare.
 #[test]
 fn recordings_of_a_folder_agree() {
     let Some(files) = files() else { return };
     all_agree(&files, |path| {
-        let lines = read(path);
+        let lines = read_manual_failover(path);
         if !lines
             .iter()
-            .any(|line| matches!(line.event, Event::Node { .. }))
+            .any(|line| matches!(line.event, LineEvent::Node { .. }))
         {
             return None;
         }
-        let Event::Meta { label, .. } = &lines[0].event else {
+        let LineEvent::Meta { label, .. } = &lines[0].event else {
             panic!("{path:?}: no meta");
         };
         let behaviour = Behaviour::of_server(label);
         let behaviour = behaviour.unwrap_or_else(|| panic!("no version {label}"));
-        let agreement = against_model(&lines, behaviour);
+        let agreement = compare_recording(&lines, behaviour);
         Some(agreement.unwrap_or_else(|error| panic!("{path:?}: {error}")))
     });
 }

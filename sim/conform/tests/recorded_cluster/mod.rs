@@ -9,10 +9,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use rebound_conform::cluster::{
-    self, Known, Run, SEEDS, facts, model_runs, observations, paths_of, sets,
+    self, ManualFailoverRun, SEEDS, SampleCoverage, bus_paths, compare_manual_failovers, fact_sets,
+    facts, model_runs,
 };
-use rebound_conform::recording::Line;
-use rebound_conform::{Observation, Outcome, against_model, parse};
+use rebound_conform::recording::RecordedLine;
+use rebound_conform::{Observation, ObservationOutcome, compare_recording, parse};
 use rebound_sim::valkey::{Behaviour, ClusterFailover};
 
 const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
@@ -21,7 +22,7 @@ const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
 const VERSIONS: usize = 5;
 
 /// All recordings of a bus (`plain` or `busdelay`), in order of their names.
-fn recordings(bus: &str) -> Vec<(PathBuf, Vec<Line>)> {
+fn recordings(bus: &str) -> Vec<(PathBuf, Vec<RecordedLine>)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
     let entries = |path: &Path| {
         let entries = fs::read_dir(path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
@@ -51,14 +52,14 @@ fn recordings(bus: &str) -> Vec<(PathBuf, Vec<Line>)> {
     found
 }
 
-fn runs(bus: &str) -> Vec<Run> {
-    let read = |(path, lines): (PathBuf, Vec<Line>)| {
-        cluster::read(&lines).unwrap_or_else(|error| panic!("{path:?}: {error}"))
+fn runs(bus: &str) -> Vec<ManualFailoverRun> {
+    let read = |(path, lines): (PathBuf, Vec<RecordedLine>)| {
+        cluster::read_manual_failover(&lines).unwrap_or_else(|error| panic!("{path:?}: {error}"))
     };
     recordings(bus).into_iter().map(read).collect()
 }
 
-fn model(behaviour: &str, paths: &str) -> Vec<Run> {
+fn model(behaviour: &str, paths: &str) -> Vec<ManualFailoverRun> {
     let behaviour = Behaviour::named(behaviour).expect("a known behaviour");
     model_runs(behaviour, ClusterFailover::Agreed, paths, SEEDS)
         .unwrap_or_else(|error| panic!("{error}"))
@@ -68,7 +69,7 @@ fn model(behaviour: &str, paths: &str) -> Vec<Run> {
 fn differences(observed: &[Observation]) -> String {
     let mut told = String::new();
     for Observation { what, outcome, .. } in observed {
-        if let Outcome::Differs(differences) = outcome {
+        if let ObservationOutcome::Differs(differences) = outcome {
             for difference in differences {
                 let (recorded, model) = (&difference.recorded, &difference.model);
                 let _ = writeln!(told, "{what}:\n  recorded {recorded}\n  model    {model}");
@@ -80,12 +81,12 @@ fn differences(observed: &[Observation]) -> String {
 
 /// Recordings of all versions together show all that can happen, so the model must do all of it
 /// and nothing else.
-fn assert_same(bus: &str, known: Known) {
+fn assert_same(bus: &str, known: SampleCoverage) {
     let recorded = runs(bus);
-    let paths = paths_of(&recorded[0]);
-    assert!(recorded.iter().all(|run| paths_of(run) == paths), "{bus}");
+    let paths = bus_paths(&recorded[0]);
+    assert!(recorded.iter().all(|run| bus_paths(run) == paths), "{bus}");
     for behaviour in BEHAVIOURS {
-        let observed = observations(&recorded, &model(behaviour, &paths), known);
+        let observed = compare_manual_failovers(&recorded, &model(behaviour, &paths), known);
         let told = differences(&observed);
         assert!(told.is_empty(), "{bus}, {behaviour}:\n{told}");
         assert!(observed.iter().map(|o| o.compared).sum::<u32>() > 200);
@@ -94,12 +95,12 @@ fn assert_same(bus: &str, known: Known) {
 
 #[test]
 fn a_failover_over_a_slow_bus_is_as_recorded() {
-    assert_same("busdelay", Known::All);
+    assert_same("busdelay", SampleCoverage::All);
 }
 
 #[test]
 fn a_plain_failover_is_as_recorded() {
-    assert_same("plain", Known::UpperBounds);
+    assert_same("plain", SampleCoverage::UpperBounds);
 }
 
 /// Each recording by itself, as anybody would hand one over.
@@ -109,8 +110,8 @@ fn assert_each_agrees(bus: &str) {
         let rc1 = label.is_some_and(|label| label == "8.0.0-rc1");
         let behaviour = if rc1 { "8.0.0-rc1" } else { "8.0.1" };
         let behaviour = Behaviour::named(behaviour).expect("a known behaviour");
-        let agreement =
-            against_model(&lines, behaviour).unwrap_or_else(|error| panic!("{path:?}: {error}"));
+        let agreement = compare_recording(&lines, behaviour)
+            .unwrap_or_else(|error| panic!("{path:?}: {error}"));
         assert!(agreement.agrees(), "{}", agreement.table());
         assert!(agreement.compared() > 50, "{}", agreement.table());
     }
@@ -132,9 +133,9 @@ fn every_plain_recording_agrees() {
 #[test]
 fn nothing_is_missing_where_the_stream_is_slow_as_recorded() {
     let slow_stream = r#"{"from": "b", "to": "a", "latency": "20ms"}"#;
-    let recorded = sets(&runs("plain"), facts);
+    let recorded = fact_sets(&runs("plain"), facts);
     for behaviour in BEHAVIOURS {
-        let model = sets(&model(behaviour, slow_stream), facts);
+        let model = fact_sets(&model(behaviour, slow_stream), facts);
         assert_eq!(recorded, model, "{behaviour}");
     }
 }

@@ -1,8 +1,10 @@
 //! Sentinels with a broken rule: each is given away, by scripts that are always there and by the
 //! recordings of a folder.
 
-use rebound_conform::recording::Line;
-use rebound_conform::sentinels::{Story, against, distributions, stories, told};
+use rebound_conform::recording::RecordedLine;
+use rebound_conform::sentinels::{
+    SentinelHistory, compare_distributions, compare_histories, histories, model_histories,
+};
 use rebound_engine::{Distribution, Duration, Time};
 use rebound_sim::scenario;
 use rebound_sim::sentinel::{Release, SentinelConfig};
@@ -174,21 +176,28 @@ fn script(name: &str) -> String {
 }
 
 /// What runs of a script tell, its Sentinels changed.
-fn runs(name: &str, seeds: std::ops::Range<u64>, change: fn(&mut SentinelConfig)) -> Vec<Story> {
+fn runs(
+    name: &str,
+    seeds: std::ops::Range<u64>,
+    change: fn(&mut SentinelConfig),
+) -> Vec<SentinelHistory> {
     let plan = scenario::parse(&script(name), name);
     let mut plan = plan.unwrap_or_else(|error| panic!("{error}"));
     change(&mut plan.sentinel.as_mut().expect("Sentinels").config);
     let behaviour = Behaviour::named("9.1").expect("a behaviour");
-    told(plan, Time::ZERO + Duration::secs(2), behaviour, seeds)
+    model_histories(plan, Time::ZERO + Duration::secs(2), behaviour, seeds)
 }
 
 /// Whether the model, as it is, cannot have made these runs.
-fn gives_away(real: &[Story], model: &[Story]) -> bool {
+fn gives_away(real: &[SentinelHistory], model: &[SentinelHistory]) -> bool {
     let differs = |observed: Vec<rebound_conform::Observation>| {
         let mut observed = observed.into_iter();
         observed.any(|one| one.differs())
     };
-    differs(distributions(real, model)) || real.iter().any(|run| differs(against(run, model)))
+    differs(compare_distributions(real, model))
+        || real
+            .iter()
+            .any(|run| differs(compare_histories(run, model)))
 }
 
 /// Runs that are compared. The model's are many, so that a sound run is hardly ever outside of them.
@@ -224,7 +233,7 @@ fn the_sound_rules_are_not() {
         "leader-killed-elected",
     ] {
         let (real, model) = (runs(name, 0..REAL, |_| ()), runs(name, MODEL, |_| ()));
-        let observed = distributions(&real, &model);
+        let observed = compare_distributions(&real, &model);
         let differ: Vec<_> = observed.iter().filter(|one| one.differs()).collect();
         assert!(differ.is_empty(), "{name}: {differ:?}");
     }
@@ -232,14 +241,15 @@ fn the_sound_rules_are_not() {
 
 /// The same with recordings of real Sentinels, by script.
 pub fn missed(
-    recordings: &[(String, Vec<Line>)],
-    behaviour: impl Fn(&[Line]) -> &'static Behaviour,
+    recordings: &[(String, Vec<RecordedLine>)],
+    behaviour: impl Fn(&[RecordedLine]) -> &'static Behaviour,
 ) -> Vec<&'static str> {
     let is_missed = |broken: &&Broken| {
-        let of_scripts = |(name, _): &&(String, Vec<Line>)| broken.scripts.contains(&name.as_str());
+        let of_scripts =
+            |(name, _): &&(String, Vec<RecordedLine>)| broken.scripts.contains(&name.as_str());
         let mut both = (Vec::new(), Vec::new());
         for (name, recording) in recordings.iter().filter(of_scripts) {
-            let told = stories(recording, behaviour(recording), 0..20, broken.change);
+            let told = histories(recording, behaviour(recording), 0..20, broken.change);
             let (real, model) = told.unwrap_or_else(|error| panic!("{name}: {error}"));
             both.0.push(real);
             both.1.extend(model);

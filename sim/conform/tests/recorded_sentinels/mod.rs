@@ -8,9 +8,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Mutex;
 
-use rebound_conform::recording::{Event, Line};
-use rebound_conform::sentinels::{Client, LIBRARIES, Story, TimeOf, stories};
-use rebound_conform::{Observation, against_model};
+use rebound_conform::recording::{LineEvent, RecordedLine};
+use rebound_conform::sentinels::{
+    ClientHistory, LIBRARIES, SentinelHistory, SentinelMilestone, histories,
+};
+use rebound_conform::{Observation, compare_recording};
 use rebound_sim::valkey::Behaviour;
 
 use crate::folder::{self, all_agree, for_each, read};
@@ -22,8 +24,8 @@ fn recordings() -> Option<Vec<PathBuf>> {
     Some(files)
 }
 
-fn behaviour(recording: &[Line]) -> (&'static Behaviour, String) {
-    let Event::Meta { label, variant, .. } = &recording[0].event else {
+fn behaviour(recording: &[RecordedLine]) -> (&'static Behaviour, String) {
+    let LineEvent::Meta { label, variant, .. } = &recording[0].event else {
         panic!("no meta");
     };
     let version = label.strip_prefix("redis-").unwrap_or(label);
@@ -32,7 +34,7 @@ fn behaviour(recording: &[Line]) -> (&'static Behaviour, String) {
 }
 
 /// What real servers tell of a script, and what the model tells of it.
-type Both = (Vec<Story>, Vec<Story>);
+type Both = (Vec<SentinelHistory>, Vec<SentinelHistory>);
 
 /// `REBOUND_RECORDINGS` is the folder; without it there is nothing to compare.
 #[test]
@@ -40,7 +42,7 @@ fn recordings_of_a_folder_agree() {
     let Some(files) = recordings() else { return };
     all_agree(&files, |path| {
         let recording = read(path);
-        let agreement = against_model(&recording, behaviour(&recording).0);
+        let agreement = compare_recording(&recording, behaviour(&recording).0);
         Some(agreement.unwrap_or_else(|error| panic!("{path:?}: {error}")))
     });
 }
@@ -67,7 +69,7 @@ fn times_are_distributed_alike() {
     for_each(&files, |path| {
         let recording = read(path);
         let (behaviour, variant) = behaviour(&recording);
-        let (real, model) = stories(&recording, behaviour, 0..20, |_| ())
+        let (real, model) = histories(&recording, behaviour, 0..20, |_| ())
             .unwrap_or_else(|error| panic!("{path:?}: {error}"));
         let mut scripts = scripts.lock().expect("sound");
         let both = scripts.entry(variant).or_default();
@@ -83,8 +85,8 @@ fn times_are_distributed_alike() {
     let mut differ = 0;
     for (script, (real, model)) in scripts.into_inner().expect("sound") {
         println!("{script}: {} recordings", real.len());
-        for of in TimeOf::ALL {
-            let times = |runs: &[Story]| -> Vec<f64> {
+        for of in SentinelMilestone::ALL {
+            let times = |runs: &[SentinelHistory]| -> Vec<f64> {
                 runs.iter().filter_map(|run| run.time(of)).collect()
             };
             let (seen, shown) = (times(&real), times(&model));
@@ -102,7 +104,7 @@ fn times_are_distributed_alike() {
             }
         }
         for library in LIBRARIES {
-            let of = |runs: &[Story], what: fn(&Client) -> Option<f64>| {
+            let of = |runs: &[SentinelHistory], what: fn(&ClientHistory) -> Option<f64>| {
                 let clients = runs.iter().filter_map(|run| run.clients.get(library));
                 middle(clients.filter_map(what).collect())
             };
@@ -115,11 +117,12 @@ fn times_are_distributed_alike() {
             };
             if real.iter().any(|run| run.clients.contains_key(library)) {
                 row("back", |client| client.served_again(1_000.0));
-                row("moved", Client::moved);
+                row("moved", ClientHistory::moved);
                 row("errors", |client| Some(client.errors as f64));
             }
         }
-        let lost = |runs: &[Story]| middle(runs.iter().map(Story::lost).collect());
+        let lost =
+            |runs: &[SentinelHistory]| middle(runs.iter().map(SentinelHistory::lost).collect());
         println!(
             "  {:19} {:28} {:7} {}",
             "lost, %",
@@ -127,7 +130,7 @@ fn times_are_distributed_alike() {
             "",
             lost(&model)
         );
-        let observed = rebound_conform::sentinels::distributions(&real, &model);
+        let observed = rebound_conform::sentinels::compare_distributions(&real, &model);
         differ += observed.iter().filter(|o| o.differs()).count();
         for observation in observed.iter().filter(|o| Observation::differs(o)) {
             println!("  differs: {}", observation.what);

@@ -8,17 +8,17 @@ use tokio::net::TcpStream;
 use super::relay::{read, write_all};
 use crate::answer::Resp;
 
-pub struct Line {
+pub struct DirectConnection {
     stream: TcpStream,
     decoder: Decoder,
 }
 
-impl Line {
+impl DirectConnection {
     /// Connects to `port` on loopback.
-    pub async fn open(port: u16) -> std::io::Result<Line> {
+    pub async fn open(port: u16) -> std::io::Result<DirectConnection> {
         let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
         stream.set_nodelay(true)?;
-        Ok(Line {
+        Ok(DirectConnection {
             stream,
             decoder: Decoder::default(),
         })
@@ -34,7 +34,7 @@ impl Line {
     ///
     /// # Errors
     /// Fails if the connection closes or the data is not valid RESP.
-    pub(crate) async fn hear(&mut self) -> std::io::Result<Resp> {
+    pub(crate) async fn read_reply(&mut self) -> std::io::Result<Resp> {
         let mut buffer = [0; 16 * 1024];
         loop {
             let reply = self.decoder.next_frame();
@@ -52,10 +52,10 @@ impl Line {
     }
 
     /// Sends one command, whose words are separated by spaces, and waits for the reply.
-    pub async fn say(&mut self, text: &str) -> std::io::Result<Resp> {
+    pub async fn request(&mut self, text: &str) -> std::io::Result<Resp> {
         let words: Vec<String> = text.split(' ').map(str::to_owned).collect();
         self.send(&[words]).await?;
-        self.hear().await
+        self.read_reply().await
     }
 
     pub(crate) fn local_port(&self) -> u16 {
@@ -88,12 +88,19 @@ mod tests {
             write_all(&stream, replies).await.expect("a reader");
         };
         let client = async {
-            let mut line = Line::open(port).await.expect("a connection");
+            let mut connection = DirectConnection::open(port).await.expect("a connection");
             let commands = ["MULTI", "FAILOVER", "EXEC"].map(|word| vec![word.to_owned()]);
-            line.send(&commands).await.expect("a server");
+            connection.send(&commands).await.expect("a server");
             let mut replies = Vec::new();
             for _ in commands {
-                replies.push(line.hear().await.expect("a reply").json().to_string());
+                replies.push(
+                    connection
+                        .read_reply()
+                        .await
+                        .expect("a reply")
+                        .json()
+                        .to_string(),
+                );
             }
             replies
         };

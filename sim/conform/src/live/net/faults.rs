@@ -9,13 +9,13 @@ use rebound_net::{Direction, HostId};
 use rebound_sim::scenario::{PathFault, Plan};
 use tokio::sync::Notify;
 
-struct Fault {
+struct ActiveFault {
     number: u64,
     paths: Vec<(HostId, HostId)>,
     what: PathFault,
 }
 
-struct Link {
+struct OpenConnection {
     number: u64,
     ends: (HostId, HostId),
     reset: Rc<Notify>,
@@ -23,23 +23,23 @@ struct Link {
 
 /// The active faults and the open connections of all paths.
 #[derive(Default)]
-pub struct Paths {
-    faults: RefCell<Vec<Fault>>,
-    links: RefCell<Vec<Link>>,
+pub struct LivePaths {
+    faults: RefCell<Vec<ActiveFault>>,
+    links: RefCell<Vec<OpenConnection>>,
     refusing: RefCell<Vec<HostId>>,
     next: Cell<u64>,
     changed: Notify,
 }
 
 /// Keeps a connection registered, so that it can be reset, until this is dropped.
-pub struct Held<'a> {
-    paths: &'a Paths,
+pub struct ConnectionGuard<'a> {
+    paths: &'a LivePaths,
     number: u64,
     /// Notified when the connection is reset.
     pub reset: Rc<Notify>,
 }
 
-impl Drop for Held<'_> {
+impl Drop for ConnectionGuard<'_> {
     fn drop(&mut self) {
         self.paths
             .links
@@ -53,16 +53,16 @@ pub(crate) fn duration(span: Duration) -> time::Duration {
     time::Duration::from_nanos(span.as_nanos())
 }
 
-impl Paths {
+impl LivePaths {
     fn number(&self) -> u64 {
         self.next.set(self.next.get() + 1);
         self.next.get()
     }
 
-    /// Starts a fault on some paths, and returns its number for [`Paths::mend`].
-    pub fn spoil(&self, paths: Vec<(HostId, HostId)>, what: PathFault) -> u64 {
+    /// Starts a fault on some paths, and returns its number for [`LivePaths::mend`].
+    pub fn add_fault(&self, paths: Vec<(HostId, HostId)>, what: PathFault) -> u64 {
         let number = self.number();
-        self.faults.borrow_mut().push(Fault {
+        self.faults.borrow_mut().push(ActiveFault {
             number,
             paths,
             what,
@@ -71,7 +71,7 @@ impl Paths {
         number
     }
 
-    pub(crate) fn mend(&self, number: u64) {
+    pub(crate) fn remove_fault(&self, number: u64) {
         self.faults
             .borrow_mut()
             .retain(|fault| fault.number != number);
@@ -102,7 +102,7 @@ impl Paths {
     }
 
     /// Wakes the proxies after a process was killed or started.
-    pub(crate) fn announce(&self) {
+    pub(crate) fn notify_change(&self) {
         self.changed.notify_waiters();
     }
 
@@ -121,15 +121,15 @@ impl Paths {
     }
 
     /// Registers an open connection.
-    pub fn open(&self, from: HostId, to: HostId) -> Held<'_> {
+    pub fn open(&self, from: HostId, to: HostId) -> ConnectionGuard<'_> {
         let number = self.number();
         let reset = Rc::new(Notify::new());
-        self.links.borrow_mut().push(Link {
+        self.links.borrow_mut().push(OpenConnection {
             number,
             ends: (from, to),
             reset: reset.clone(),
         });
-        Held {
+        ConnectionGuard {
             paths: self,
             number,
             reset,
@@ -138,7 +138,7 @@ impl Paths {
 
     /// Returns whether a clog holds arriving data.
     pub fn held(&self, ends: (HostId, HostId), way: Direction) -> bool {
-        self.hit(ends, way, |fault| match fault {
+        self.covers(ends, way, |fault| match fault {
             PathFault::Clog(only) => Some(only),
             PathFault::Cut(_) | PathFault::Spike(_) | PathFault::Loss(_) => None,
         })
@@ -146,7 +146,7 @@ impl Paths {
 
     /// Returns whether data sent now is lost, so that TCP retransmits it later.
     pub fn cut(&self, ends: (HostId, HostId), way: Direction) -> bool {
-        self.hit(ends, way, |fault| match fault {
+        self.covers(ends, way, |fault| match fault {
             PathFault::Cut(only) => Some(only),
             PathFault::Clog(_) | PathFault::Spike(_) | PathFault::Loss(_) => None,
         })
@@ -154,7 +154,7 @@ impl Paths {
 
     /// Returns whether an active fault covers this direction. `hits` returns `None` to ignore a
     /// fault, and otherwise its direction, or `Some(None)` for both.
-    fn hit(
+    fn covers(
         &self,
         ends: (HostId, HostId),
         way: Direction,
@@ -166,11 +166,11 @@ impl Paths {
         })
     }
 
-    pub async fn clear(&self, ends: (HostId, HostId), way: Direction) {
+    pub async fn wait_until_unclogged(&self, ends: (HostId, HostId), way: Direction) {
         self.until(|| !self.held(ends, way)).await;
     }
 
-    pub async fn whole(&self, ends: (HostId, HostId), way: Direction) {
+    pub async fn wait_until_uncut(&self, ends: (HostId, HostId), way: Direction) {
         self.until(|| !self.cut(ends, way)).await;
     }
 
@@ -194,12 +194,12 @@ impl Paths {
             }
         });
         let extra: time::Duration = spikes.map(duration).sum();
-        usual(plan, ends.0, ends.1, way) + extra
+        base_latency(plan, ends.0, ends.1, way) + extra
     }
 }
 
 /// Returns the scenario's constant latency for a direction. A random latency is left to loopback.
-fn usual(plan: &Plan, from: HostId, to: HostId, way: Direction) -> time::Duration {
+fn base_latency(plan: &Plan, from: HostId, to: HostId, way: Direction) -> time::Duration {
     let mut paths = plan.network.paths.iter().rev();
     let path = paths.find(|path| plan.selects(path.from, from) && plan.selects(path.to, to));
     let Some(path) = path else {
@@ -223,32 +223,32 @@ mod tests {
 
     #[test]
     fn a_clog_holds_its_direction_until_it_is_over() {
-        let paths = Paths::default();
-        let clog = paths.spoil(vec![ENDS], PathFault::Clog(Some(Direction::Forward)));
-        let second = paths.spoil(vec![ENDS], PathFault::Clog(None));
+        let paths = LivePaths::default();
+        let clog = paths.add_fault(vec![ENDS], PathFault::Clog(Some(Direction::Forward)));
+        let second = paths.add_fault(vec![ENDS], PathFault::Clog(None));
         assert!(paths.held(ENDS, Direction::Backward));
-        paths.mend(second);
+        paths.remove_fault(second);
         assert!(paths.held(ENDS, Direction::Forward));
         assert!(!paths.held(ENDS, Direction::Backward));
         assert!(!paths.held((ENDS.1, ENDS.0), Direction::Forward));
-        paths.mend(clog);
+        paths.remove_fault(clog);
         assert!(!paths.held(ENDS, Direction::Forward));
     }
 
     #[test]
     fn a_cut_loses_and_does_not_hold() {
-        let paths = Paths::default();
-        let cut = paths.spoil(vec![ENDS], PathFault::Cut(Some(Direction::Backward)));
+        let paths = LivePaths::default();
+        let cut = paths.add_fault(vec![ENDS], PathFault::Cut(Some(Direction::Backward)));
         assert!(paths.cut(ENDS, Direction::Backward));
         assert!(!paths.cut(ENDS, Direction::Forward));
         assert!(!paths.held(ENDS, Direction::Backward));
-        paths.mend(cut);
+        paths.remove_fault(cut);
         assert!(!paths.cut(ENDS, Direction::Backward));
     }
 
     #[test]
     fn refusals_are_counted() {
-        let paths = Paths::default();
+        let paths = LivePaths::default();
         paths.refuse(HostId(1), true);
         paths.refuse(HostId(1), true);
         paths.refuse(HostId(1), false);

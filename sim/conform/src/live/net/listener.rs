@@ -6,32 +6,32 @@ use std::time::{Duration, Instant};
 
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-use super::faults::Paths;
+use super::faults::LivePaths;
 use crate::live::error::LiveError;
 use crate::live::process::ports::free_port;
 
 /// The length of the kernel's accept queue.
 const BACKLOG: u32 = 1024;
 
-pub(crate) struct Door {
+pub(crate) struct ProxyListener {
     port: u16,
-    state: State,
+    state: ListenerState,
 }
 
-enum State {
-    Open(TcpListener),
+enum ListenerState {
+    Listening(TcpListener),
     /// The socket is bound but not listening, so connections are refused and the port stays ours.
-    Shut(TcpSocket),
+    Reserved(TcpSocket),
     /// The socket is being replaced.
-    Nowhere,
+    Unbound,
 }
 
 /// Time for which binding a port that should be free is retried. A forked child holds copies of all
 /// our sockets until it execs, including those that we have just closed.
-const PATIENCE: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(2);
 
-fn shut(port: u16) -> std::io::Result<TcpSocket> {
-    let until = Instant::now() + PATIENCE;
+fn reserve(port: u16) -> std::io::Result<TcpSocket> {
+    let until = Instant::now() + TIMEOUT;
     loop {
         let socket = TcpSocket::new_v4()?;
         // Sockets in `TIME_WAIT` must not block the port.
@@ -45,18 +45,18 @@ fn shut(port: u16) -> std::io::Result<TcpSocket> {
     }
 }
 
-impl Door {
+impl ProxyListener {
     /// Reserves a free port, without listening yet.
     ///
     /// # Errors
     /// Fails if no port is free.
-    pub(crate) fn new() -> Result<Door, LiveError> {
+    pub(crate) fn new() -> Result<ProxyListener, LiveError> {
         let port = free_port()?;
         let taken = |error| LiveError::new(format!("port {port}: {error}"));
-        let socket = shut(port).map_err(taken)?;
-        Ok(Door {
+        let socket = reserve(port).map_err(taken)?;
+        Ok(ProxyListener {
             port,
-            state: State::Shut(socket),
+            state: ListenerState::Reserved(socket),
         })
     }
 
@@ -66,13 +66,13 @@ impl Door {
 
     fn listener(&self) -> Option<&TcpListener> {
         match &self.state {
-            State::Open(listener) => Some(listener),
-            State::Shut(_) | State::Nowhere => None,
+            ListenerState::Listening(listener) => Some(listener),
+            ListenerState::Reserved(_) | ListenerState::Unbound => None,
         }
     }
 
     /// Waits for the next connection. Returns `None` if the path faults change first.
-    pub(crate) async fn guest(&self, paths: &Paths) -> Option<(TcpStream, SocketAddr)> {
+    pub(crate) async fn accept(&self, paths: &LivePaths) -> Option<(TcpStream, SocketAddr)> {
         let Some(listener) = self.listener() else {
             paths.change().await;
             return None;
@@ -92,13 +92,13 @@ impl Door {
         if open == self.listener().is_some() {
             return Ok(false);
         }
-        self.state = match std::mem::replace(&mut self.state, State::Nowhere) {
-            State::Shut(socket) => State::Open(socket.listen(BACKLOG)?),
-            State::Open(listener) => {
+        self.state = match std::mem::replace(&mut self.state, ListenerState::Unbound) {
+            ListenerState::Reserved(socket) => ListenerState::Listening(socket.listen(BACKLOG)?),
+            ListenerState::Listening(listener) => {
                 drop(listener);
-                State::Shut(shut(self.port)?)
+                ListenerState::Reserved(reserve(self.port)?)
             }
-            State::Nowhere => State::Shut(shut(self.port)?),
+            ListenerState::Unbound => ListenerState::Reserved(reserve(self.port)?),
         };
         Ok(true)
     }
@@ -111,15 +111,15 @@ mod tests {
 
     #[tokio::test]
     async fn a_port_that_is_shut_refuses() {
-        let mut door = Door::new().expect("a port");
-        let at = (Ipv4Addr::LOCALHOST, door.port());
+        let mut listener = ProxyListener::new().expect("a port");
+        let at = (Ipv4Addr::LOCALHOST, listener.port());
         for _ in 0..2 {
             let refused = TcpStream::connect(at).await.expect_err("nobody listens");
             assert_eq!(refused.kind(), std::io::ErrorKind::ConnectionRefused);
-            assert!(door.set(true).expect("a port"));
-            assert!(!door.set(true).expect("a port"));
+            assert!(listener.set(true).expect("a port"));
+            assert!(!listener.set(true).expect("a port"));
             TcpStream::connect(at).await.expect("somebody listens");
-            assert!(door.set(false).expect("a port"));
+            assert!(listener.set(false).expect("a port"));
         }
     }
 }

@@ -13,10 +13,10 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::faults::{Paths, duration};
+use super::faults::{LivePaths, duration};
 
 /// Bytes in flight, with an annotation of type `T`.
-pub struct Parcel<T> {
+pub struct RelayChunk<T> {
     sent: Instant,
     delay: Duration,
     /// True if the path was cut at the time of sending.
@@ -28,18 +28,18 @@ pub struct Parcel<T> {
 
 /// The emulated path of the connections that one host opens to another.
 #[derive(Copy, Clone)]
-pub struct Road<'a> {
+pub struct RelayPath<'a> {
     /// The source of the base latencies and of TCP's timers.
     pub plan: &'a Plan,
-    pub paths: &'a Paths,
+    pub paths: &'a LivePaths,
     /// The connecting host and the accepting host.
     pub ends: (HostId, HostId),
 }
 
-/// One direction of a [`Road`].
+/// One direction of a [`RelayPath`].
 #[derive(Copy, Clone)]
-pub struct Lane<'a> {
-    pub road: Road<'a>,
+pub struct RelayLane<'a> {
+    pub route: RelayPath<'a>,
     pub way: Direction,
 }
 
@@ -48,10 +48,10 @@ fn span(time: Duration) -> Span {
     Span(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
 }
 
-impl<'a> Road<'a> {
+impl<'a> RelayPath<'a> {
     /// Returns the forward and the backward direction.
-    pub fn lanes(self) -> [Lane<'a>; 2] {
-        Direction::BOTH.map(|way| Lane { road: self, way })
+    pub fn lanes(self) -> [RelayLane<'a>; 2] {
+        Direction::BOTH.map(|way| RelayLane { route: self, way })
     }
 
     /// Waits for one round trip.
@@ -62,12 +62,12 @@ impl<'a> Road<'a> {
     }
 
     /// Waits until a TCP handshake that starts now would succeed.
-    pub(crate) async fn shake_hands(&self) {
+    pub(crate) async fn handshake(&self) {
         let began = Instant::now();
         let lanes = self.lanes();
-        while lanes.iter().any(Lane::is_cut) {
+        while lanes.iter().any(RelayLane::is_cut) {
             for lane in &lanes {
-                self.paths.whole(self.ends, lane.way).await;
+                self.paths.wait_until_uncut(self.ends, lane.way).await;
             }
             let tcp = &self.plan.network.tcp;
             match tcp.syn_retransmission_after(span(began.elapsed())) {
@@ -80,15 +80,15 @@ impl<'a> Road<'a> {
     }
 }
 
-impl Lane<'_> {
+impl RelayLane<'_> {
     fn is_cut(&self) -> bool {
-        self.road.paths.cut(self.road.ends, self.way)
+        self.route.paths.cut(self.route.ends, self.way)
     }
 
     /// Stamps `bytes` with the current time and the current state of the path.
-    pub fn send<T>(&self, bytes: Vec<u8>, note: T) -> Parcel<T> {
-        let Road { plan, paths, ends } = self.road;
-        Parcel {
+    pub fn send<T>(&self, bytes: Vec<u8>, note: T) -> RelayChunk<T> {
+        let RelayPath { plan, paths, ends } = self.route;
+        RelayChunk {
             sent: Instant::now(),
             delay: paths.delay(plan, ends, self.way),
             lost: self.is_cut(),
@@ -99,48 +99,48 @@ impl Lane<'_> {
 
     /// Waits until a chunk arrives, and returns whether it was delayed. `resumed` is the time of
     /// the last successful retransmission, which also carries every chunk sent before it.
-    async fn arrival<T>(&self, parcel: &Parcel<T>, resumed: &mut Option<Instant>) -> bool {
-        let Road { plan, paths, ends } = self.road;
+    async fn arrival<T>(&self, chunk: &RelayChunk<T>, resumed: &mut Option<Instant>) -> bool {
+        let RelayPath { plan, paths, ends } = self.route;
         let mut late = false;
-        if parcel.lost && resumed.is_none_or(|resumed| resumed < parcel.sent) {
+        if chunk.lost && resumed.is_none_or(|resumed| resumed < chunk.sent) {
             late = true;
-            let (tcp, latency) = (&plan.network.tcp, span(parcel.delay));
+            let (tcp, latency) = (&plan.network.tcp, span(chunk.delay));
             loop {
-                paths.whole(ends, self.way).await;
-                let again = tcp.retransmission_after(latency, span(parcel.sent.elapsed()));
-                sleep_until(parcel.sent + duration(again)).await;
+                paths.wait_until_uncut(ends, self.way).await;
+                let again = tcp.retransmission_after(latency, span(chunk.sent.elapsed()));
+                sleep_until(chunk.sent + duration(again)).await;
                 if !self.is_cut() {
                     break;
                 }
             }
             *resumed = Some(Instant::now());
-            sleep(parcel.delay).await;
+            sleep(chunk.delay).await;
         }
-        let due = parcel.sent + parcel.delay;
+        let due = chunk.sent + chunk.delay;
         if due > Instant::now() {
             late = true;
             sleep_until(due).await;
         }
         if paths.held(ends, self.way) {
             late = true;
-            paths.clear(ends, self.way).await;
+            paths.wait_until_unclogged(ends, self.way).await;
         }
         late
     }
 
     /// Waits for one one-way trip.
     pub async fn pass(&self) {
-        let parcel = self.send(Vec::new(), ());
-        self.arrival(&parcel, &mut None).await;
+        let chunk = self.send(Vec::new(), ());
+        self.arrival(&chunk, &mut None).await;
     }
 }
 
 /// Reads `from` until it closes, and queues each chunk, followed by an empty one. `note` annotates
 /// each chunk and may delay it. `first` holds bytes that were already read.
 pub async fn collect<T: Default>(
-    lane: Lane<'_>,
+    lane: RelayLane<'_>,
     (first, from): (Vec<u8>, &TcpStream),
-    to: UnboundedSender<Parcel<T>>,
+    to: UnboundedSender<RelayChunk<T>>,
     mut note: impl AsyncFnMut(&[u8]) -> T,
 ) {
     let mut bytes = first;
@@ -163,15 +163,15 @@ pub async fn collect<T: Default>(
 }
 
 /// Passes each queued chunk to `arrived` at its arrival time, until the connection ends.
-pub async fn hand_over<T>(
-    lane: Lane<'_>,
-    mut from: UnboundedReceiver<Parcel<T>>,
-    mut arrived: impl AsyncFnMut(Parcel<T>, bool) -> std::io::Result<()>,
+pub async fn deliver<T>(
+    lane: RelayLane<'_>,
+    mut from: UnboundedReceiver<RelayChunk<T>>,
+    mut arrived: impl AsyncFnMut(RelayChunk<T>, bool) -> std::io::Result<()>,
 ) {
     let mut resumed = None;
-    while let Some(parcel) = from.recv().await {
-        let late = lane.arrival(&parcel, &mut resumed).await;
-        if parcel.bytes.is_empty() || arrived(parcel, late).await.is_err() {
+    while let Some(chunk) = from.recv().await {
+        let late = lane.arrival(&chunk, &mut resumed).await;
+        if chunk.bytes.is_empty() || arrived(chunk, late).await.is_err() {
             return;
         }
     }
@@ -210,23 +210,23 @@ mod tests {
         r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
 
     /// Returns the virtual milliseconds that `what` takes under a fault that ends after `lasts`.
-    async fn takes(fault: PathFault, lasts: u64, what: impl AsyncFnOnce(Road<'_>)) -> u128 {
+    async fn takes(fault: PathFault, lasts: u64, what: impl AsyncFnOnce(RelayPath<'_>)) -> u128 {
         let plan = parse(SCENARIO, "two.json").expect("a scenario");
-        let paths = Paths::default();
-        let number = paths.spoil(vec![ENDS], fault);
+        let paths = LivePaths::default();
+        let number = paths.add_fault(vec![ENDS], fault);
         let mend = async {
             sleep(Duration::from_millis(lasts)).await;
-            paths.mend(number);
+            paths.remove_fault(number);
         };
         let begins = Instant::now();
-        let road = Road {
+        let route = RelayPath {
             plan: &plan,
             paths: &paths,
             ends: ENDS,
         };
         let (ended, ()) = tokio::join!(
             async {
-                what(road).await;
+                what(route).await;
                 begins.elapsed()
             },
             mend
@@ -234,15 +234,15 @@ mod tests {
         ended.as_millis()
     }
 
-    async fn there(road: Road<'_>) {
-        road.lanes()[0].pass().await;
+    async fn there(route: RelayPath<'_>) {
+        route.lanes()[0].pass().await;
     }
 
     #[tokio::test(start_paused = true)]
     async fn what_a_cut_loses_comes_with_a_retransmission() {
         let cut = PathFault::Cut(Some(Direction::Forward));
         assert_eq!(takes(cut, 500, there).await, 800);
-        let back = async |road: Road<'_>| road.lanes()[1].pass().await;
+        let back = async |route: RelayPath<'_>| route.lanes()[1].pass().await;
         assert_eq!(takes(cut, 500, back).await, 0);
         assert_eq!(takes(PathFault::Clog(None), 500, there).await, 500);
     }
@@ -250,15 +250,15 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn what_was_lost_later_comes_along() {
         let cut = PathFault::Cut(None);
-        let three = async |road: Road<'_>| {
+        let three = async |route: RelayPath<'_>| {
             let (sender, receiver) = tokio::sync::mpsc::unbounded_channel();
-            let lane = road.lanes()[0];
+            let lane = route.lanes()[0];
             for text in ["one", "two", ""] {
                 let sent = sender.send(lane.send(text.into(), ()));
                 sent.unwrap_or_else(|_| panic!("the receiver is there"));
                 sleep(Duration::from_millis(150)).await;
             }
-            hand_over(lane, receiver, async |_, _| Ok(())).await;
+            deliver(lane, receiver, async |_, _| Ok(())).await;
         };
         // Retransmitted separately, the chunks would arrive up to 300 ms later.
         assert_eq!(takes(cut, 500, three).await, 800);
@@ -266,7 +266,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_connection_takes_a_round_trip_and_a_lost_one_a_second() {
-        let shake = async |road: Road<'_>| road.shake_hands().await;
+        let shake = async |route: RelayPath<'_>| route.handshake().await;
         let slow = PathFault::Spike(Span::millis(150));
         assert_eq!(takes(slow, 5_000, shake).await, 300);
         assert_eq!(takes(PathFault::Cut(None), 300, shake).await, 1_000);

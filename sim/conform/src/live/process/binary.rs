@@ -11,7 +11,7 @@ use crate::live::error::LiveError;
 
 /// A Valkey or Redis server binary.
 #[derive(Clone, Debug)]
-pub struct Binary {
+pub struct ServerBinary {
     /// The canonical path.
     pub path: PathBuf,
     /// The output of `--version`, such as `Valkey server v=9.1.2 …`.
@@ -22,14 +22,17 @@ pub struct Binary {
     pub behaviour: &'static Behaviour,
 }
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Binary {
+impl ServerBinary {
     /// Runs the binary with `--version` and selects its behaviour, unless one is `forced`.
     ///
     /// # Errors
     /// Fails if the binary cannot be run, is not a server, or has a version without a behaviour.
-    pub fn find(path: &Path, forced: Option<&'static Behaviour>) -> Result<Binary, LiveError> {
+    pub fn find(
+        path: &Path,
+        forced: Option<&'static Behaviour>,
+    ) -> Result<ServerBinary, LiveError> {
         let shown = path.display();
         let data = std::fs::metadata(path)
             .map_err(|error| LiveError::new(format!("server {shown}: {error}")))?;
@@ -65,7 +68,7 @@ impl Binary {
                 known.join(", ")
             )));
         };
-        Ok(Binary {
+        Ok(ServerBinary {
             label: label.to_owned(),
             path,
             version: first,
@@ -99,7 +102,7 @@ fn version(path: &Path) -> Result<String, String> {
     let ended = loop {
         match child.try_wait() {
             Ok(Some(_)) => break true,
-            Ok(None) if started.elapsed() < PATIENCE => {
+            Ok(None) if started.elapsed() < TIMEOUT => {
                 std::thread::sleep(Duration::from_millis(5));
             }
             Ok(None) | Err(_) => break false,
@@ -114,7 +117,7 @@ fn version(path: &Path) -> Result<String, String> {
     if !ended {
         return Err(format!(
             "does not answer --version within {} s; expected a valkey-server binary",
-            PATIENCE.as_secs()
+            TIMEOUT.as_secs()
         ));
     }
     let bytes = std::fs::read(spool.path()).map_err(|error| error.to_string())?;

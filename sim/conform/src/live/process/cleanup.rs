@@ -11,26 +11,26 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::live::error::LiveError;
 
 #[derive(Debug, Default)]
-struct Ours {
+struct CleanupRegistry {
     processes: Vec<Pid>,
     folders: Vec<PathBuf>,
 }
 
-static OURS: Mutex<Ours> = Mutex::new(Ours {
+static REGISTRY: Mutex<CleanupRegistry> = Mutex::new(CleanupRegistry {
     processes: Vec::new(),
     folders: Vec::new(),
 });
 
-fn ours() -> MutexGuard<'static, Ours> {
-    OURS.lock().unwrap_or_else(PoisonError::into_inner)
+fn registry() -> MutexGuard<'static, CleanupRegistry> {
+    REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Starts and registers a process. The caller must report its end with [`ended`].
 pub fn spawn(command: &mut Command) -> std::io::Result<Child> {
     // Spawn under the lock, so that the signal handler never misses a process.
-    let mut ours = ours();
+    let mut registry = registry();
     let child = command.spawn()?;
-    ours.processes.push(pid(&child));
+    registry.processes.push(pid(&child));
     Ok(child)
 }
 
@@ -40,12 +40,12 @@ pub fn pid(child: &Child) -> Pid {
 
 /// Unregisters a process that has been reaped, because its ID may be reused.
 pub fn ended(process: Pid) {
-    ours().processes.retain(|known| *known != process);
+    registry().processes.retain(|known| *known != process);
 }
 
 /// A temporary directory for the servers of one run.
 #[derive(Debug)]
-pub struct Folder {
+pub struct ServerDirectory {
     folder: Option<tempfile::TempDir>,
     /// Locked while the directory is in use.
     _in_use: Option<File>,
@@ -74,21 +74,21 @@ fn remove_abandoned() {
     }
 }
 
-impl Folder {
+impl ServerDirectory {
     /// Creates a temporary directory. The first call also removes abandoned ones.
-    pub fn new() -> Result<Folder, LiveError> {
+    pub fn new() -> Result<ServerDirectory, LiveError> {
         static FIRST: Once = Once::new();
         FIRST.call_once(remove_abandoned);
-        let mut ours = ours();
+        let mut registry = registry();
         let folder = tempfile::Builder::new().prefix(PREFIX).tempdir();
         let folder = folder.map_err(|error| {
             LiveError::new(format!("cannot make a folder for the servers: {error}"))
         })?;
-        ours.folders.push(folder.path().to_owned());
+        registry.folders.push(folder.path().to_owned());
         // Where locking is unsupported, the directory is never treated as abandoned.
         let in_use = File::create(folder.path().join(IN_USE)).ok();
         let in_use = in_use.filter(|file| file.lock().is_ok());
-        Ok(Folder {
+        Ok(ServerDirectory {
             folder: Some(folder),
             _in_use: in_use,
         })
@@ -102,13 +102,13 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for ServerDirectory {
     fn drop(&mut self) {
         if let Some(folder) = self.folder.take() {
             let path = folder.path().to_owned();
             // Anything that cannot be removed is left to the system's cleanup.
             let _ = folder.close();
-            ours().folders.retain(|known| *known != path);
+            registry().folders.retain(|known| *known != path);
         }
     }
 }
@@ -156,13 +156,13 @@ pub fn end_servers_on_signals(ending: impl FnOnce() + Send + 'static) -> Result<
         });
         ending();
         // Hold the lock until exit, so that no new process is started.
-        let ours = ours();
-        for process in &ours.processes {
+        let registry = registry();
+        for process in &registry.processes {
             let _ = kill_process(*process, Signal::KILL);
         }
         // A dying server may still write to its directory for a moment.
         for _ in 0..50 {
-            let left = ours.folders.iter().filter(|folder| folder.exists());
+            let left = registry.folders.iter().filter(|folder| folder.exists());
             if left
                 .map(std::fs::remove_dir_all)
                 .all(|removed| removed.is_ok())

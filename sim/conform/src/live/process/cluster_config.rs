@@ -9,8 +9,8 @@ use rebound_host::config_files;
 use rebound_sim::scenario::{ClusterPlan, Plan};
 use rebound_sim::valkey::{Config, NodeId};
 
-use super::binary::Binary;
-use super::ports::{BusPorts, Ports};
+use super::binary::ServerBinary;
+use super::ports::{BusPorts, ServerPorts};
 
 pub(crate) fn millis(span: Duration) -> u64 {
     span.as_nanos() / 1_000_000
@@ -21,7 +21,7 @@ pub(crate) fn millis(span: Duration) -> u64 {
 pub(crate) fn nodes_conf(
     plan: &Plan,
     cluster: &ClusterPlan,
-    ports: &[Ports],
+    ports: &[ServerPorts],
     me: NodeId,
     with_shards: bool,
 ) -> String {
@@ -34,16 +34,18 @@ pub(crate) fn nodes_conf(
 
 /// Minimum node timeout during startup. Nodes start up to a second apart, or more on a busy
 /// machine, and none may be marked as failing meanwhile.
-const UNDISTURBED: Duration = Duration::secs(5);
+const STARTUP_NODE_TIMEOUT: Duration = Duration::secs(5);
 
 /// Returns the time to wait after a short node timeout has been restored, so that every node has
 /// heard from every other within half of it, as in the steady state.
-pub(crate) fn calm(plan: &Plan) -> std::time::Duration {
+pub(crate) fn settling_time(plan: &Plan) -> std::time::Duration {
     let timeouts = plan
         .nodes
         .iter()
         .map(|node| node.config.cluster_node_timeout);
-    let shortest = timeouts.min().filter(|shortest| *shortest < UNDISTURBED);
+    let shortest = timeouts
+        .min()
+        .filter(|shortest| *shortest < STARTUP_NODE_TIMEOUT);
     match (&plan.cluster, shortest) {
         (Some(_), Some(shortest)) => std::time::Duration::from_nanos(shortest.as_nanos() / 2),
         (Some(_) | None, _) => std::time::Duration::ZERO,
@@ -52,13 +54,13 @@ pub(crate) fn calm(plan: &Plan) -> std::time::Duration {
 
 /// Returns the arguments that give a node's first process a long node timeout. The configured
 /// timeout is set once the cluster is complete.
-pub(crate) fn patience(config: &Config) -> Vec<String> {
-    let timeout = millis(config.cluster_node_timeout.max(UNDISTURBED));
+pub(crate) fn startup_arguments(config: &Config) -> Vec<String> {
+    let timeout = millis(config.cluster_node_timeout.max(STARTUP_NODE_TIMEOUT));
     vec!["--cluster-node-timeout".to_owned(), timeout.to_string()]
 }
 
 /// Returns the command that restores the configured node timeout.
-pub(crate) fn own_timeout(config: &Config) -> String {
+pub(crate) fn restore_timeout(config: &Config) -> String {
     let timeout = millis(config.cluster_node_timeout);
     format!("CONFIG SET cluster-node-timeout {timeout}")
 }
@@ -66,9 +68,9 @@ pub(crate) fn own_timeout(config: &Config) -> String {
 /// Returns the cluster directives of a node's configuration file.
 pub(crate) fn directives(
     config: &Config,
-    ports: Ports,
+    ports: ServerPorts,
     bus: BusPorts,
-    binary: &Binary,
+    binary: &ServerBinary,
 ) -> Vec<String> {
     let mut lines = vec![
         "cluster-enabled yes".to_owned(),
@@ -100,7 +102,7 @@ mod tests {
             {"name": "b", "slots": ["100-199"]}]}"#;
         let plan = rebound_sim::scenario::parse(text, "four.json").expect("a scenario");
         let cluster = plan.cluster.clone().expect("a cluster");
-        let ports = [1, 2, 3].map(|number| Ports {
+        let ports = [1, 2, 3].map(|number| ServerPorts {
             own: 7000 + number,
             proxy: 7100 + number,
             from: None,

@@ -7,7 +7,7 @@ use crate::live::error::LiveError;
 
 /// The ports of a server or Sentinel and of its proxy.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Ports {
+pub struct ServerPorts {
     pub own: u16,
     /// The proxy's port, which the server announces.
     pub proxy: u16,
@@ -29,17 +29,17 @@ pub struct BusPorts {
 const PORTS: std::ops::Range<u16> = 12_000..22_000;
 
 /// The fixed offset of the cluster bus port before `cluster-port` existed (7.0).
-const BUS_ABOVE: u16 = 10_000;
+const BUS_PORT_OFFSET: u16 = 10_000;
 
 /// Returns a port that is currently free and that this process has not handed out before.
 pub(crate) fn free_port() -> Result<u16, LiveError> {
     free_port_if(|_| true)
 }
 
-/// Returns two free ports that are [`BUS_ABOVE`] apart.
+/// Returns two free ports that are [`BUS_PORT_OFFSET`] apart.
 pub(crate) fn free_ports_apart() -> Result<(u16, u16), LiveError> {
-    let own = free_port_if(|port| is_free(port + BUS_ABOVE))?;
-    Ok((own, own + BUS_ABOVE))
+    let own = free_port_if(|port| is_free(port + BUS_PORT_OFFSET))?;
+    Ok((own, own + BUS_PORT_OFFSET))
 }
 
 fn is_free(port: u16) -> bool {

@@ -12,15 +12,15 @@ use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{Command, NodeId, Persistence};
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::binary::Binary;
-use super::ports::Ports;
+use super::binary::ServerBinary;
+use super::ports::ServerPorts;
 use super::{cleanup, cluster_config};
 use crate::live::error::LiveError;
 use crate::live::trampoline;
 
 /// A server's place in the topology at its first start.
 #[derive(Clone, Debug)]
-pub enum Begins {
+pub enum InitialTopology {
     /// The port of its primary, or `None` if it is a primary.
     Following(Option<u16>),
     /// The content of its `nodes.conf`.
@@ -29,33 +29,33 @@ pub enum Begins {
 
 /// A real server or Sentinel. Dropping this kills the process.
 #[derive(Debug)]
-pub struct Server {
+pub struct LiveProcess {
     /// The node's name.
     pub name: String,
-    pub ports: Ports,
+    pub ports: ServerPorts,
     binary: PathBuf,
     folder: PathBuf,
     persistence: Persistence,
     child: Option<Child>,
     /// Arguments for the first start only.
-    at_first: Vec<String>,
+    first_arguments: Vec<String>,
     /// Arguments for every start.
-    always: Vec<String>,
+    extra_arguments: Vec<String>,
     /// True if the last process exited without being killed.
     died: bool,
     read: u64,
 }
 
-impl Server {
+impl LiveProcess {
     /// Creates a server's directory and configuration, without starting it.
     pub fn new(
-        binary: &Binary,
+        binary: &ServerBinary,
         (plan, node): (&Plan, NodeId),
         root: &std::path::Path,
-        ports: Ports,
-        begins: Begins,
-    ) -> Result<Server, LiveError> {
-        let saves = is_told_to_end(plan);
+        ports: ServerPorts,
+        begins: InitialTopology,
+    ) -> Result<LiveProcess, LiveError> {
+        let saves = has_shutdown(plan);
         let plan = &plan.nodes[usize::from(node.0)];
         let folder = root.join(&plan.name);
         let failed = |error: std::io::Error| {
@@ -68,29 +68,29 @@ impl Server {
             lines.push("save 1000000000 1000000000".to_owned());
         }
         // Speed up the initial sync. The configured delay is set afterwards.
-        let mut at_first = vec!["--repl-diskless-sync-delay".to_owned(), "0".to_owned()];
+        let mut first_arguments = vec!["--repl-diskless-sync-delay".to_owned(), "0".to_owned()];
         match (begins, ports.bus) {
-            (Begins::Following(Some(primary)), _) => {
+            (InitialTopology::Following(Some(primary)), _) => {
                 lines.push(format!("replicaof 127.0.0.1 {primary}"));
             }
-            (Begins::InCluster(nodes), Some(bus)) => {
+            (InitialTopology::InCluster(nodes), Some(bus)) => {
                 lines.extend(cluster_config::directives(&plan.config, ports, bus, binary));
-                at_first.extend(cluster_config::patience(&plan.config));
+                first_arguments.extend(cluster_config::startup_arguments(&plan.config));
                 std::fs::write(folder.join("nodes.conf"), nodes).map_err(failed)?;
             }
-            (Begins::Following(None), _) | (Begins::InCluster(_), None) => {}
+            (InitialTopology::Following(None), _) | (InitialTopology::InCluster(_), None) => {}
         }
         let text = lines.join("\n") + "\n";
         std::fs::write(folder.join("server.conf"), text).map_err(failed)?;
-        Ok(Server {
+        Ok(LiveProcess {
             name: plan.name.clone(),
             ports,
             binary: binary.path.clone(),
             folder,
             persistence: plan.config.persistence,
             child: None,
-            at_first,
-            always: Vec::new(),
+            first_arguments,
+            extra_arguments: Vec::new(),
             died: false,
             read: 0,
         })
@@ -98,12 +98,12 @@ impl Server {
 
     /// Creates a Sentinel's directory with this configuration, without starting it.
     pub(crate) fn sentinel(
-        binary: &Binary,
+        binary: &ServerBinary,
         name: String,
         root: &std::path::Path,
-        ports: Ports,
+        ports: ServerPorts,
         lines: &[String],
-    ) -> Result<Server, LiveError> {
+    ) -> Result<LiveProcess, LiveError> {
         let folder = root.join(&name);
         let mut text = lines.join("\n") + "\n";
         let _ = writeln!(text, "dir {}", quoted(&folder));
@@ -112,15 +112,15 @@ impl Server {
         made.map_err(|error| {
             LiveError::new(format!("cannot write {}: {error}", folder.display()))
         })?;
-        Ok(Server {
+        Ok(LiveProcess {
             name,
             ports,
             binary: binary.path.clone(),
             folder,
             persistence: Persistence::None,
             child: None,
-            at_first: Vec::new(),
-            always: vec!["--sentinel".to_owned()],
+            first_arguments: Vec::new(),
+            extra_arguments: vec!["--sentinel".to_owned()],
             died: false,
             read: 0,
         })
@@ -145,8 +145,8 @@ impl Server {
             .map_err(failed)?;
         let errors = log.try_clone().map_err(failed)?;
         let mut arguments = vec![self.folder.join("server.conf").into_os_string()];
-        arguments.extend(self.at_first.drain(..).map(Into::into));
-        arguments.extend(self.always.iter().map(Into::into));
+        arguments.extend(self.first_arguments.drain(..).map(Into::into));
+        arguments.extend(self.extra_arguments.iter().map(Into::into));
         let mut command = trampoline::command(&self.binary, &arguments).map_err(failed)?;
         command.stdin(Stdio::null()).stdout(log).stderr(errors);
         self.child = Some(cleanup::spawn(&mut command).map_err(failed)?);
@@ -163,7 +163,7 @@ impl Server {
     }
 
     /// Returns whether the process exists, even if it is stopped.
-    pub fn runs(&mut self) -> bool {
+    pub fn is_running(&mut self) -> bool {
         let ended = match &mut self.child {
             None => return false,
             Some(child) => !matches!(child.try_wait(), Ok(None)),
@@ -178,13 +178,13 @@ impl Server {
 
     /// Returns true once after the process has exited without being killed.
     pub(crate) fn died(&mut self) -> bool {
-        !self.runs() && std::mem::take(&mut self.died)
+        !self.is_running() && std::mem::take(&mut self.died)
     }
 
     /// Sends `SIGSTOP` or `SIGCONT`.
     pub fn stop(&mut self, stopped: bool) {
         let signal = if stopped { Signal::STOP } else { Signal::CONT };
-        if self.runs()
+        if self.is_running()
             && let Some(process) = self.process()
         {
             // The process may have died, which is reported elsewhere.
@@ -214,8 +214,8 @@ impl Server {
         let now = now.unwrap_or_default();
         text[..end]
             .lines()
-            .map(|line| match stamped(line) {
-                Some((at, text)) => (since(at, now), text.to_owned()),
+            .map(|line| match split_timestamp(line) {
+                Some((at, text)) => (age(at, now), text.to_owned()),
                 None => (std::time::Duration::ZERO, line.to_owned()),
             })
             .filter(|(_, line)| !line.is_empty())
@@ -234,7 +234,7 @@ impl Server {
     }
 
     /// Returns the last lines of the log, for error messages.
-    pub(crate) fn last_words(&self) -> String {
+    pub(crate) fn log_tail(&self) -> String {
         let text = self.log_from(0);
         let lines: Vec<&str> = text
             .lines()
@@ -244,15 +244,15 @@ impl Server {
         if last.is_empty() {
             return format!("{} has written no log", self.name);
         }
-        let mut told = format!("the last lines of {}'s log:", self.name);
+        let mut tail = format!("the last lines of {}'s log:", self.name);
         for line in last {
-            let _ = write!(told, "\n  {line}");
+            let _ = write!(tail, "\n  {line}");
         }
-        told
+        tail
     }
 }
 
-impl Drop for Server {
+impl Drop for LiveProcess {
     fn drop(&mut self) {
         self.kill();
     }
@@ -263,7 +263,7 @@ const QUARTER: u64 = 15 * 60;
 
 /// Splits a log line such as `12:M 24 Nov 2026 18:00:00.123 * Ready` into its time within the
 /// quarter of an hour and its text.
-fn stamped(line: &str) -> Option<(std::time::Duration, &str)> {
+fn split_timestamp(line: &str) -> Option<(std::time::Duration, &str)> {
     let mut parts = line.splitn(7, ' ');
     parts.next().filter(|first| first.contains(':'))?;
     let (time, text) = (parts.nth(3)?, parts.nth(1)?);
@@ -276,7 +276,7 @@ fn stamped(line: &str) -> Option<(std::time::Duration, &str)> {
 }
 
 /// Returns the age of the timestamp `at`, given the time since the Unix epoch.
-fn since(at: std::time::Duration, now: std::time::Duration) -> std::time::Duration {
+fn age(at: std::time::Duration, now: std::time::Duration) -> std::time::Duration {
     let quarter = std::time::Duration::from_secs(QUARTER);
     let now = now.as_nanos() % quarter.as_nanos();
     let ago = (now + quarter.as_nanos() - at.as_nanos()) % quarter.as_nanos();
@@ -290,7 +290,7 @@ fn since(at: std::time::Duration, now: std::time::Duration) -> std::time::Durati
 }
 
 /// Returns whether the operator sends `SHUTDOWN` to any server.
-fn is_told_to_end(plan: &Plan) -> bool {
+fn has_shutdown(plan: &Plan) -> bool {
     plan.operators_commands()
         .any(|command| matches!(command, Command::Shutdown(_)))
 }
@@ -300,7 +300,7 @@ fn is_told_to_end(plan: &Plan) -> bool {
 fn configuration(
     plan: &NodePlan,
     folder: &std::path::Path,
-    ports: Ports,
+    ports: ServerPorts,
     since_7_0: bool,
 ) -> Vec<String> {
     let mut lines = vec![
@@ -352,7 +352,7 @@ mod tests {
             behaviour: None,
             config,
         };
-        let ports = Ports {
+        let ports = ServerPorts {
             own: 7001,
             proxy: 7002,
             from: Some(Ipv4Addr::new(127, 0, 0, 2)),
@@ -365,15 +365,15 @@ mod tests {
     #[test]
     fn a_line_of_the_log_says_when_it_was_written() {
         let line = "12:M 24 Nov 2026 18:16:01.250 * Ready to accept connections";
-        let (at, text) = stamped(line).expect("a stamp");
+        let (at, text) = split_timestamp(line).expect("a stamp");
         assert_eq!(text, "Ready to accept connections");
         let millis = std::time::Duration::from_millis;
         assert_eq!(at, millis(61_250));
         let five_hours = 5 * 3_600_000;
-        assert_eq!(since(at, millis(five_hours + 61_300)), millis(50));
-        assert_eq!(since(millis(899_990), millis(five_hours + 10)), millis(20));
-        assert_eq!(since(at, millis(five_hours + 61_240)), millis(0));
-        assert_eq!(stamped("no stamp"), None);
+        assert_eq!(age(at, millis(five_hours + 61_300)), millis(50));
+        assert_eq!(age(millis(899_990), millis(five_hours + 10)), millis(20));
+        assert_eq!(age(at, millis(five_hours + 61_240)), millis(0));
+        assert_eq!(split_timestamp("no stamp"), None);
     }
 
     /// The file holds the scenario's settings from the start, because a restarted server reads it.

@@ -4,32 +4,32 @@ use std::rc::Rc;
 
 use rebound_sim::valkey::NodeId;
 
-use super::tcp::{self, Link};
-use crate::live::context::{Stage, bus_of, letter};
-use crate::live::net::listener::Door;
-use crate::recording::Event as LineEvent;
+use super::tcp::{self, ProxyRoute};
+use crate::live::context::{LiveContext, bus_proxy_name, node_letter};
+use crate::live::net::listener::ProxyListener;
+use crate::recording::LineEvent;
 
 /// Accepts bus connections from the other nodes until the run ends.
-pub(crate) async fn serve(stage: Rc<Stage>, node: NodeId, door: Door) {
-    let Some(ports) = stage.node(node).ports.bus else {
+pub(crate) async fn serve(context: Rc<LiveContext>, node: NodeId, listener: ProxyListener) {
+    let Some(ports) = context.node(node).ports.bus else {
         return;
     };
     let mut links = 0;
     let link_from = |peer| {
         links += 1;
-        let from = stage.connecting_node(node, peer);
+        let from = context.connecting_node(node, peer);
         let event = LineEvent::PxAccept {
             link: links,
-            from: Some(letter(from)),
+            from: Some(node_letter(from)),
         };
-        stage.line(bus_of(node), event);
-        Some(Link {
+        context.record_line(bus_proxy_name(node), event);
+        Some(ProxyRoute {
             number: links,
-            ends: (stage.plan.bus_host(from), stage.plan.bus_host(node)),
-            who: Some(bus_of(node)),
+            ends: (context.plan.bus_host(from), context.plan.bus_host(node)),
+            who: Some(bus_proxy_name(node)),
             port: ports.own,
         })
     };
-    let server = &stage.node(node).server;
-    tcp::serve(&stage, ("the bus proxy", server), door, link_from).await;
+    let server = &context.node(node).server;
+    tcp::serve(&context, ("the bus proxy", server), listener, link_from).await;
 }

@@ -13,160 +13,169 @@ use rebound_sim::valkey::{FailoverState, NodeId, Role};
 use tokio::net::TcpStream;
 use tokio::sync::{Notify, mpsc};
 
-use super::tcp::{self, opened, sever};
+use super::tcp::{self, await_handshake, reset_both_ends};
 use crate::answer::Resp;
-use crate::live::context::letter;
-use crate::live::net::listener::Door;
-use crate::live::net::relay::{Lane, collect, hand_over, write_all};
-use crate::live::timeline::{Answered, Script};
-use crate::recording::{Event as LineEvent, Way};
+use crate::live::context::node_letter;
+use crate::live::net::listener::ProxyListener;
+use crate::live::net::relay::{RelayLane, collect, deliver, write_all};
+use crate::live::timeline::{LiveTimeline, ReplySignal};
+use crate::recording::{LineEvent, ProxyDirection};
 
 /// A request or a reply in a replication handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Said {
-    Asked(&'static str),
-    Answered(String),
+enum HandshakeItem {
+    Request(&'static str),
+    Reply(String),
 }
 
 /// The handshake state of a proxied replication connection.
-struct Link {
+struct ReplicationConnection {
     number: u32,
     from: NodeId,
     to: NodeId,
     /// True if the connecting node is executing `FAILOVER`.
     hands_over: bool,
-    asks: RefCell<Decoder>,
+    requests: RefCell<Decoder>,
     answers: RefCell<Decoder>,
     /// True once `PSYNC … FAILOVER` has been forwarded.
     asked_failover: Cell<bool>,
     /// True once the handshake is over and the replication stream flows.
     streams: Cell<bool>,
     /// The operator commands that the connection attempt itself has triggered.
-    dialled: RefCell<Vec<Answered>>,
+    triggered: RefCell<Vec<ReplySignal>>,
     /// Notified if a triggered step kills the sender of the data that the proxy is holding.
-    unsaid: Notify,
+    sender_killed: Notify,
 }
 
 /// Longest time that data is held for triggered operator commands. It is limited because some
 /// commands block.
-const OPERATOR: Duration = Duration::from_millis(100);
+const OPERATOR_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The number of bytes of each chunk that are recorded.
-const SHOWN: usize = 200;
+const RECORDED_BYTES: usize = 200;
 
-fn shown(bytes: &[u8]) -> String {
+fn recorded_prefix(bytes: &[u8]) -> String {
     // Recordings store each byte as one character.
     bytes
         .iter()
-        .take(SHOWN)
+        .take(RECORDED_BYTES)
         .map(|byte| char::from(*byte))
         .collect()
 }
 
 /// Accepts connections from other servers and Sentinels until the run ends.
-pub async fn serve(script: Rc<Script>, node: NodeId, mut door: Door) {
+pub async fn serve(timeline: Rc<LiveTimeline>, node: NodeId, mut listener: ProxyListener) {
     let mut links = 0;
-    let who = format!("P{}", letter(node));
-    let stage = script.stage.clone();
+    let who = format!("P{}", node_letter(node));
+    let context = timeline.context.clone();
     loop {
-        let open = !stage.paths.refuses(stage.host(node));
-        match door.set(open) {
-            Ok(true) if open => stage.line(&who, LineEvent::PxListen),
-            Ok(true) => stage.line(&who, LineEvent::PxRefuse),
+        let open = !context.paths.refuses(context.host(node));
+        match listener.set(open) {
+            Ok(true) if open => context.record_line(&who, LineEvent::PxListen),
+            Ok(true) => context.record_line(&who, LineEvent::PxRefuse),
             Ok(false) => {}
             Err(error) => {
-                stage.fail(format!(
+                context.fail(format!(
                     "the proxy's port {} was taken: {error}",
-                    door.port()
+                    listener.port()
                 ));
                 return;
             }
         }
-        let Some((stream, peer)) = door.guest(&stage.paths).await else {
+        let Some((stream, peer)) = listener.accept(&context.paths).await else {
             continue;
         };
-        if let Some(sentinel) = stage.connecting_sentinel(peer.ip()) {
-            let link = tcp::Link {
+        if let Some(sentinel) = context.connecting_sentinel(peer.ip()) {
+            let link = tcp::ProxyRoute {
                 number: 0,
-                ends: (stage.plan.sentinel_host(sentinel), stage.host(node)),
+                ends: (context.plan.sentinel_host(sentinel), context.host(node)),
                 who: None,
-                port: stage.node(node).ports.own,
+                port: context.node(node).ports.own,
             };
-            tokio::task::spawn_local(tcp::carry(stage.clone(), link, stream));
+            tokio::task::spawn_local(tcp::forward_connection(context.clone(), link, stream));
             continue;
         }
         links += 1;
-        let from = stage.connecting_node(node, peer.ip());
-        let link = begin(&script, links, from, node);
-        if stage.paths.refuses(stage.host(node)) {
+        let from = context.connecting_node(node, peer.ip());
+        let link = open_connection(&timeline, links, from, node);
+        if context.paths.refuses(context.host(node)) {
             // This connection has triggered a step that refuses connections.
             let _ = stream.set_zero_linger();
             continue;
         }
-        tokio::task::spawn_local(carry(script.clone(), link, stream));
+        tokio::task::spawn_local(forward_connection(timeline.clone(), link, stream));
     }
 }
 
 /// Records a new connection. If it comes from a primary that was sent `FAILOVER`, that primary has
 /// just become a replica.
-fn begin(script: &Script, number: u32, from: NodeId, to: NodeId) -> Link {
-    let stage = &script.stage;
-    let told_apart = stage.node(from).ports.from.is_some();
-    stage.line(
-        format!("P{}", letter(to)),
+fn open_connection(
+    timeline: &LiveTimeline,
+    number: u32,
+    from: NodeId,
+    to: NodeId,
+) -> ReplicationConnection {
+    let context = &timeline.context;
+    let told_apart = context.node(from).ports.from.is_some();
+    context.record_line(
+        format!("P{}", node_letter(to)),
         LineEvent::PxAccept {
             link: number,
-            from: told_apart.then(|| letter(from)),
+            from: told_apart.then(|| node_letter(from)),
         },
     );
-    let own = stage.node(from);
+    let own = context.node(from);
     let known = own.known.get();
-    let hands_over = own.ordered.get() && known.role == Some(Role::Primary)
+    let hands_over = own.handing_over.get() && known.role == Some(Role::Primary)
         || known.failover == FailoverState::InProgress;
-    let mut dialled = Vec::new();
+    let mut triggered = Vec::new();
     if hands_over {
         // The reply to `FAILOVER` may not have been read yet.
         let passed = [FailoverState::WaitForSync, FailoverState::InProgress];
         let first = usize::from(known.failover != FailoverState::NoFailover);
         for state in &passed[first..] {
-            dialled.extend(script.failover(from, *state, stage.now()));
+            triggered.extend(timeline.failover(from, *state, context.now()));
         }
-        dialled.extend(script.role(from, Role::Replica, stage.now()));
+        triggered.extend(timeline.role(from, Role::Replica, context.now()));
     }
-    Link {
+    ReplicationConnection {
         number,
         from,
         to,
         hands_over,
-        asks: RefCell::default(),
+        requests: RefCell::default(),
         answers: RefCell::default(),
         asked_failover: Cell::new(false),
         streams: Cell::new(false),
-        dialled: RefCell::new(dialled),
-        unsaid: Notify::new(),
+        triggered: RefCell::new(triggered),
+        sender_killed: Notify::new(),
     }
 }
 
-/// Waits for the replies to triggered operator commands, up to [`OPERATOR`].
-async fn heed(answers: Vec<Answered>) {
+/// Waits for the replies to triggered operator commands, up to [`OPERATOR_TIMEOUT`].
+async fn await_replies(answers: Vec<ReplySignal>) {
     let all = async {
         for answered in answers {
             // The sender is dropped when the reply arrives or can no longer arrive.
             let _ = answered.await;
         }
     };
-    let _ = tokio::time::timeout(OPERATOR, all).await;
+    let _ = tokio::time::timeout(OPERATOR_TIMEOUT, all).await;
 }
 
-async fn carry(script: Rc<Script>, link: Link, near: TcpStream) {
-    let stage = script.stage.clone();
-    let who = format!("P{}", letter(link.to));
-    let ends = (stage.host(link.from), stage.host(link.to));
-    let held = stage.paths.open(ends.0, ends.1);
-    heed(link.dialled.take()).await;
-    let Some(first) = opened(stage.road(ends), &near).await else {
-        let dir = Way::C2s;
-        stage.line(
+async fn forward_connection(
+    timeline: Rc<LiveTimeline>,
+    link: ReplicationConnection,
+    near: TcpStream,
+) {
+    let context = timeline.context.clone();
+    let who = format!("P{}", node_letter(link.to));
+    let ends = (context.host(link.from), context.host(link.to));
+    let held = context.paths.open(ends.0, ends.1);
+    await_replies(link.triggered.take()).await;
+    let Some(first) = await_handshake(context.route(ends), &near).await else {
+        let dir = ProxyDirection::C2s;
+        context.record_line(
             &who,
             LineEvent::PxClose {
                 link: link.number,
@@ -175,12 +184,12 @@ async fn carry(script: Rc<Script>, link: Link, near: TcpStream) {
         );
         return;
     };
-    let to = (Ipv4Addr::LOCALHOST, stage.node(link.to).ports.own);
+    let to = (Ipv4Addr::LOCALHOST, context.node(link.to).ports.own);
     let far = match TcpStream::connect(to).await {
         Ok(far) => far,
         Err(error) => {
             let err = error.to_string();
-            stage.line(
+            context.record_line(
                 &who,
                 LineEvent::PxTargetError {
                     link: link.number,
@@ -194,109 +203,112 @@ async fn carry(script: Rc<Script>, link: Link, near: TcpStream) {
     };
     // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = (near.set_nodelay(true), far.set_nodelay(true));
-    let done = both_ways(&script, &link, &who, (first, &near), &far);
+    let done = forward_both_lanes(&timeline, &link, &who, (first, &near), &far);
     let reset = async {
         tokio::select! {
             () = held.reset.notified() => {}
-            () = link.unsaid.notified() => {}
+            () = link.sender_killed.notified() => {}
         }
     };
     tokio::select! {
         biased;
         () = reset => {
             let why = "cut".to_owned();
-            stage.line(&who, LineEvent::PxCut { link: link.number, why });
-            sever(stage.road(ends), near, far).await;
+            context.record_line(&who, LineEvent::PxCut { link: link.number, why });
+            reset_both_ends(context.route(ends), near, far).await;
         }
         dir = done => {
-            stage.line(&who, LineEvent::PxClose { link: link.number, dir });
+            context.record_line(&who, LineEvent::PxClose { link: link.number, dir });
         }
     }
 }
 
 /// Forwards both directions until one end closes, and returns the direction of the close.
-async fn both_ways(
-    script: &Script,
-    link: &Link,
+async fn forward_both_lanes(
+    timeline: &LiveTimeline,
+    link: &ReplicationConnection,
     who: &str,
     near: (Vec<u8>, &TcpStream),
     far: &TcpStream,
-) -> Way {
+) -> ProxyDirection {
     let back = near.1;
-    let ends = (script.stage.host(link.from), script.stage.host(link.to));
-    let [there, here] = script.stage.road(ends).lanes();
-    let forward = one_way(script, link, who, there, near, far);
+    let ends = (
+        timeline.context.host(link.from),
+        timeline.context.host(link.to),
+    );
+    let [there, here] = timeline.context.route(ends).lanes();
+    let forward = forward_lane(timeline, link, who, there, near, far);
     let far = (Vec::new(), far);
-    let backward = one_way(script, link, who, here, far, back);
+    let backward = forward_lane(timeline, link, who, here, far, back);
     tokio::select! {
         biased;
-        () = forward => Way::C2s,
-        () = backward => Way::S2c,
+        () = forward => ProxyDirection::C2s,
+        () = backward => ProxyDirection::S2c,
     }
 }
 
-async fn one_way(
-    script: &Script,
-    link: &Link,
+async fn forward_lane(
+    timeline: &LiveTimeline,
+    link: &ReplicationConnection,
     who: &str,
-    lane: Lane<'_>,
+    lane: RelayLane<'_>,
     from: (Vec<u8>, &TcpStream),
     to: &TcpStream,
 ) {
-    let stage = &script.stage;
+    let context = &timeline.context;
     let dir = match lane.way {
-        Direction::Forward => Way::C2s,
-        Direction::Backward => Way::S2c,
+        Direction::Forward => ProxyDirection::C2s,
+        Direction::Backward => ProxyDirection::S2c,
     };
-    let (speaker, hearer) = match lane.way {
-        Direction::Forward => (stage.node(link.from), stage.node(link.to)),
-        Direction::Backward => (stage.node(link.to), stage.node(link.from)),
+    let (source, target) = match lane.way {
+        Direction::Forward => (context.node(link.from), context.node(link.to)),
+        Direction::Backward => (context.node(link.to), context.node(link.from)),
     };
     let (sender, receiver) = mpsc::unbounded_channel();
     let collected = collect(lane, from, sender, async |bytes| {
-        stage.line(
+        context.record_line(
             who,
             LineEvent::Px {
                 link: link.number,
                 dir,
                 n: bytes.len() as u64,
-                data: shown(bytes),
+                data: recorded_prefix(bytes),
             },
         );
-        let said = match lane.way {
-            Direction::Forward => asked(link, bytes),
-            Direction::Backward => answered(link, bytes),
+        let items = match lane.way {
+            Direction::Forward => parse_requests(link, bytes),
+            Direction::Backward => parse_replies(link, bytes),
         };
-        if said.contains(&Said::Asked("REPLCONF capa")) {
+        if items.contains(&HandshakeItem::Request("REPLCONF capa")) {
             // Nagle's algorithm would hold this until the far end acknowledges the previous write.
             // The proxy's kernel acknowledged it at once, so emulate the round trip.
-            lane.road.round_trip().await;
+            lane.route.round_trip().await;
         }
-        let spoke = speaker.server.borrow_mut().runs();
-        heed(before(script, link, &said)).await;
-        if spoke && !speaker.server.borrow_mut().runs() {
+        let was_running = source.server.borrow_mut().is_running();
+        await_replies(before_forwarding(timeline, link, &items)).await;
+        if was_running && !source.server.borrow_mut().is_running() {
             // A step that this message triggered has killed its sender, so it is never sent.
-            link.unsaid.notify_one();
+            link.sender_killed.notify_one();
             std::future::pending::<()>().await;
         }
-        said
+        items
     });
-    let handed = hand_over(lane, receiver, async |parcel, late| {
-        write_all(to, &parcel.bytes).await?;
+    let handed = deliver(lane, receiver, async |chunk, late| {
+        write_all(to, &chunk.bytes).await?;
         if late {
-            stage.line(
+            context.record_line(
                 who,
                 LineEvent::PxFwd {
                     link: link.number,
                     dir,
-                    n: parcel.bytes.len() as u64,
-                    data: shown(&parcel.bytes),
+                    n: chunk.bytes.len() as u64,
+                    data: recorded_prefix(&chunk.bytes),
                 },
             );
         }
         // A dead process's socket still accepts data for a moment.
-        if hearer.server.borrow_mut().runs() {
-            after(script, link, parcel.note);
+        if target.server.borrow_mut().is_running() {
+            after_forwarding(timeline, link, chunk.note);
         }
         Ok(())
     });
@@ -304,10 +316,10 @@ async fn one_way(
 }
 
 /// Parses the handshake requests in `bytes`.
-fn asked(link: &Link, bytes: &[u8]) -> Vec<Said> {
-    let mut decoder = link.asks.borrow_mut();
+fn parse_requests(link: &ReplicationConnection, bytes: &[u8]) -> Vec<HandshakeItem> {
+    let mut decoder = link.requests.borrow_mut();
     decoder.push(bytes);
-    let mut said = Vec::new();
+    let mut items = Vec::new();
     while let Ok(Some(request)) = decoder.next_frame() {
         let Resp::Array(words) = request else {
             continue;
@@ -328,16 +340,16 @@ fn asked(link: &Link, bytes: &[u8]) -> Vec<Said> {
             ("psync", _) => "PSYNC",
             _ => continue,
         };
-        said.push(Said::Asked(what));
+        items.push(HandshakeItem::Request(what));
     }
-    said
+    items
 }
 
 /// Parses the handshake replies in `bytes`.
-fn answered(link: &Link, bytes: &[u8]) -> Vec<Said> {
-    let mut said = Vec::new();
+fn parse_replies(link: &ReplicationConnection, bytes: &[u8]) -> Vec<HandshakeItem> {
+    let mut items = Vec::new();
     if link.streams.get() {
-        return said;
+        return items;
     }
     let mut decoder = link.answers.borrow_mut();
     decoder.push(bytes);
@@ -348,72 +360,86 @@ fn answered(link: &Link, bytes: &[u8]) -> Vec<Said> {
             Resp::Int(_) | Resp::Bulk(_) | Resp::Nil | Resp::Array(_) => continue,
         };
         let ends = text == "+CONTINUE" || text == "+FULLRESYNC";
-        said.push(Said::Answered(text));
+        items.push(HandshakeItem::Reply(text));
         if ends {
             link.streams.set(true);
             break;
         }
     }
-    said
+    items
 }
 
 /// Fires the triggers that wait for a node to send these items, before they are forwarded.
-fn before(script: &Script, link: &Link, said: &[Said]) -> Vec<Answered> {
+fn before_forwarding(
+    timeline: &LiveTimeline,
+    link: &ReplicationConnection,
+    items: &[HandshakeItem],
+) -> Vec<ReplySignal> {
     let mut due = Vec::new();
-    for each in said {
+    for each in items {
         match each {
-            Said::Asked("PSYNC FAILOVER") => {
+            HandshakeItem::Request("PSYNC FAILOVER") => {
                 due.extend(
-                    script.trigger(Trigger::Sends(link.from, TriggerMessage::PsyncFailover)),
+                    timeline.trigger(Trigger::Sends(link.from, TriggerMessage::PsyncFailover)),
                 );
             }
-            Said::Asked("PING") if link.hands_over => {
+            HandshakeItem::Request("PING") if link.hands_over => {
                 due.extend(
-                    script.trigger(Trigger::Sends(link.from, TriggerMessage::HandshakePing)),
+                    timeline.trigger(Trigger::Sends(link.from, TriggerMessage::HandshakePing)),
                 );
             }
-            Said::Asked(_) => {}
-            Said::Answered(text) if link.asked_failover.get() => {
+            HandshakeItem::Request(_) => {}
+            HandshakeItem::Reply(text) if link.asked_failover.get() => {
                 // The target has certainly received the request, and its reply is not delivered
                 // yet.
                 let (taken, sent) = (
                     TriggerMessage::PsyncFailover,
                     TriggerMessage::PsyncFailoverReply,
                 );
-                due.extend(script.trigger(Trigger::Receives(link.to, taken)));
-                due.extend(script.trigger(Trigger::Sends(link.to, sent)));
+                due.extend(timeline.trigger(Trigger::Receives(link.to, taken)));
+                due.extend(timeline.trigger(Trigger::Sends(link.to, sent)));
                 if text == "+CONTINUE" || text == "+FULLRESYNC" {
-                    due.extend(script.role(link.to, Role::Primary, script.stage.now()));
+                    due.extend(timeline.role(link.to, Role::Primary, timeline.context.now()));
                 }
             }
-            Said::Answered(_) => {}
+            HandshakeItem::Reply(_) => {}
         }
     }
     due
 }
 
 /// Observes forwarded items, and fires the triggers that wait for a node to receive them.
-fn after(script: &Script, link: &Link, said: Vec<Said>) {
-    let stage = &script.stage;
-    let at = stage.script_time();
+fn after_forwarding(
+    timeline: &LiveTimeline,
+    link: &ReplicationConnection,
+    items: Vec<HandshakeItem>,
+) {
+    let context = &timeline.context;
+    let at = context.scenario_time();
     let ends = (link.from, link.to);
     let number = u64::from(link.number);
-    for each in said {
+    for each in items {
         match each {
-            Said::Asked(what) => {
+            HandshakeItem::Request(what) => {
                 if what == "PSYNC FAILOVER" {
                     link.asked_failover.set(true);
                 }
                 if let Some(at) = at {
-                    stage.seen.borrow_mut().asked(at, ends, number, what);
+                    context
+                        .seen
+                        .borrow_mut()
+                        .record_request(at, ends, number, what);
                 }
             }
-            Said::Answered(text) => {
+            HandshakeItem::Reply(text) => {
                 if let Some(at) = at {
-                    stage.seen.borrow_mut().answered(at, ends, number, text);
+                    context
+                        .seen
+                        .borrow_mut()
+                        .record_reply(at, ends, number, text);
                 }
                 if link.asked_failover.get() {
-                    script.trigger(Trigger::Receives(
+                    timeline.trigger(Trigger::Receives(
                         link.from,
                         TriggerMessage::PsyncFailoverReply,
                     ));

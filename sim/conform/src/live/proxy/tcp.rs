@@ -8,14 +8,14 @@ use rebound_net::HostId;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc::unbounded_channel;
 
-use crate::live::context::Stage;
-use crate::live::net::listener::Door;
-use crate::live::net::relay::{Lane, Road, collect, hand_over, read, write_all};
-use crate::live::process::server::Server;
-use crate::recording::{Event as LineEvent, Way};
+use crate::live::context::LiveContext;
+use crate::live::net::listener::ProxyListener;
+use crate::live::net::relay::{RelayLane, RelayPath, collect, deliver, read, write_all};
+use crate::live::process::server::LiveProcess;
+use crate::recording::{LineEvent, ProxyDirection};
 
 /// The parameters of one proxied connection.
-pub(crate) struct Link {
+pub(crate) struct ProxyRoute {
     /// The connection's number at this proxy.
     pub number: u32,
     /// The connecting host and the accepting host.
@@ -33,83 +33,87 @@ pub(crate) struct Link {
 /// This matters because a node whose connection fails only after it was established counts the time
 /// since the last reply differently (`clusterLinkConnectHandler`).
 pub(crate) async fn serve(
-    stage: &Rc<Stage>,
-    (whose, server): (&str, &RefCell<Server>),
-    mut door: Door,
-    mut link_from: impl FnMut(IpAddr) -> Option<Link>,
+    context: &Rc<LiveContext>,
+    (whose, server): (&str, &RefCell<LiveProcess>),
+    mut listener: ProxyListener,
+    mut link_from: impl FnMut(IpAddr) -> Option<ProxyRoute>,
 ) {
     loop {
-        let runs = server.borrow_mut().runs();
-        if let Err(error) = door.set(runs) {
-            let port = door.port();
-            stage.fail(format!("{whose}'s port {port} was taken: {error}"));
+        let runs = server.borrow_mut().is_running();
+        if let Err(error) = listener.set(runs) {
+            let port = listener.port();
+            context.fail(format!("{whose}'s port {port} was taken: {error}"));
             return;
         }
-        if let Some((stream, peer)) = door.guest(&stage.paths).await
+        if let Some((stream, peer)) = listener.accept(&context.paths).await
             && let Some(link) = link_from(peer.ip())
         {
-            tokio::task::spawn_local(carry(stage.clone(), link, stream));
+            tokio::task::spawn_local(forward_connection(context.clone(), link, stream));
         }
     }
 }
 
 /// Forwards both directions until one end closes.
-pub(crate) async fn carry(stage: Rc<Stage>, link: Link, near: TcpStream) {
-    let held = stage.paths.open(link.ends.0, link.ends.1);
-    let road = stage.road(link.ends);
-    let say = |event| {
+pub(crate) async fn forward_connection(
+    context: Rc<LiveContext>,
+    link: ProxyRoute,
+    near: TcpStream,
+) {
+    let held = context.paths.open(link.ends.0, link.ends.1);
+    let route = context.route(link.ends);
+    let record = |event| {
         if let Some(who) = &link.who {
-            stage.line(who, event);
+            context.record_line(who, event);
         }
     };
     let number = link.number;
-    let Some(first) = opened(road, &near).await else {
-        let dir = Way::C2s;
-        say(LineEvent::PxClose { link: number, dir });
+    let Some(first) = await_handshake(route, &near).await else {
+        let dir = ProxyDirection::C2s;
+        record(LineEvent::PxClose { link: number, dir });
         return;
     };
     let far = match TcpStream::connect((Ipv4Addr::LOCALHOST, link.port)).await {
         Ok(far) => far,
         Err(error) => {
             let err = error.to_string();
-            say(LineEvent::PxTargetError { link: number, err });
+            record(LineEvent::PxTargetError { link: number, err });
             // The process has started but is not listening yet.
             let _ = near.set_zero_linger();
             return;
         }
     };
     let _ = (near.set_nodelay(true), far.set_nodelay(true));
-    let [there, here] = road.lanes();
+    let [there, here] = route.lanes();
     let ended = async {
         tokio::select! {
             biased;
-            () = one_way(there, (first, &near), &far) => Way::C2s,
-            () = one_way(here, (Vec::new(), &far), &near) => Way::S2c,
+            () = forward_lane(there, (first, &near), &far) => ProxyDirection::C2s,
+            () = forward_lane(here, (Vec::new(), &far), &near) => ProxyDirection::S2c,
         }
     };
     tokio::select! {
         biased;
         () = held.reset.notified() => {
             let why = "cut".to_owned();
-            say(LineEvent::PxCut { link: number, why });
-            sever(road, near, far).await;
+            record(LineEvent::PxCut { link: number, why });
+            reset_both_ends(route, near, far).await;
         }
-        dir = ended => say(LineEvent::PxClose { link: number, dir }),
+        dir = ended => record(LineEvent::PxClose { link: number, dir }),
     }
 }
 
-async fn one_way(lane: Lane<'_>, from: (Vec<u8>, &TcpStream), to: &TcpStream) {
+async fn forward_lane(lane: RelayLane<'_>, from: (Vec<u8>, &TcpStream), to: &TcpStream) {
     let (sender, receiver) = unbounded_channel();
     let collected = collect(lane, from, sender, async |_| ());
-    let handed = hand_over(lane, receiver, async |parcel, _| {
-        write_all(to, &parcel.bytes).await
+    let handed = deliver(lane, receiver, async |chunk, _| {
+        write_all(to, &chunk.bytes).await
     });
     tokio::join!(collected, handed);
 }
 
 /// Resets both ends of a connection, each after its direction's latency. Data in flight is lost.
-pub(crate) async fn sever(road: Road<'_>, near: TcpStream, far: TcpStream) {
-    let [forward, backward] = road.lanes();
+pub(crate) async fn reset_both_ends(route: RelayPath<'_>, near: TcpStream, far: TcpStream) {
+    let [forward, backward] = route.lanes();
     let far = async {
         forward.pass().await;
         let _ = far.set_zero_linger();
@@ -125,16 +129,16 @@ pub(crate) async fn sever(road: Road<'_>, near: TcpStream, far: TcpStream) {
 
 /// Waits for the emulated TCP handshake, although the real one with the proxy has succeeded.
 /// Returns the bytes received meanwhile, or `None` if the connecting side has given up.
-pub(crate) async fn opened(road: Road<'_>, near: &TcpStream) -> Option<Vec<u8>> {
-    let mut open = std::pin::pin!(road.shake_hands());
-    let mut said = Vec::new();
+pub(crate) async fn await_handshake(route: RelayPath<'_>, near: &TcpStream) -> Option<Vec<u8>> {
+    let mut open = std::pin::pin!(route.handshake());
+    let mut received = Vec::new();
     let mut buffer = [0; 4096];
     loop {
         tokio::select! {
             biased;
-            () = &mut open => return Some(said),
+            () = &mut open => return Some(received),
             length = read(near, &mut buffer) => match length {
-                Ok(length @ 1..) => said.extend_from_slice(&buffer[..length]),
+                Ok(length @ 1..) => received.extend_from_slice(&buffer[..length]),
                 Ok(0) | Err(_) => return None,
             },
         }

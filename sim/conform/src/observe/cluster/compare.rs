@@ -6,67 +6,76 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::{Milestone, POLL, Story, What};
+use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, POLL};
 use crate::agreement::{Difference, Observation, difference, observation};
 use crate::observe::statistics::{
-    Millis, SIGNIFICANCE, as_far_off, differ_by_chance, expected_range, min_median_max,
+    Millis, SIGNIFICANCE, binomial_p_value, expected_range, kuiper_p_value, min_median_max,
 };
 
 /// Resolution of log timestamps.
-const CLOCK: Millis = 1.0;
+const LOG_RESOLUTION: Millis = 1.0;
 /// Linux may delay a bus packet until the previous one is acknowledged, which takes up to 40 ms.
-const KEPT_BACK: Millis = 45.0;
+const DELAYED_ACK: Millis = 45.0;
 /// Uncertainty of the time at which a client is served again, given its think time and pauses.
-const CLIENTS: Millis = 150.0;
+const CLIENT_SLACK: Millis = 150.0;
 /// Extra outage of a client that retries at a node which considers the cluster down. After a
 /// failure a recorded client picks any node and stays with it, and that node reports `CLUSTERDOWN`
 /// for about two seconds after the cluster has recovered.
-const ASTRAY: Millis = 2_200.0;
+const STALE_NODE_OUTAGE: Millis = 2_200.0;
 
 /// Compares histories of real clusters with the model's histories of the same script.
-pub fn against(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
-    let model: Vec<Known<'_>> = model.iter().map(Known::of).collect();
-    let recorded: Vec<Known<'_>> = recorded.iter().map(Known::of).collect();
+pub fn compare_histories(
+    recorded: &[ClusterHistory],
+    model: &[ClusterHistory],
+) -> Vec<Observation> {
+    let model: Vec<IndexedHistory<'_>> = model.iter().map(IndexedHistory::of).collect();
+    let recorded: Vec<IndexedHistory<'_>> = recorded.iter().map(IndexedHistory::of).collect();
     vec![
-        happenings(&recorded, &model),
-        order(&recorded, &model),
-        takeovers(&recorded, &model),
-        phases(&recorded, &model),
-        delays(&recorded, &model),
-        endings(&recorded, &model),
-        replies(&recorded, &model),
-        answers(&recorded, &model),
-        redirects(&recorded, &model),
-        outages(&recorded, &model),
+        compare_events(&recorded, &model),
+        compare_order(&recorded, &model),
+        compare_takeovers(&recorded, &model),
+        compare_phases(&recorded, &model),
+        compare_delays(&recorded, &model),
+        compare_owners(&recorded, &model),
+        compare_replies(&recorded, &model),
+        compare_client_replies(&recorded, &model),
+        compare_redirects(&recorded, &model),
+        compare_outages(&recorded, &model),
     ]
 }
 
 /// Compares the properties that need several real runs: the distribution of election delays, and
 /// the frequency of events that occur only in some runs.
-pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
-    let model: Vec<Known<'_>> = model.iter().map(Known::of).collect();
-    let recorded: Vec<Known<'_>> = recorded.iter().map(Known::of).collect();
-    let told = |mut observation: Observation| {
+pub fn compare_distributions(
+    recorded: &[ClusterHistory],
+    model: &[ClusterHistory],
+) -> Vec<Observation> {
+    let model: Vec<IndexedHistory<'_>> = model.iter().map(IndexedHistory::of).collect();
+    let recorded: Vec<IndexedHistory<'_>> = recorded.iter().map(IndexedHistory::of).collect();
+    let describe = |mut observation: Observation| {
         observation.what = format!("{} recordings: {}", recorded.len(), observation.what);
         observation
     };
-    [delays(&recorded, &model), often(&recorded, &model)]
-        .map(told)
-        .into()
+    [
+        compare_delays(&recorded, &model),
+        compare_frequencies(&recorded, &model),
+    ]
+    .map(describe)
+    .into()
 }
 
 /// A history with its milestones indexed by description.
-struct Known<'a> {
-    story: &'a Story,
-    keyed: Vec<(String, &'a Milestone)>,
-    at: BTreeMap<String, &'a Milestone>,
+struct IndexedHistory<'a> {
+    history: &'a ClusterHistory,
+    keyed: Vec<(String, &'a ClusterMilestone)>,
+    at: BTreeMap<String, &'a ClusterMilestone>,
 }
 
-impl Known<'_> {
-    fn of(story: &Story) -> Known<'_> {
-        let keyed = story.keyed();
-        Known {
-            story,
+impl IndexedHistory<'_> {
+    fn of(history: &ClusterHistory) -> IndexedHistory<'_> {
+        let keyed = history.keyed();
+        IndexedHistory {
+            history,
             at: keyed.iter().cloned().collect(),
             keyed,
         }
@@ -74,7 +83,7 @@ impl Known<'_> {
 }
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
-fn happenings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+fn compare_events(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
     let shown: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
     let always = shown.iter().filter(|key| {
         let mut runs = model.iter();
@@ -97,8 +106,8 @@ fn happenings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
             }
         }
         for (key, latest) in &always {
-            let slack = run.story.late + POLL + KEPT_BACK;
-            if !run.at.contains_key(*key) && latest + slack < run.story.end {
+            let slack = run.history.late + POLL + DELAYED_ACK;
+            if !run.at.contains_key(*key) && latest + slack < run.history.end {
                 let seen = format!("not that {key}");
                 differ.push(difference(*latest, seen, "always, by then"));
             }
@@ -108,9 +117,12 @@ fn happenings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
 }
 
 /// Compares the share of runs in which each event occurs.
-fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+fn compare_frequencies(
+    recorded: &[IndexedHistory<'_>],
+    model: &[IndexedHistory<'_>],
+) -> Observation {
     let keys: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
-    let count = |runs: &[Known<'_>], key: &String| {
+    let count = |runs: &[IndexedHistory<'_>], key: &String| {
         let with = runs.iter().filter(|run| run.at.contains_key(key));
         with.count()
     };
@@ -119,7 +131,7 @@ fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     for key in &keys {
         let (seen, shown) = (count(recorded, key), count(model, key));
         let share = (shown as f64 + 1.0) / (model.len() as f64 + 2.0);
-        if as_far_off(seen, all, share) * (keys.len() as f64) < SIGNIFICANCE {
+        if binomial_p_value(seen, all, share) * (keys.len() as f64) < SIGNIFICANCE {
             let seen = format!("{key}: in {seen} of {all}");
             differ.push(difference(
                 0.0,
@@ -132,26 +144,27 @@ fn often(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
 }
 
 /// Returns the largest gap at which two milestones may have been recorded in the wrong order.
-fn leeway(one: &Milestone, other: &Milestone, late: Millis) -> Millis {
+fn order_tolerance(one: &ClusterMilestone, other: &ClusterMilestone, late: Millis) -> Millis {
     match (one.is_logged(), other.is_logged()) {
-        (true, true) if one.node == other.node => CLOCK,
-        (true, true) => KEPT_BACK + late,
-        (true, false) | (false, true) | (false, false) => KEPT_BACK + POLL + late,
+        (true, true) if one.node == other.node => LOG_RESOLUTION,
+        (true, true) => DELAYED_ACK + late,
+        (true, false) | (false, true) | (false, false) => DELAYED_ACK + POLL + late,
     }
 }
 
 /// Reports pairs of events that were recorded in an order that no model run has.
-fn order(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+fn compare_order(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
     let mut differ = Vec::new();
     let mut compared = 0;
     for run in recorded {
         for (place, (then, later)) in run.keyed.iter().enumerate() {
             for (first, earlier) in &run.keyed[..place] {
-                let between = |run: &Known<'_>| Some(run.at.get(then)?.at - run.at.get(first)?.at);
+                let between =
+                    |run: &IndexedHistory<'_>| Some(run.at.get(then)?.at - run.at.get(first)?.at);
                 compared += 1;
                 // `then` was recorded this long after `first`. Some model run must have that order.
                 let recorded = later.at - earlier.at;
-                if recorded <= leeway(earlier, later, run.story.late) {
+                if recorded <= order_tolerance(earlier, later, run.history.late) {
                     continue;
                 }
                 let most = model.iter().filter_map(between).reduce(Millis::max);
@@ -170,21 +183,21 @@ fn order(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
 }
 
 /// Checks that each node's sequence of failover steps occurs in some model run.
-fn takeovers(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
-    let steps = |run: &Known<'_>, node: &str| {
+fn compare_takeovers(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+    let steps = |run: &IndexedHistory<'_>, node: &str| {
         let steps = run
             .keyed
             .iter()
-            .filter(|(_, milestone)| milestone.node == node && milestone.is_of_takeover());
+            .filter(|(_, milestone)| milestone.node == node && milestone.is_takeover_step());
         let steps = steps.map(|(key, _)| key.strip_prefix(node).unwrap_or(key).trim_start());
         Vec::from_iter(steps).join(", ")
     };
     let (mut compared, mut differ) = (0, Vec::new());
     for run in recorded {
-        for node in run.story.nodes.keys() {
-            let of = |run: &Known<'_>| steps(run, node);
+        for node in run.history.nodes.keys() {
+            let of = |run: &IndexedHistory<'_>| steps(run, node);
             let what = format!("{node} ");
-            let (one, more) = among(&what, std::slice::from_ref(run), model, of);
+            let (one, more) = compare_values(&what, std::slice::from_ref(run), model, of);
             compared += one;
             differ.extend(more);
         }
@@ -193,7 +206,7 @@ fn takeovers(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
 }
 
 /// The time from a cause to the milestone that it leads to.
-struct Phase {
+struct StepDuration {
     what: String,
     at: Millis,
     took: Millis,
@@ -202,28 +215,30 @@ struct Phase {
 }
 
 /// Returns the time from its cause for each milestone that has one.
-fn phases_of(run: &Known<'_>) -> Vec<Phase> {
+fn phases_of(run: &IndexedHistory<'_>) -> Vec<StepDuration> {
     let mut phases = Vec::new();
     for (place, (then, later)) in run.keyed.iter().enumerate() {
-        let since = |cause: &dyn Fn(&Milestone) -> bool| {
+        let since = |cause: &dyn Fn(&ClusterMilestone) -> bool| {
             let before = run.keyed[..place].iter().rev();
             let mut before = before.map(|(_, milestone)| *milestone);
             before.find(|milestone| cause(milestone)).map(|m| m.at)
         };
-        let here = |milestone: &Milestone| milestone.node == later.node;
+        let here = |milestone: &ClusterMilestone| milestone.node == later.node;
         let (from, slack) = match &later.what {
-            What::Suspects(_) => (Some(0.0), POLL),
-            What::Fails(peer) => (
-                since(&|m| matches!(&m.what, What::Suspects(of) if of == peer)),
+            MilestoneKind::Suspects(_) => (Some(0.0), POLL),
+            MilestoneKind::Fails(peer) => (
+                since(&|m| matches!(&m.what, MilestoneKind::Suspects(of) if of == peer)),
                 POLL,
             ),
-            What::Plans { .. } => (
-                since(&|m| here(m) && matches!(m.what, What::Fails(_) | What::Accepts)),
-                KEPT_BACK,
+            MilestoneKind::Plans { .. } => (
+                since(&|m| {
+                    here(m) && matches!(m.what, MilestoneKind::Fails(_) | MilestoneKind::Accepts)
+                }),
+                DELAYED_ACK,
             ),
-            What::Asks(_) => {
+            MilestoneKind::Asks(_) => {
                 let planned = run.keyed[..place].iter().rev().find_map(|(_, m)| {
-                    if let What::Plans { delay, .. } = m.what
+                    if let MilestoneKind::Plans { delay, .. } = m.what
                         && here(m)
                     {
                         Some(m.at + delay)
@@ -231,45 +246,52 @@ fn phases_of(run: &Known<'_>) -> Vec<Phase> {
                         None
                     }
                 });
-                (planned, CLOCK)
+                (planned, LOG_RESOLUTION)
             }
-            What::Wins(epoch) => (
-                since(&|m| here(m) && matches!(m.what, What::Asks(of) if of == *epoch)),
-                2.0 * KEPT_BACK,
+            MilestoneKind::Wins(epoch) => (
+                since(&|m| here(m) && matches!(m.what, MilestoneKind::Asks(of) if of == *epoch)),
+                2.0 * DELAYED_ACK,
             ),
-            What::Pauses(replica) => (
-                since(&|m| m.node == *replica && m.what == What::Accepts),
-                KEPT_BACK,
+            MilestoneKind::Pauses(replica) => (
+                since(&|m| m.node == *replica && m.what == MilestoneKind::Accepts),
+                DELAYED_ACK,
             ),
-            What::Demoted => (since(&|m| m.what == What::Promoted), KEPT_BACK),
-            What::GoesOn | What::StartsOver => {
-                (since(&|m| here(m) && m.what == What::Demoted), KEPT_BACK)
-            }
-            What::Learns(owner) => (
-                since(&|m| m.node == *owner && m.what == What::Promoted),
-                POLL + KEPT_BACK,
+            MilestoneKind::Demoted => (since(&|m| m.what == MilestoneKind::Promoted), DELAYED_ACK),
+            MilestoneKind::GoesOn | MilestoneKind::StartsOver => (
+                since(&|m| here(m) && m.what == MilestoneKind::Demoted),
+                DELAYED_ACK,
             ),
-            What::Up => (since(&|m| here(m) && m.what == What::Down), CLOCK),
-            What::Down | What::TakesBack(_) | What::TimesOut | What::Expires => (Some(0.0), POLL),
-            What::Moves
-            | What::Votes(..)
-            | What::Refuses(..)
-            | What::TakesEpoch(_)
-            | What::GivesUp(_)
-            | What::Accepts
-            | What::Promoted => (None, 0.0),
+            MilestoneKind::Learns(owner) => (
+                since(&|m| m.node == *owner && m.what == MilestoneKind::Promoted),
+                POLL + DELAYED_ACK,
+            ),
+            MilestoneKind::Up => (
+                since(&|m| here(m) && m.what == MilestoneKind::Down),
+                LOG_RESOLUTION,
+            ),
+            MilestoneKind::Down
+            | MilestoneKind::TakesBack(_)
+            | MilestoneKind::TimesOut
+            | MilestoneKind::Expires => (Some(0.0), POLL),
+            MilestoneKind::Moves
+            | MilestoneKind::Votes(..)
+            | MilestoneKind::Refuses(..)
+            | MilestoneKind::TakesEpoch(_)
+            | MilestoneKind::GivesUp(_)
+            | MilestoneKind::Accepts
+            | MilestoneKind::Promoted => (None, 0.0),
         };
-        phases.extend(from.map(|from| Phase {
+        phases.extend(from.map(|from| StepDuration {
             what: then.clone(),
             at: later.at,
             took: later.at - from,
-            slack: slack + CLOCK,
+            slack: slack + LOG_RESOLUTION,
         }));
     }
     phases
 }
 
-fn phases(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+fn compare_phases(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
     let mut modelled: BTreeMap<String, Vec<Millis>> = BTreeMap::new();
     for phase in model.iter().flat_map(phases_of) {
         modelled.entry(phase.what).or_default().push(phase.took);
@@ -285,7 +307,7 @@ fn phases(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
                 continue;
             };
             compared += 1;
-            let slack = phase.slack + run.story.late;
+            let slack = phase.slack + run.history.late;
             if phase.took < least - slack || phase.took > most + slack {
                 let seen = format!("{} after {:.0} ms", phase.what, phase.took);
                 let shown = format!("after {least:.0} to {most:.0} ms");
@@ -297,10 +319,10 @@ fn phases(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
 }
 
 /// Returns the election delays that replicas chose, by replica rank and failed primary rank.
-fn delays_of(runs: &[Known<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
+fn delays_of(runs: &[IndexedHistory<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
     let mut delays: BTreeMap<(u64, u64), Vec<Millis>> = BTreeMap::new();
-    for milestone in runs.iter().flat_map(|run| &run.story.milestones) {
-        if let What::Plans {
+    for milestone in runs.iter().flat_map(|run| &run.history.milestones) {
+        if let MilestoneKind::Plans {
             delay,
             rank,
             primaries,
@@ -312,7 +334,7 @@ fn delays_of(runs: &[Known<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
     delays
 }
 
-fn delays(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+fn compare_delays(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
     let modelled = delays_of(model);
     let mut differ = Vec::new();
     let mut compared = 0;
@@ -325,19 +347,20 @@ fn delays(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
         let Some((least, most)) = expected_range(shown) else {
             continue;
         };
-        let outside = |delay: &&Millis| **delay < least - CLOCK || **delay > most + CLOCK;
-        let told = |delays: &[Millis]| {
+        let outside =
+            |delay: &&Millis| **delay < least - LOG_RESOLUTION || **delay > most + LOG_RESOLUTION;
+        let describe = |delays: &[Millis]| {
             let [first, middle, last] = min_median_max(delays).unwrap_or_default();
             format!("{first:.0} to {last:.0} ms, median {middle:.0}")
         };
         if seen.iter().any(|delay| outside(&delay))
-            || differ_by_chance(&seen, shown, CLOCK) < SIGNIFICANCE
+            || kuiper_p_value(&seen, shown, LOG_RESOLUTION) < SIGNIFICANCE
         {
             let of = format!("rank {rank}, primary rank {primaries}");
             differ.push(difference(
                 0.0,
-                format!("{of}: {}", told(&seen)),
-                told(shown),
+                format!("{of}: {}", describe(&seen)),
+                describe(shown),
             ));
         }
     }
@@ -345,43 +368,46 @@ fn delays(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
 }
 
 /// Checks that the value of `of` for each recorded run is also its value for some model run.
-fn among(
+fn compare_values(
     what: &str,
-    recorded: &[Known<'_>],
-    model: &[Known<'_>],
-    of: impl Fn(&Known<'_>) -> String,
+    recorded: &[IndexedHistory<'_>],
+    model: &[IndexedHistory<'_>],
+    of: impl Fn(&IndexedHistory<'_>) -> String,
 ) -> (usize, Vec<Difference>) {
     let shown: BTreeSet<String> = model.iter().map(&of).collect();
     let differ = recorded.iter().filter_map(|run| {
         let seen = of(run);
         let all = Vec::from_iter(shown.iter().take(3).map(String::as_str)).join(" | ");
-        (!shown.contains(&seen)).then(|| difference(run.story.end, format!("{what}{seen}"), all))
+        (!shown.contains(&seen)).then(|| difference(run.history.end, format!("{what}{seen}"), all))
     });
     (recorded.len(), differ.collect())
 }
 
-fn endings(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
-    let owners = |run: &Known<'_>| Vec::from_iter(run.story.owners()).join(", ");
-    let (one, mut differ) = among("", recorded, model, owners);
-    let winners = |run: &Known<'_>| run.story.winners();
-    let (other, more) = among("by epoch: ", recorded, model, winners);
+fn compare_owners(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+    let owners = |run: &IndexedHistory<'_>| Vec::from_iter(run.history.owners()).join(", ");
+    let (one, mut differ) = compare_values("", recorded, model, owners);
+    let winners = |run: &IndexedHistory<'_>| run.history.winners();
+    let (other, more) = compare_values("by epoch: ", recorded, model, winners);
     differ.extend(more);
     observation("final slot owners".to_owned(), one + other, differ)
 }
 
-fn replies(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
-    let replies = |run: &Known<'_>| {
-        let replies = run.story.replies.iter();
+fn compare_replies(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+    let replies = |run: &IndexedHistory<'_>| {
+        let replies = run.history.replies.iter();
         Vec::from_iter(replies.map(|(node, reply)| format!("{node}: {reply}"))).join(", ")
     };
-    let (compared, differ) = among("", recorded, model, replies);
+    let (compared, differ) = compare_values("", recorded, model, replies);
     observation("replies to CLUSTER FAILOVER".to_owned(), compared, differ)
 }
 
-fn answers(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
-    let shown = model.iter().flat_map(|run| &run.story.words);
+fn compare_client_replies(
+    recorded: &[IndexedHistory<'_>],
+    model: &[IndexedHistory<'_>],
+) -> Observation {
+    let shown = model.iter().flat_map(|run| &run.history.words);
     let shown: BTreeSet<&(String, String)> = shown.collect();
-    let seen = recorded.iter().flat_map(|run| &run.story.words);
+    let seen = recorded.iter().flat_map(|run| &run.history.words);
     let seen: BTreeSet<&(String, String)> = seen.collect();
     let differ = seen.difference(&shown).map(|(node, said)| {
         let others = shown.iter().filter(|(by, _)| by == node);
@@ -395,29 +421,35 @@ fn answers(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
     )
 }
 
-fn redirects(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
-    let most = |runs: &[Known<'_>]| runs.iter().map(|run| run.story.redirects).max();
+fn compare_redirects(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+    let most = |runs: &[IndexedHistory<'_>]| runs.iter().map(|run| run.history.redirects).max();
     let (seen, shown) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
-    let told = |most: u32| format!("{most} at most");
-    let differ = (seen > shown).then(|| difference(0.0, told(seen), told(shown)));
+    let describe = |most: u32| format!("{most} at most");
+    let differ = (seen > shown).then(|| difference(0.0, describe(seen), describe(shown)));
     let differ = Vec::from_iter(differ);
     observation("redirects in a row".to_owned(), recorded.len(), differ)
 }
 
-fn outages(recorded: &[Known<'_>], model: &[Known<'_>]) -> Observation {
+fn compare_outages(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
     let mut differ = Vec::new();
     let mut compared = 0;
     for run in recorded {
-        for (shard, took) in &run.story.outages {
-            let all = model.iter().filter_map(|run| run.story.outages.get(shard));
+        for (shard, took) in &run.history.outages {
+            let all = model
+                .iter()
+                .filter_map(|run| run.history.outages.get(shard));
             let all: Vec<Millis> = all.copied().collect();
             let Some((least, most)) = expected_range(&all) else {
                 continue;
             };
             compared += 1;
-            let slack = CLIENTS + 2.0 * run.story.late;
-            let astray = run.story.milestones.iter().any(|m| m.what == What::Down);
-            let longer = if astray { ASTRAY } else { 0.0 };
+            let slack = CLIENT_SLACK + 2.0 * run.history.late;
+            let was_down = run
+                .history
+                .milestones
+                .iter()
+                .any(|m| m.what == MilestoneKind::Down);
+            let longer = if was_down { STALE_NODE_OUTAGE } else { 0.0 };
             if *took < least - slack || *took > most + slack + longer {
                 let seen = format!("no write to {shard}'s slots for {took:.0} ms");
                 let shown = format!("for {least:.0} to {most:.0} ms");

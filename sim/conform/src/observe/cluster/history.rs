@@ -11,11 +11,11 @@ use crate::observe::statistics::Millis;
 pub(super) const POLL: Millis = 250.0;
 
 /// A server logs the events of one event loop iteration within this time.
-const AT_A_TIME: Millis = 2.0;
+const SAME_ITERATION: Millis = 2.0;
 
 /// The history of one cluster run. Times count from the first action on the cluster.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Story {
+pub struct ClusterHistory {
     /// The name of the run in reports.
     pub name: String,
     /// The machine's largest lag. Zero for the model.
@@ -25,7 +25,7 @@ pub struct Story {
     /// Each node, with its initial primary if it is a replica.
     pub nodes: BTreeMap<String, Option<String>>,
     /// The events at the nodes, in time order.
-    pub milestones: Vec<Milestone>,
+    pub milestones: Vec<ClusterMilestone>,
     /// Each reply to `CLUSTER FAILOVER`, as (node, reply).
     pub replies: Vec<(String, String)>,
     /// The kinds of reply that clients received, as (node, description such as `SET: MOVED`).
@@ -38,18 +38,18 @@ pub struct Story {
 
 /// An event at a cluster node.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Milestone {
+pub struct ClusterMilestone {
     /// Milliseconds since the first action.
     pub at: Millis,
     /// The node's name.
     pub node: String,
     /// The event.
-    pub what: What,
+    pub what: MilestoneKind,
 }
 
 /// The kinds of event at a cluster node. A `String` field names another node.
 #[derive(Clone, Debug, PartialEq)]
-pub enum What {
+pub enum MilestoneKind {
     /// The node marks a peer `PFAIL`, or `FAIL` if that comes first.
     Suspects(String),
     /// The node marks a peer `FAIL`.
@@ -103,37 +103,45 @@ pub enum What {
     Learns(String),
 }
 
-impl Milestone {
+impl ClusterMilestone {
     /// Describes the milestone without its times. An election is numbered by its position in
     /// `epochs`, because a real cluster may start at any epoch.
     fn key(&self, epochs: &BTreeSet<u64>) -> String {
         let node = &self.node;
         let nth = |epoch: &u64| epochs.iter().position(|e| e == epoch).unwrap_or(0) + 1;
         match &self.what {
-            What::Suspects(peer) => format!("{node} marks {peer} PFAIL"),
-            What::Fails(peer) => format!("{node} marks {peer} FAIL"),
-            What::TakesBack(peer) => format!("{node} marks {peer} healthy again"),
-            What::Down => format!("{node} considers the cluster down"),
-            What::Up => format!("{node} considers the cluster healthy"),
-            What::Plans {
+            MilestoneKind::Suspects(peer) => format!("{node} marks {peer} PFAIL"),
+            MilestoneKind::Fails(peer) => format!("{node} marks {peer} FAIL"),
+            MilestoneKind::TakesBack(peer) => format!("{node} marks {peer} healthy again"),
+            MilestoneKind::Down => format!("{node} considers the cluster down"),
+            MilestoneKind::Up => format!("{node} considers the cluster healthy"),
+            MilestoneKind::Plans {
                 rank, primaries, ..
             } => format!("{node} plans an election (rank {rank}, primary rank {primaries})"),
-            What::Moves => format!("{node} moves its election"),
-            What::Asks(epoch) => format!("{node} asks for votes in election {}", nth(epoch)),
-            What::Votes(to, epoch) => format!("{node} votes for {to} in election {}", nth(epoch)),
-            What::Refuses(to, why) => format!("{node} refuses {to} its vote: {}", why.in_words()),
-            What::Wins(epoch) => format!("{node} wins election {}", nth(epoch)),
-            What::TakesEpoch(_) => format!("{node} takes an epoch without a vote"),
-            What::GivesUp(why) => format!("{node} gives up an election: {}", why.in_words()),
-            What::Expires => format!("{node} has no time left to be elected"),
-            What::Accepts => format!("{node} is told to take over"),
-            What::Pauses(replica) => format!("{node} pauses writes for {replica}"),
-            What::TimesOut => format!("{node} gives up a manual failover"),
-            What::Promoted => format!("{node} becomes a primary"),
-            What::Demoted => format!("{node} becomes a replica"),
-            What::GoesOn => format!("{node} resyncs partially with its new primary"),
-            What::StartsOver => format!("{node} resyncs fully with its new primary"),
-            What::Learns(owner) => format!("{node} learns that {owner} has slots"),
+            MilestoneKind::Moves => format!("{node} moves its election"),
+            MilestoneKind::Asks(epoch) => {
+                format!("{node} asks for votes in election {}", nth(epoch))
+            }
+            MilestoneKind::Votes(to, epoch) => {
+                format!("{node} votes for {to} in election {}", nth(epoch))
+            }
+            MilestoneKind::Refuses(to, why) => {
+                format!("{node} refuses {to} its vote: {}", why.in_words())
+            }
+            MilestoneKind::Wins(epoch) => format!("{node} wins election {}", nth(epoch)),
+            MilestoneKind::TakesEpoch(_) => format!("{node} takes an epoch without a vote"),
+            MilestoneKind::GivesUp(why) => {
+                format!("{node} gives up an election: {}", why.in_words())
+            }
+            MilestoneKind::Expires => format!("{node} has no time left to be elected"),
+            MilestoneKind::Accepts => format!("{node} is told to take over"),
+            MilestoneKind::Pauses(replica) => format!("{node} pauses writes for {replica}"),
+            MilestoneKind::TimesOut => format!("{node} gives up a manual failover"),
+            MilestoneKind::Promoted => format!("{node} becomes a primary"),
+            MilestoneKind::Demoted => format!("{node} becomes a replica"),
+            MilestoneKind::GoesOn => format!("{node} resyncs partially with its new primary"),
+            MilestoneKind::StartsOver => format!("{node} resyncs fully with its new primary"),
+            MilestoneKind::Learns(owner) => format!("{node} learns that {owner} has slots"),
         }
     }
 
@@ -141,50 +149,50 @@ impl Milestone {
     pub(super) fn is_logged(&self) -> bool {
         !matches!(
             self.what,
-            What::Suspects(_) | What::TakesBack(_) | What::Learns(_)
+            MilestoneKind::Suspects(_) | MilestoneKind::TakesBack(_) | MilestoneKind::Learns(_)
         )
     }
 
     /// Returns whether the milestone is a step in the node's own promotion or demotion.
-    pub(super) fn is_of_takeover(&self) -> bool {
+    pub(super) fn is_takeover_step(&self) -> bool {
         match self.what {
-            What::Plans { .. }
-            | What::Asks(_)
-            | What::Wins(_)
-            | What::GivesUp(_)
-            | What::Expires
-            | What::Accepts
-            | What::TimesOut
-            | What::Promoted
-            | What::Demoted => true,
-            What::Suspects(_)
-            | What::Fails(_)
-            | What::TakesBack(_)
-            | What::Down
-            | What::Up
-            | What::Moves
-            | What::Votes(..)
-            | What::Refuses(..)
-            | What::TakesEpoch(_)
-            | What::Pauses(_)
-            | What::GoesOn
-            | What::StartsOver
-            | What::Learns(_) => false,
+            MilestoneKind::Plans { .. }
+            | MilestoneKind::Asks(_)
+            | MilestoneKind::Wins(_)
+            | MilestoneKind::GivesUp(_)
+            | MilestoneKind::Expires
+            | MilestoneKind::Accepts
+            | MilestoneKind::TimesOut
+            | MilestoneKind::Promoted
+            | MilestoneKind::Demoted => true,
+            MilestoneKind::Suspects(_)
+            | MilestoneKind::Fails(_)
+            | MilestoneKind::TakesBack(_)
+            | MilestoneKind::Down
+            | MilestoneKind::Up
+            | MilestoneKind::Moves
+            | MilestoneKind::Votes(..)
+            | MilestoneKind::Refuses(..)
+            | MilestoneKind::TakesEpoch(_)
+            | MilestoneKind::Pauses(_)
+            | MilestoneKind::GoesOn
+            | MilestoneKind::StartsOver
+            | MilestoneKind::Learns(_) => false,
         }
     }
 }
 
-impl Story {
+impl ClusterHistory {
     /// Sorts the milestones, which come from several sources, and drops those that repeat a state
     /// which the node already had.
-    pub(super) fn put_in_order(&mut self) {
+    pub(super) fn normalize(&mut self) {
         self.milestones.sort_by(|a, b| a.at.total_cmp(&b.at));
         let end = self.end;
         self.milestones.retain(|milestone| milestone.at <= end);
         let mut suspected = BTreeSet::new();
         let mut trusted: BTreeMap<(String, String), Millis> = BTreeMap::new();
         let mut moved: BTreeMap<String, Millis> = BTreeMap::new();
-        let mut last: BTreeMap<String, What> = BTreeMap::new();
+        let mut last: BTreeMap<String, MilestoneKind> = BTreeMap::new();
         let mut owners = BTreeMap::new();
         let nodes = &self.nodes;
         let at_first = nodes.iter().filter(|(_, primary)| primary.is_some());
@@ -192,13 +200,13 @@ impl Story {
         self.milestones.retain(|milestone| {
             let by = milestone.node.clone();
             match &milestone.what {
-                What::Suspects(peer) => {
+                MilestoneKind::Suspects(peer) => {
                     let place = (by, peer.clone());
                     // A poll's reply may be older than a log line that was already read.
                     let since = trusted.get(&place).map(|trusted| milestone.at - trusted);
                     since.is_none_or(|since| since > POLL) && suspected.insert(place)
                 }
-                What::TakesBack(peer) => {
+                MilestoneKind::TakesBack(peer) => {
                     let place = (by, peer.clone());
                     let was = suspected.remove(&place);
                     if was {
@@ -206,48 +214,48 @@ impl Story {
                     }
                     was
                 }
-                What::Learns(owner) => {
+                MilestoneKind::Learns(owner) => {
                     let shard = shard(nodes, owner).to_owned();
                     let before = owners.insert((by, shard.clone()), owner.clone());
                     before.unwrap_or(shard) != *owner
                 }
                 // The server logs this again after each other reason why it cannot fail over.
-                What::Expires => {
+                MilestoneKind::Expires => {
                     let before = last.insert(by, milestone.what.clone());
-                    before != Some(What::Expires)
+                    before != Some(MilestoneKind::Expires)
                 }
                 // 8.0 also logs this for an election that was won, and does nothing (until PR
                 // 1711).
-                What::GivesUp(ElectionReset::EpochTaken) => {
-                    !matches!(last.get(&by), Some(What::Wins(_)))
+                MilestoneKind::GivesUp(ElectionReset::EpochTaken) => {
+                    !matches!(last.get(&by), Some(MilestoneKind::Wins(_)))
                 }
-                What::Asks(_) | What::Wins(_) | What::Plans { .. } => {
+                MilestoneKind::Asks(_) | MilestoneKind::Wins(_) | MilestoneKind::Plans { .. } => {
                     last.insert(by, milestone.what.clone());
                     true
                 }
                 // Two simultaneous reasons yield two log lines for one rescheduling.
-                What::Moves => {
+                MilestoneKind::Moves => {
                     let before = moved.insert(by, milestone.at);
-                    before.is_none_or(|before| milestone.at - before > AT_A_TIME)
+                    before.is_none_or(|before| milestone.at - before > SAME_ITERATION)
                 }
-                What::Fails(_)
-                | What::Down
-                | What::Up
-                | What::Votes(..)
-                | What::Refuses(..)
-                | What::TakesEpoch(_)
-                | What::GivesUp(ElectionReset::ManualFailover | ElectionReset::Refused)
-                | What::Accepts
-                | What::Pauses(_)
-                | What::TimesOut
-                | What::GoesOn
-                | What::StartsOver => true,
-                What::Promoted => {
+                MilestoneKind::Fails(_)
+                | MilestoneKind::Down
+                | MilestoneKind::Up
+                | MilestoneKind::Votes(..)
+                | MilestoneKind::Refuses(..)
+                | MilestoneKind::TakesEpoch(_)
+                | MilestoneKind::GivesUp(ElectionReset::ManualFailover | ElectionReset::Refused)
+                | MilestoneKind::Accepts
+                | MilestoneKind::Pauses(_)
+                | MilestoneKind::TimesOut
+                | MilestoneKind::GoesOn
+                | MilestoneKind::StartsOver => true,
+                MilestoneKind::Promoted => {
                     replicas.remove(&by);
                     true
                 }
                 // A restarted replica logs this too, twice.
-                What::Demoted => replicas.insert(by),
+                MilestoneKind::Demoted => replicas.insert(by),
             }
         });
     }
@@ -255,40 +263,40 @@ impl Story {
     /// Returns whether a milestone depends only on network timing: the vote of the primary that is
     /// being replaced. Linux may delay the request until that primary knows the result, and no
     /// majority needs its vote.
-    fn is_by_chance(&self, milestone: &Milestone) -> bool {
+    fn is_timing_dependent(&self, milestone: &ClusterMilestone) -> bool {
         match &milestone.what {
-            What::Votes(to, _) | What::Refuses(to, _) => {
+            MilestoneKind::Votes(to, _) | MilestoneKind::Refuses(to, _) => {
                 shard(&self.nodes, to) == shard(&self.nodes, &milestone.node)
             }
-            What::Suspects(_)
-            | What::Fails(_)
-            | What::TakesBack(_)
-            | What::Down
-            | What::Up
-            | What::Plans { .. }
-            | What::Moves
-            | What::Asks(_)
-            | What::Wins(_)
-            | What::TakesEpoch(_)
-            | What::GivesUp(_)
-            | What::Expires
-            | What::Accepts
-            | What::Pauses(_)
-            | What::TimesOut
-            | What::Promoted
-            | What::Demoted
-            | What::GoesOn
-            | What::StartsOver
-            | What::Learns(_) => false,
+            MilestoneKind::Suspects(_)
+            | MilestoneKind::Fails(_)
+            | MilestoneKind::TakesBack(_)
+            | MilestoneKind::Down
+            | MilestoneKind::Up
+            | MilestoneKind::Plans { .. }
+            | MilestoneKind::Moves
+            | MilestoneKind::Asks(_)
+            | MilestoneKind::Wins(_)
+            | MilestoneKind::TakesEpoch(_)
+            | MilestoneKind::GivesUp(_)
+            | MilestoneKind::Expires
+            | MilestoneKind::Accepts
+            | MilestoneKind::Pauses(_)
+            | MilestoneKind::TimesOut
+            | MilestoneKind::Promoted
+            | MilestoneKind::Demoted
+            | MilestoneKind::GoesOn
+            | MilestoneKind::StartsOver
+            | MilestoneKind::Learns(_) => false,
         }
     }
 
     /// Returns the milestones with their descriptions. Repeated descriptions are numbered.
-    pub(super) fn keyed(&self) -> Vec<(String, &Milestone)> {
+    pub(super) fn keyed(&self) -> Vec<(String, &ClusterMilestone)> {
         let epochs = self.epochs();
         let mut times: BTreeMap<String, u32> = BTreeMap::new();
         let milestones = self.milestones.iter();
-        let milestones = milestones.filter(|milestone| !self.is_by_chance(milestone));
+        let milestones = milestones.filter(|milestone| !self.is_timing_dependent(milestone));
         let keyed = milestones.map(|milestone| {
             let key = milestone.key(&epochs);
             let time = times.entry(key.clone()).or_default();
@@ -304,7 +312,7 @@ impl Story {
     /// Returns the epochs in which votes were requested.
     fn epochs(&self) -> BTreeSet<u64> {
         let asked = self.milestones.iter().filter_map(|milestone| {
-            if let What::Asks(epoch) = milestone.what {
+            if let MilestoneKind::Asks(epoch) = milestone.what {
                 Some(epoch)
             } else {
                 None
@@ -317,21 +325,21 @@ impl Story {
     pub(super) fn owners(&self) -> BTreeSet<String> {
         let mut owners: BTreeMap<(&str, &str), &str> = BTreeMap::new();
         for milestone in &self.milestones {
-            if let What::Learns(owner) = &milestone.what {
+            if let MilestoneKind::Learns(owner) = &milestone.what {
                 owners.insert((&milestone.node, shard(&self.nodes, owner)), owner);
             }
         }
-        let told = owners
+        let lines = owners
             .iter()
             .map(|((by, of), owner)| format!("{by}: {owner} has the slots of {of}"));
-        told.collect()
+        lines.collect()
     }
 
     /// Lists the nodes that took a new config epoch, ordered by their final epoch.
     pub(super) fn winners(&self) -> String {
         let mut epochs: BTreeMap<&str, u64> = BTreeMap::new();
         for milestone in &self.milestones {
-            if let What::Wins(epoch) | What::TakesEpoch(epoch) = milestone.what {
+            if let MilestoneKind::Wins(epoch) | MilestoneKind::TakesEpoch(epoch) = milestone.what {
                 epochs.insert(&milestone.node, epoch);
             }
         }
@@ -350,22 +358,22 @@ pub(super) fn shard<'a>(nodes: &'a BTreeMap<String, Option<String>>, node: &'a s
 }
 
 /// The times of successful writes, grouped by the initial owner of their slot.
-pub(super) struct Writes<'a> {
+pub(super) struct ShardWrites<'a> {
     slots: &'a [((u16, u16), String)],
     at: BTreeMap<&'a str, Vec<Millis>>,
     last: Millis,
 }
 
-impl<'a> Writes<'a> {
-    pub(super) fn new(slots: &'a [((u16, u16), String)]) -> Writes<'a> {
-        Writes {
+impl<'a> ShardWrites<'a> {
+    pub(super) fn new(slots: &'a [((u16, u16), String)]) -> ShardWrites<'a> {
+        ShardWrites {
             slots,
             at: BTreeMap::new(),
             last: 0.0,
         }
     }
 
-    pub(super) fn took(&mut self, slot: u16, at: Millis) {
+    pub(super) fn add(&mut self, slot: u16, at: Millis) {
         let has = |((first, last), _): &&((u16, u16), String)| (*first..=*last).contains(&slot);
         if let Some((_, owner)) = self.slots.iter().find(has) {
             self.at.entry(owner).or_default().push(at);

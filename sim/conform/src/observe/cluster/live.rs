@@ -4,26 +4,26 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::{Occasion, Plan};
 use rebound_sim::valkey::NodeId;
 
-use super::compare::against;
-use super::history::{Story, What};
-use super::trace::Kept;
+use super::compare::compare_histories;
+use super::history::{ClusterHistory, MilestoneKind};
+use super::trace::ClusterTrace;
 use crate::agreement::Observation;
-use crate::recording::{Event, Line};
+use crate::recording::{LineEvent, RecordedLine};
 
 /// The observations that apply to a single live run. Step durations and the order of events across
 /// nodes also depend on the machine's scheduler. Replies to clients are compared by the envelope,
 /// with their redirects.
-const HELD: [&str; 3] = ["node events", "delays of elections", "final slot owners"];
+const LIVE_ROWS: [&str; 3] = ["node events", "delays of elections", "final slot owners"];
 
 /// Compares a live run with the model's runs.
-pub(crate) fn hold(driven: &Story, model: &[Story]) -> Vec<Observation> {
-    let mut observed = against(std::slice::from_ref(driven), model);
-    observed.retain(|observation| HELD.contains(&observation.what.as_str()));
+pub(crate) fn compare_live(driven: &ClusterHistory, model: &[ClusterHistory]) -> Vec<Observation> {
+    let mut observed = compare_histories(std::slice::from_ref(driven), model);
+    observed.retain(|observation| LIVE_ROWS.contains(&observation.what.as_str()));
     observed
 }
 
 /// Returns the time of the first timed step, or `begins` if there is none.
-fn since(plan: &Plan, begins: Time) -> Time {
+fn first_step(plan: &Plan, begins: Time) -> Time {
     let times = plan.timeline.iter().filter_map(|item| match item.occasion {
         Occasion::At(time) => Some(time + item.after),
         Occasion::When { .. } => None,
@@ -33,27 +33,36 @@ fn since(plan: &Plan, begins: Time) -> Time {
 
 /// Drops full resyncs if the two sides timestamp them differently: a real server logs one only when
 /// it starts, after `repl-diskless-sync-delay`.
-fn leave_out(plan: &Plan, story: &mut Story) {
+fn drop_delayed_resyncs(plan: &Plan, history: &mut ClusterHistory) {
     let mut nodes = plan.nodes.iter();
     if nodes.any(|node| node.config.repl_diskless_sync_delay > Duration::ZERO) {
-        let milestones = &mut story.milestones;
-        milestones.retain(|milestone| milestone.what != What::StartsOver);
+        let milestones = &mut history.milestones;
+        milestones.retain(|milestone| milestone.what != MilestoneKind::StartsOver);
     }
 }
 
 /// Returns the history of a model run of `plan`.
-pub(crate) fn modelled(plan: &Plan, begins: Time, seed: u64, kept: &Kept) -> Story {
-    let since = since(plan, begins);
-    let mut story = Story::modelled(format!("seed {seed}"), plan, since, kept.records());
-    leave_out(plan, &mut story);
-    story
+pub(crate) fn model_history(
+    plan: &Plan,
+    begins: Time,
+    seed: u64,
+    kept: &ClusterTrace,
+) -> ClusterHistory {
+    let since = first_step(plan, begins);
+    let mut history =
+        ClusterHistory::from_trace(format!("seed {seed}"), plan, since, kept.records());
+    drop_delayed_resyncs(plan, &mut history);
+    history
 }
 
 /// Returns the history in the recording of a live run of `plan`.
-pub fn driven(plan: &Plan, recording: &[Line]) -> Story {
-    let is_done = |line: &&Line| matches!(&line.event, Event::Mark { what } if what != "healed");
+pub fn live_history(plan: &Plan, recording: &[RecordedLine]) -> ClusterHistory {
+    let is_done =
+        |line: &&RecordedLine| matches!(&line.event, LineEvent::Mark { what } if what != "healed");
     let first = recording.iter().find(is_done);
-    let begins = recording.iter().find(|line| line.event == Event::Paired);
+    let begins = recording
+        .iter()
+        .find(|line| line.event == LineEvent::Paired);
     let begins = first.or(begins).map_or(0.0, |line| line.t);
     // A live recording names the nodes by letters, in the plan's order.
     let called = |who: &str| {
@@ -64,14 +73,14 @@ pub fn driven(plan: &Plan, recording: &[Line]) -> Story {
         let node = plan.nodes.get(usize::from(node.0));
         node.map_or_else(|| who.to_owned(), |node| node.name.to_lowercase())
     };
-    let mut story = Story::recorded(plan.name.clone(), recording, begins, called).0;
-    leave_out(plan, &mut story);
+    let mut history = ClusterHistory::recorded(plan.name.clone(), recording, begins, called).0;
+    drop_delayed_resyncs(plan, &mut history);
     // Truncate to the length of the model's runs.
-    let lasts = plan.limits.load_until.since(since(plan, Time::ZERO));
-    story.end = story.end.min(lasts.as_nanos() as f64 / 1e6);
-    let end = story.end;
-    story.milestones.retain(|milestone| milestone.at <= end);
-    story
+    let lasts = plan.limits.load_until.since(first_step(plan, Time::ZERO));
+    history.end = history.end.min(lasts.as_nanos() as f64 / 1e6);
+    let end = history.end;
+    history.milestones.retain(|milestone| milestone.at <= end);
+    history
 }
 
 #[cfg(test)]
@@ -80,8 +89,8 @@ mod tests {
 
     #[test]
     fn every_row_that_is_held_is_there() {
-        let held = hold(&Story::default(), &[Story::default()]);
+        let held = compare_live(&ClusterHistory::default(), &[ClusterHistory::default()]);
         let rows: Vec<&str> = held.iter().map(|row| row.what.as_str()).collect();
-        assert_eq!(rows, HELD);
+        assert_eq!(rows, LIVE_ROWS);
     }
 }

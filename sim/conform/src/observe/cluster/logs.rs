@@ -4,92 +4,105 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::valkey::{ElectionReset, HashSlot, VoteRefusal};
 
-use super::history::{Milestone, Story, What, Writes};
+use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, ShardWrites};
 use crate::observe::statistics::Millis;
-use crate::recording::{Event, Failure, Hop, Line, NodeSeen};
+use crate::recording::{ClusterNodesEntry, FailedAttempt, LineEvent, RecordedHop, RecordedLine};
 
 /// Prefixes of log lines, each with its parser. The texts are from `cluster_legacy.c` and
 /// `replication.c`, 8.0 to 9.2.
-const LOG: [(&str, Tells); 28] = [
-    ("NODE ", |log| log.peer(0).map(What::Suspects)),
+const LOG_PARSERS: [(&str, LogParser); 28] = [
+    ("NODE ", |log| log.peer(0).map(MilestoneKind::Suspects)),
     ("FAIL message received from ", |log| {
-        log.peer(1).map(What::Fails)
+        log.peer(1).map(MilestoneKind::Fails)
     }),
-    ("Marking node ", |log| log.peer(0).map(What::Fails)),
+    ("Marking node ", |log| log.peer(0).map(MilestoneKind::Fails)),
     ("Clear FAIL state for node ", |log| {
-        log.peer(0).map(What::TakesBack)
+        log.peer(0).map(MilestoneKind::TakesBack)
     }),
-    ("Cluster state changed: ok", |_| Some(What::Up)),
-    ("Cluster state changed: fail", |_| Some(What::Down)),
+    ("Cluster state changed: ok", |_| Some(MilestoneKind::Up)),
+    ("Cluster state changed: fail", |_| Some(MilestoneKind::Down)),
     ("Start of election delayed for ", |log| {
-        Some(What::Plans {
+        Some(MilestoneKind::Plans {
             delay: log.number("delayed for ")? as Millis,
             rank: log.number("(rank #")?,
             primaries: log.number("primary rank #").unwrap_or(0),
         })
     }),
-    ("Replica rank updated to ", |_| Some(What::Moves)),
-    ("Failed primary rank updated to ", |_| Some(What::Moves)),
+    ("Replica rank updated to ", |_| Some(MilestoneKind::Moves)),
+    ("Failed primary rank updated to ", |_| {
+        Some(MilestoneKind::Moves)
+    }),
     ("Myself become the best ranked replica", |_| {
-        Some(What::Moves)
+        Some(MilestoneKind::Moves)
     }),
     ("Starting a failover election for epoch ", |log| {
-        log.number("for epoch ").map(What::Asks)
+        log.number("for epoch ").map(MilestoneKind::Asks)
     }),
     ("Failover auth granted to ", |log| {
-        Some(What::Votes(log.peer(0)?, log.number("for epoch ")?))
+        Some(MilestoneKind::Votes(
+            log.peer(0)?,
+            log.number("for epoch ")?,
+        ))
     }),
     ("Failover auth denied to ", |log| {
-        Some(What::Refuses(log.peer(0)?, log.refusal()?))
+        Some(MilestoneKind::Refuses(log.peer(0)?, log.refusal()?))
     }),
     ("configEpoch set to ", |log| {
-        log.number("set to ").map(What::Wins)
+        log.number("set to ").map(MilestoneKind::Wins)
     }),
     ("New configEpoch set to ", |log| {
-        log.number("set to ").map(What::TakesEpoch)
+        log.number("set to ").map(MilestoneKind::TakesEpoch)
     }),
     ("configEpoch collision with node ", |log| {
-        log.number("set to ").map(What::TakesEpoch)
+        log.number("set to ").map(MilestoneKind::TakesEpoch)
     }),
     ("Failover election in progress for epoch ", |log| {
-        Some(What::GivesUp(if log.text.contains("manual failover") {
-            ElectionReset::ManualFailover
-        } else if log.text.contains("a claim from node") {
-            ElectionReset::EpochTaken
-        } else {
-            ElectionReset::Refused
-        }))
+        Some(MilestoneKind::GivesUp(
+            if log.text.contains("manual failover") {
+                ElectionReset::ManualFailover
+            } else if log.text.contains("a claim from node") {
+                ElectionReset::EpochTaken
+            } else {
+                ElectionReset::Refused
+            },
+        ))
     }),
     (
         "Currently unable to failover: Failover attempt expired",
-        |_| Some(What::Expires),
+        |_| Some(MilestoneKind::Expires),
     ),
     ("Manual failover user request accepted", |_| {
-        Some(What::Accepts)
+        Some(MilestoneKind::Accepts)
     }),
     ("Forced failover user request accepted", |_| {
-        Some(What::Accepts)
+        Some(MilestoneKind::Accepts)
     }),
     ("Forced failover primary request accepted", |_| {
-        Some(What::Accepts)
+        Some(MilestoneKind::Accepts)
     }),
-    ("Taking over the primary", |_| Some(What::Accepts)),
+    ("Taking over the primary", |_| Some(MilestoneKind::Accepts)),
     ("Manual failover requested by replica ", |log| {
-        log.peer(0).map(What::Pauses)
+        log.peer(0).map(MilestoneKind::Pauses)
     }),
-    ("Manual failover timed out", |_| Some(What::TimesOut)),
+    ("Manual failover timed out", |_| {
+        Some(MilestoneKind::TimesOut)
+    }),
     ("Setting secondary replication ID to ", |_| {
-        Some(What::Promoted)
+        Some(MilestoneKind::Promoted)
     }),
-    ("Before turning into a replica", |_| Some(What::Demoted)),
+    ("Before turning into a replica", |_| {
+        Some(MilestoneKind::Demoted)
+    }),
     ("Successful partial resynchronization with primary", |_| {
-        Some(What::GoesOn)
+        Some(MilestoneKind::GoesOn)
     }),
-    ("Full resync from primary", |_| Some(What::StartsOver)),
+    ("Full resync from primary", |_| {
+        Some(MilestoneKind::StartsOver)
+    }),
 ];
 
 /// Parses a log line. Returns `None` if a node ID, number or reason in it is unknown.
-type Tells = fn(&Log<'_>) -> Option<What>;
+type LogParser = fn(&ClusterLogLine<'_>) -> Option<MilestoneKind>;
 
 /// Phrases with which the log explains a denied vote.
 const REFUSALS: [(&str, VoteRefusal); 8] = [
@@ -107,12 +120,12 @@ const REFUSALS: [(&str, VoteRefusal); 8] = [
 ];
 
 /// A log line, with the node names by cluster node ID.
-struct Log<'a> {
+struct ClusterLogLine<'a> {
     text: &'a str,
     ids: &'a BTreeMap<&'a str, String>,
 }
 
-impl Log<'_> {
+impl ClusterLogLine<'_> {
     /// Returns the name of the `nth` node that the line mentions.
     fn peer(&self, nth: usize) -> Option<String> {
         let words = self.text.split(|c: char| !c.is_ascii_alphanumeric());
@@ -136,37 +149,37 @@ impl Log<'_> {
 }
 
 /// The first and last slot of a range, and its initial owner.
-type Range = ((u16, u16), String);
+type SlotRange = ((u16, u16), String);
 
 /// Time by which a log timestamp may precede the action that caused the line.
-const BEFORE: Millis = 5.0;
+const CLOCK_SKEW: Millis = 5.0;
 
-impl Story {
+impl ClusterHistory {
     /// Reads the history of a recording from `since` (milliseconds) on. `called` maps a recorded
     /// server name to the model's.
     ///
     /// Also returns the log lines that have a known prefix but could not be parsed.
     pub fn recorded(
         name: String,
-        recording: &[Line],
+        recording: &[RecordedLine],
         since: Millis,
         called: impl Fn(&str) -> String,
-    ) -> (Story, Vec<(Millis, String)>) {
-        let mut story = Story {
+    ) -> (ClusterHistory, Vec<(Millis, String)>) {
+        let mut history = ClusterHistory {
             name,
-            ..Story::default()
+            ..ClusterHistory::default()
         };
-        let (ids, slots) = story.layout(recording, &called);
-        let mut unread = Vec::new();
-        let mut served = Writes::new(&slots);
-        story.end = Millis::INFINITY;
+        let (ids, slots) = history.read_topology(recording, &called);
+        let mut unparsed = Vec::new();
+        let mut served = ShardWrites::new(&slots);
+        history.end = Millis::INFINITY;
         let mut asked = false;
         let mut had: BTreeSet<(String, String)> = BTreeSet::new();
         for line in recording {
             let at = line.t - since;
             let node = called(&line.who);
             let mut happens = |what| {
-                story.milestones.push(Milestone {
+                history.milestones.push(ClusterMilestone {
                     at,
                     node: node.clone(),
                     what,
@@ -177,74 +190,76 @@ impl Story {
                 reason = "of many kinds of lines a few tell of the cluster"
             )]
             match &line.event {
-                Event::Log { line: text } if at > -BEFORE => {
+                LineEvent::Log { line: text } if at > -CLOCK_SKEW => {
                     // Logs before 8.0 say "master".
                     let text = &text.replace("master", "primary");
-                    let Some((_, tells)) = LOG.iter().find(|(start, _)| text.starts_with(start))
+                    let Some((_, parse)) = LOG_PARSERS
+                        .iter()
+                        .find(|(start, _)| text.starts_with(start))
                     else {
                         continue;
                     };
-                    match tells(&Log { text, ids: &ids }) {
+                    match parse(&ClusterLogLine { text, ids: &ids }) {
                         Some(what) => happens(what),
-                        None => unread.push((line.t, format!("{}: {text}", line.who))),
+                        None => unparsed.push((line.t, format!("{}: {text}", line.who))),
                     }
                 }
-                Event::Nodes { d } => {
-                    for (peer, NodeSeen(flags, _, _, _, its)) in d {
+                LineEvent::Nodes { d } => {
+                    for (peer, ClusterNodesEntry(flags, _, _, _, its)) in d {
                         let peer = called(peer);
                         if at > 0.0 {
                             happens(if flags.contains("fail") {
-                                What::Suspects(peer.clone())
+                                MilestoneKind::Suspects(peer.clone())
                             } else {
-                                What::TakesBack(peer.clone())
+                                MilestoneKind::TakesBack(peer.clone())
                             });
                         }
                         let place = (node.clone(), peer.clone());
                         if its.is_empty() {
                             had.remove(&place);
                         } else if had.insert(place) && at > 0.0 {
-                            happens(What::Learns(peer));
+                            happens(MilestoneKind::Learns(peer));
                         }
                     }
                 }
-                Event::Op {
+                LineEvent::Op {
                     cmd, t0, last, lat, ..
                 } if *t0 > since => {
-                    story.answers(&line.event, &called);
+                    history.add_replies(&line.event, &called);
                     if cmd.starts_with("SET ") && last.as_str() == Some("+OK") {
                         let key = cmd.split(' ').nth(1).unwrap_or_default();
-                        served.took(HashSlot::of(key.as_bytes()).0, t0 + lat - since);
+                        served.add(HashSlot::of(key.as_bytes()).0, t0 + lat - since);
                     }
                 }
-                Event::Tx { cmd, .. } if line.who == "admin" => {
+                LineEvent::Tx { cmd, .. } if line.who == "admin" => {
                     asked = cmd.starts_with("CLUSTER FAILOVER") && at >= 0.0;
                 }
-                Event::Rx { node, reply } if line.who == "admin" && asked => {
+                LineEvent::Rx { node, reply } if line.who == "admin" && asked => {
                     let reply = reply.as_str().unwrap_or_default().to_owned();
-                    story.replies.push((called(node), reply));
+                    history.replies.push((called(node), reply));
                 }
-                Event::End { loop_maxlag_ms } => {
-                    story.late = *loop_maxlag_ms;
-                    story.end = at;
+                LineEvent::End { loop_maxlag_ms } => {
+                    history.late = *loop_maxlag_ms;
+                    history.end = at;
                 }
                 _ => {}
             }
         }
-        story.outages = served.outages(&story.nodes);
-        story.put_in_order();
-        (story, unread)
+        history.outages = served.outages(&history.nodes);
+        history.normalize();
+        (history, unparsed)
     }
 
     /// Fills in the topology. Returns the node names by cluster node ID, and the slot ranges.
-    fn layout<'a>(
+    fn read_topology<'a>(
         &mut self,
-        recording: &'a [Line],
+        recording: &'a [RecordedLine],
         called: &impl Fn(&str) -> String,
-    ) -> (BTreeMap<&'a str, String>, Vec<Range>) {
+    ) -> (BTreeMap<&'a str, String>, Vec<SlotRange>) {
         let mut ids = BTreeMap::new();
         let mut slots = Vec::new();
         for line in recording {
-            if let Event::Node {
+            if let LineEvent::Node {
                 node,
                 id,
                 primary,
@@ -262,8 +277,8 @@ impl Story {
     }
 
     /// Adds every reply that a client's command received on its route.
-    fn answers(&mut self, command: &Event, called: &impl Fn(&str) -> String) {
-        let Event::Op {
+    fn add_replies(&mut self, command: &LineEvent, called: &impl Fn(&str) -> String) {
+        let LineEvent::Op {
             kind,
             cmd,
             node,
@@ -277,20 +292,22 @@ impl Story {
             return;
         };
         let verb = verb(kind, cmd);
-        for Hop(from, _, text) in hops {
-            self.words.insert((called(from), said(&verb, text)));
+        for RecordedHop(from, _, text) in hops {
+            self.words
+                .insert((called(from), describe_reply(&verb, text)));
         }
-        for Failure(from, _, text) in errs {
+        for FailedAttempt(from, _, text) in errs {
             if text.starts_with('-') {
-                self.words.insert((called(from), said(&verb, text)));
+                self.words
+                    .insert((called(from), describe_reply(&verb, text)));
             }
         }
         if let Some(text) = last.as_str() {
-            (self.words).insert((called(node), said(&verb, text)));
+            (self.words).insert((called(node), describe_reply(&verb, text)));
         }
         // A recording may omit failed attempts, and then the chain length is unknown.
         if errs.len() as u32 == *nerr {
-            self.redirects = self.redirects.max(in_a_row(hops, errs));
+            self.redirects = self.redirects.max(longest_chain(hops, errs));
         }
     }
 }
@@ -303,7 +320,7 @@ fn verb(kind: &str, command: &str) -> String {
 }
 
 /// Describes a reply by its error code, without addresses or numbers.
-fn said(verb: &str, text: &str) -> String {
+fn describe_reply(verb: &str, text: &str) -> String {
     let error = text
         .strip_prefix('-')
         .and_then(|text| text.split(' ').next());
@@ -311,10 +328,10 @@ fn said(verb: &str, text: &str) -> String {
 }
 
 /// Returns the longest chain of redirects without a failed attempt in between.
-fn in_a_row(hops: &[Hop], errs: &[Failure]) -> u32 {
-    let hops = hops.iter().map(|Hop(_, at, _)| (*at, true));
+fn longest_chain(hops: &[RecordedHop], errs: &[FailedAttempt]) -> u32 {
+    let hops = hops.iter().map(|RecordedHop(_, at, _)| (*at, true));
     let mut steps: Vec<(f64, bool)> = hops
-        .chain(errs.iter().map(|Failure(_, at, _)| (*at, false)))
+        .chain(errs.iter().map(|FailedAttempt(_, at, _)| (*at, false)))
         .collect();
     steps.sort_by(|a, b| a.0.total_cmp(&b.0));
     let rows = steps.split(|(_, redirect)| !redirect);

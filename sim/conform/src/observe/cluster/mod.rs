@@ -4,7 +4,7 @@
 //! script runs in the model under many seeds, and the recorded behaviour must be among the results.
 //!
 //! A recording with `node` lines may have any topology and script. Both sides are reduced to a
-//! [`Story`], and [`compare_histories`] compares those. A recording without them has three
+//! [`ClusterHistory`], and [`compare_histories`] compares those. A recording without them has three
 //! primaries and one replica that receives `CLUSTER FAILOVER`, optionally with `FORCE` or
 //! `TAKEOVER`; [`compare_manual_recording`] compares the replies in each phase of that failover.
 
@@ -20,17 +20,20 @@ mod tests;
 mod trace;
 
 pub use super::statistics::Millis;
-pub use compare::{against, distributions};
-pub use history::{Milestone, Story, What};
-pub use live::driven;
-pub(crate) use live::{hold, modelled};
-pub use manual::compare::{Known, Sets, facts, observations, sets};
+pub use compare::{compare_distributions, compare_histories};
+pub use history::{ClusterHistory, ClusterMilestone, MilestoneKind};
+pub use live::live_history;
+pub(crate) use live::{compare_live, model_history};
+pub use manual::compare::{FactSets, SampleCoverage, compare_manual_failovers, fact_sets, facts};
 pub use manual::model::model_runs;
 pub(crate) use manual::recorded::is_cluster;
-pub use manual::recorded::read;
-pub use manual::run::{Mark, Op, Run, Step};
-pub use manual::{SEEDS, observe, paths_of};
-pub(crate) use recorded::observe_any;
-pub use recorded::{stories, together};
-pub use script::describes_itself;
-pub use trace::Kept;
+pub use manual::recorded::read_manual_failover;
+pub use manual::run::{ManualFailoverMark, ManualFailoverRun, RoutedCommand, RoutedReply};
+pub use manual::{SEEDS, bus_paths, compare_manual_recording};
+pub(crate) use recorded::compare_any_recording;
+pub use recorded::{compare_recordings, histories};
+pub use script::has_topology;
+pub use trace::ClusterTrace;
+
+#[doc(hidden)]
+pub use crate::compat::cluster::*;

@@ -8,16 +8,16 @@ use serde_json::{Value, json};
 
 use crate::observe::statistics::{Millis, min_median_max};
 use crate::recording::error::RecordingError;
-use crate::recording::{Event, Line};
+use crate::recording::{LineEvent, RecordedLine};
 
 /// The script of a cluster recording.
-pub struct Script {
+pub struct ClusterScript {
     /// The time of the first action, in milliseconds since the start of the recording.
     pub begins: Millis,
     /// The time and description of each line that is unknown or cannot be reproduced.
-    pub left_out: Vec<(Millis, String)>,
+    pub skipped: Vec<(Millis, String)>,
     /// False if a skipped line affects the cluster.
-    pub is_whole: bool,
+    pub is_complete: bool,
     nodes: Vec<Value>,
     timeline: Vec<(Millis, Value)>,
     /// Extra bus latency towards one node or towards all.
@@ -33,35 +33,37 @@ pub struct Script {
 /// Latency of loopback.
 const LATENCY: Millis = 0.05;
 /// The longest time that a recorded node took to save `nodes.conf`.
-const SAVING: Millis = 40.0;
+const NODES_CONF_WRITE: Millis = 40.0;
 /// Minimum uptime of the model's cluster at the first action.
-const UP: Millis = 3_000.0;
+const MIN_UPTIME: Millis = 3_000.0;
 /// Limit on the one-shot clients that stand in for one recorded client.
-const ARRIVALS: usize = 200;
+const MAX_ARRIVALS: usize = 200;
 /// A client with a shorter think time sends so much that one model client is enough.
-const BUSY: Millis = 5.0;
+const BUSY_THINK_TIME: Millis = 5.0;
 /// Time within which the recorder closes the connections of a server that it has killed.
-const SOON: Millis = 50.0;
+const CLOSE_AFTER_KILL: Millis = 50.0;
 /// A server's startup time, if the recording does not show it.
 const BOOT: Millis = 25.0;
 
 /// Returns whether a recording describes its cluster's topology in `node` lines.
-pub fn describes_itself(recording: &[Line]) -> bool {
+pub fn has_topology(recording: &[RecordedLine]) -> bool {
     let mut lines = recording.iter();
-    lines.any(|line| matches!(line.event, Event::Node { .. }))
+    lines.any(|line| matches!(line.event, LineEvent::Node { .. }))
 }
 
-impl Script {
+impl ClusterScript {
     /// Reads the script of a recording.
     ///
     /// # Errors
     /// Fails if the recording has no action on the cluster.
-    pub fn of(recording: &[Line]) -> Result<Script, RecordingError> {
-        let paired = recording.iter().find(|line| line.event == Event::Paired);
+    pub fn of(recording: &[RecordedLine]) -> Result<ClusterScript, RecordingError> {
+        let paired = recording
+            .iter()
+            .find(|line| line.event == LineEvent::Paired);
         let paired = paired.map_or(0.0, |line| line.t);
         let Some(begins) = recording
             .iter()
-            .find(|line| line.t >= paired && is_done(line))
+            .find(|line| line.t >= paired && is_action(line))
         else {
             return Err(RecordingError::whole(
                 "nothing that is done to the cluster",
@@ -71,12 +73,12 @@ impl Script {
         let begins = begins.t;
         let end = recording
             .iter()
-            .find(|l| matches!(l.event, Event::End { .. }));
+            .find(|l| matches!(l.event, LineEvent::End { .. }));
         let lasts = end.map_or(0.0, |line| line.t) - begins;
-        let mut script = Script {
+        let mut script = ClusterScript {
             begins,
-            left_out: Vec::new(),
-            is_whole: true,
+            skipped: Vec::new(),
+            is_complete: true,
             nodes: Vec::new(),
             timeline: Vec::new(),
             delays: Vec::new(),
@@ -97,12 +99,12 @@ impl Script {
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of lines a few belong to the script"
     )]
-    fn read(&mut self, recording: &[Line], place: usize, running: bool) {
+    fn read(&mut self, recording: &[RecordedLine], place: usize, running: bool) {
         let line = &recording[place];
         let at = line.t - self.begins;
         match &line.event {
-            Event::Config { node_timeout } => self.timeout = Millis::from(*node_timeout),
-            Event::Node {
+            LineEvent::Config { node_timeout } => self.timeout = Millis::from(*node_timeout),
+            LineEvent::Node {
                 node,
                 primary,
                 slots,
@@ -117,41 +119,41 @@ impl Script {
                     None => json!({"name": node.to_lowercase(), "slots": ranges}),
                 });
             }
-            Event::Signal { node, sig } if running => {
+            LineEvent::Signal { node, sig } if running => {
                 let node = node.to_lowercase();
                 match &**sig {
-                    "SIGKILL" => self.does(at, json!({"crash": {"node": node}})),
+                    "SIGKILL" => self.add_step(at, json!({"crash": {"node": node}})),
                     "SIGSTOP" => {
-                        let continued = |line: &&Line| {
+                        let continued = |line: &&RecordedLine| {
                             let going_on =
                                 |to: &str, sig: &str| to.to_lowercase() == node && sig == "SIGCONT";
-                            matches!(&line.event, Event::Signal { node, sig } if going_on(node, sig))
+                            matches!(&line.event, LineEvent::Signal { node, sig } if going_on(node, sig))
                         };
                         let until = recording[place..].iter().find(continued);
                         let lasts = until.map_or(self.lasts - at, |until| until.t - line.t);
                         let lasts = lasts.min(self.lasts - at);
-                        self.does(at, json!({"pause": {"node": node, "lasts": time(lasts)}}));
+                        self.add_step(at, json!({"pause": {"node": node, "lasts": time(lasts)}}));
                     }
                     "SIGCONT" => {}
                     other => {
                         let what = format!("the signal {}", quoted(other));
-                        self.leaves_out(line, what, true);
+                        self.skip(line, what, true);
                     }
                 }
             }
-            Event::Start { node, .. } if running => {
-                self.does(at, json!({"restart": {"node": node.to_lowercase()}}));
+            LineEvent::Start { node, .. } if running => {
+                self.add_step(at, json!({"restart": {"node": node.to_lowercase()}}));
             }
-            Event::Tx { node, cmd } if running && line.who == "admin" => {
+            LineEvent::Tx { node, cmd } if running && line.who == "admin" => {
                 if is_failover(cmd) || cmd == "CLUSTER BUMPEPOCH" {
                     let node = node.to_lowercase();
-                    self.does(at, json!({"command": {"node": node, "run": [cmd]}}));
+                    self.add_step(at, json!({"command": {"node": node, "run": [cmd]}}));
                 } else {
                     let what = format!("the operator's {}", quoted(cmd));
-                    self.leaves_out(line, what, cmd.starts_with("CLUSTER"));
+                    self.skip(line, what, cmd.starts_with("CLUSTER"));
                 }
             }
-            Event::PxDelay { ms, .. } => {
+            LineEvent::PxDelay { ms, .. } => {
                 let to = match line.who.strip_prefix("bus") {
                     Some("*") => Some("bus".to_owned()),
                     Some(node) if !node.is_empty() => Some(format!("{}@bus", node.to_lowercase())),
@@ -160,31 +162,31 @@ impl Script {
                 match to {
                     Some(to) if at <= 0.0 => self.delays.push((to, *ms)),
                     Some(_) | None => {
-                        self.leaves_out(line, "a delay that begins later".to_owned(), true);
+                        self.skip(line, "a delay that begins later".to_owned(), true);
                     }
                 }
             }
-            Event::Probe { .. } => {
+            LineEvent::Probe { .. } => {
                 let what = "commands whose redirects are not followed (`probe`)".to_owned();
-                self.leaves_out(line, what, false);
+                self.skip(line, what, false);
             }
-            Event::PxHold {
+            LineEvent::PxHold {
                 from: Some(from),
                 dirs,
             } if dirs.len() == 2 => {
-                self.holds(at, from, &recording[place..]);
+                self.add_clog(at, from, &recording[place..]);
             }
-            Event::PxRelease { from: Some(_), .. } => {}
+            LineEvent::PxRelease { from: Some(_), .. } => {}
             // These follow from the crash of the server behind the proxy.
-            Event::PxCut { .. } | Event::PxRefuse if is_consequence(&recording[..place]) => {}
-            Event::PxHold { .. }
-            | Event::PxRelease { .. }
-            | Event::PxReject { .. }
-            | Event::PxRefuse
-            | Event::PxListen
-            | Event::PxCut { .. } => {
+            LineEvent::PxCut { .. } | LineEvent::PxRefuse if follows_kill(&recording[..place]) => {}
+            LineEvent::PxHold { .. }
+            | LineEvent::PxRelease { .. }
+            | LineEvent::PxReject { .. }
+            | LineEvent::PxRefuse
+            | LineEvent::PxListen
+            | LineEvent::PxCut { .. } => {
                 let what = format!("what the proxy {} does", quoted(&line.who));
-                self.leaves_out(line, what, true);
+                self.skip(line, what, true);
             }
             _ => {}
         }
@@ -192,42 +194,42 @@ impl Script {
 
     /// Adds a clog for the `px_hold` in `lines[0]`, by which a bus proxy holds both directions of
     /// the connections that `from` opens.
-    fn holds(&mut self, at: Millis, from: &str, lines: &[Line]) {
+    fn add_clog(&mut self, at: Millis, from: &str, lines: &[RecordedLine]) {
         let Some(to) = lines[0].who.strip_prefix("bus") else {
             let what = format!("what the proxy {} does", quoted(&lines[0].who));
-            return self.leaves_out(&lines[0], what, true);
+            return self.skip(&lines[0], what, true);
         };
         let released = lines.iter().find(|line| {
             let of = |whose: &Option<String>| whose.as_deref() == Some(from);
-            let released = matches!(&line.event, Event::PxRelease { from, .. } if of(from));
+            let released = matches!(&line.event, LineEvent::PxRelease { from, .. } if of(from));
             released && line.who == lines[0].who
         });
         let lasts = released.map_or(Millis::INFINITY, |line| line.t - lines[0].t);
         let [from, to] = [from, to].map(|node| format!("{}@bus", node.to_lowercase()));
         let lasts = time(lasts.min(self.lasts - at));
-        self.does(
+        self.add_step(
             at,
             json!({"clog": {"from": from, "to": to, "lasts": lasts}}),
         );
     }
 
-    fn does(&mut self, at: Millis, what: Value) {
+    fn add_step(&mut self, at: Millis, what: Value) {
         self.timeline.push((at, what));
     }
 
     /// Records a skipped line. `matters` means that the line affects the cluster.
-    fn leaves_out(&mut self, line: &Line, what: String, matters: bool) {
-        self.left_out.push((line.t, what));
-        self.is_whole &= !matters;
+    fn skip(&mut self, line: &RecordedLine, what: String, matters: bool) {
+        self.skipped.push((line.t, what));
+        self.is_complete &= !matters;
     }
 
     /// Infers the servers' configuration from their behaviour. For example, a node that reports
     /// `cluster_state:ok` while slots have failed does not require full coverage.
-    fn configure(&mut self, recording: &[Line]) {
+    fn configure(&mut self, recording: &[RecordedLine]) {
         let mut known: BTreeMap<&str, BTreeMap<&str, &Value>> = BTreeMap::new();
         let mut partly = false;
         for line in recording {
-            let Event::ClusterInfo { d } = &line.event else {
+            let LineEvent::ClusterInfo { d } = &line.event else {
                 continue;
             };
             let info = known.entry(&line.who).or_default();
@@ -236,13 +238,16 @@ impl Script {
             partly |= is("cluster_state", "ok") && !is("cluster_slots_fail", "0");
         }
         let starts = recording.iter().filter_map(|line| {
-            let Event::Start { node, .. } = &line.event else {
+            let LineEvent::Start { node, .. } = &line.event else {
                 return None;
             };
-            let answers = |other: &&Line| {
+            let answers = |other: &&RecordedLine| {
                 other.t > line.t
                     && other.who == *node
-                    && matches!(other.event, Event::Info { .. } | Event::Nodes { .. })
+                    && matches!(
+                        other.event,
+                        LineEvent::Info { .. } | LineEvent::Nodes { .. }
+                    )
             };
             let first = recording.iter().find(answers)?;
             (line.t > self.begins).then_some(first.t - line.t)
@@ -260,7 +265,7 @@ impl Script {
     /// time matters. It differs between runs, spread evenly over at least one node timeout.
     pub(crate) fn start(&self, run: u64) -> Millis {
         let part = (run * 618 % 1_000) as Millis / 1e3;
-        UP.max(self.timeout) + part * self.timeout.max(1_000.0)
+        MIN_UPTIME.max(self.timeout) + part * self.timeout.max(1_000.0)
     }
 
     /// Returns whether bus packets went through delaying proxies.
@@ -281,7 +286,7 @@ impl Script {
             let names = self.nodes.iter().map(|node| node["name"].as_str());
             let names: Vec<&str> = names.flatten().collect();
             let to = names.get(run as usize / 2 % (names.len() + 1));
-            let (least, most) = (time(slowest + LATENCY), time(slowest + SAVING));
+            let (least, most) = (time(slowest + LATENCY), time(slowest + NODES_CONF_WRITE));
             paths.push(json!({
                 "from": "bus",
                 "to": to.map_or("bus".to_owned(), |node| format!("{node}@bus")),
@@ -324,11 +329,14 @@ fn time(millis: Millis) -> String {
 }
 
 /// Returns whether a server was killed just before.
-fn is_consequence(before: &[Line]) -> bool {
+fn follows_kill(before: &[RecordedLine]) -> bool {
     let now = before.last().map_or(0.0, |line| line.t);
-    let lately = before.iter().rev().take_while(|line| line.t > now - SOON);
+    let lately = before
+        .iter()
+        .rev()
+        .take_while(|line| line.t > now - CLOSE_AFTER_KILL);
     let mut lately = lately.map(|line| &line.event);
-    lately.any(|event| matches!(event, Event::Signal { sig, .. } if sig == "SIGKILL"))
+    lately.any(|event| matches!(event, LineEvent::Signal { sig, .. } if sig == "SIGKILL"))
 }
 
 fn is_failover(command: &str) -> bool {
@@ -336,28 +344,28 @@ fn is_failover(command: &str) -> bool {
 }
 
 /// Returns whether a line is an action on a server.
-fn is_done(line: &Line) -> bool {
-    if let Event::Tx { cmd, .. } = &line.event {
+fn is_action(line: &RecordedLine) -> bool {
+    if let LineEvent::Tx { cmd, .. } = &line.event {
         return line.who == "admin" && is_failover(cmd);
     }
-    matches!(line.event, Event::Signal { .. })
+    matches!(line.event, LineEvent::Signal { .. })
 }
 
 /// Returns client groups that imitate the recorded clients. A client that stays where it was served
 /// becomes a closed-loop group. A client that sends every command to the same node first becomes
 /// one one-shot client for each command.
-fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
-    struct Client<'a> {
+fn clients(recording: &[RecordedLine], begins: Millis, end: Millis) -> Vec<Value> {
+    struct ClientActivity<'a> {
         readonly: bool,
         starts: BTreeSet<&'a str>,
         redirected: usize,
         commands: usize,
-        thought: Vec<Millis>,
+        think_times: Vec<Millis>,
         last: Millis,
     }
-    let mut known: BTreeMap<&str, Client<'_>> = BTreeMap::new();
+    let mut known: BTreeMap<&str, ClientActivity<'_>> = BTreeMap::new();
     for line in recording {
-        let Event::Op {
+        let LineEvent::Op {
             kind,
             start,
             t0,
@@ -371,38 +379,38 @@ fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
         if line.t < begins || line.t > end {
             continue;
         }
-        let client = known.entry(&line.who).or_insert(Client {
+        let client = known.entry(&line.who).or_insert(ClientActivity {
             readonly: kind.ends_with("+ro"),
             starts: BTreeSet::new(),
             redirected: 0,
             commands: 0,
-            thought: Vec::new(),
+            think_times: Vec::new(),
             last: Millis::NAN,
         });
         client.starts.insert(start);
         client.redirected += usize::from(*red > 0);
         client.commands += 1;
-        client.thought.push(t0 - client.last);
+        client.think_times.push(t0 - client.last);
         client.last = t0 + lat;
     }
     // After a failure, a recorded client continues at any node.
     let nodes = recording.iter().filter_map(|line| {
-        let Event::Node { node, .. } = &line.event else {
+        let LineEvent::Node { node, .. } = &line.event else {
             return None;
         };
         Some(node.to_lowercase())
     });
     let anywhere = json!({
         "name": "anywhere",
-        "count": ARRIVALS,
+        "count": MAX_ARRIVALS,
         "start": nodes.collect::<Vec<String>>(),
         "arrive": {"from": -100.0},
-        "policy": once(),
+        "policy": one_shot_policy(),
         "workload": {"keys": 1, "own_keys": true, "commands": 1},
     });
     let groups = known.into_iter().map(|(name, mut client)| {
-        client.thought.retain(|thought| !thought.is_nan());
-        let think = min_median_max(&client.thought).map(|[_, median, _]| median);
+        client.think_times.retain(|time| !time.is_nan());
+        let think = min_median_max(&client.think_times).map(|[_, median, _]| median);
         let first = client
             .starts
             .first()
@@ -416,11 +424,11 @@ fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
             };
             json!({
                 "name": name,
-                "count": client.commands.clamp(1, ARRIVALS),
+                "count": client.commands.clamp(1, MAX_ARRIVALS),
                 "start": first,
                 "arrive": {"from": -100.0},
                 "readonly": client.readonly,
-                "policy": once(),
+                "policy": one_shot_policy(),
                 "workload": {"keys": 1, "own_keys": true, "commands": 1, "mix": mix},
             })
         } else {
@@ -428,7 +436,7 @@ fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
             json!({
                 "name": name,
                 // Each client has one key, so several are needed to cover whichever slots fail.
-                "count": if think < BUSY { 1 } else { 6 },
+                "count": if think < BUSY_THINK_TIME { 1 } else { 6 },
                 "start": first,
                 "policy": {"preset": "warm-cluster", "command_timeout": "1s"},
                 "workload": {
@@ -443,7 +451,7 @@ fn clients(recording: &[Line], begins: Millis, end: Millis) -> Vec<Value> {
 }
 
 /// Returns the policy of a client that follows redirects and never retries.
-fn once() -> Value {
+fn one_shot_policy() -> Value {
     json!({
         "preset": "valkey-cli-cluster",
         "max_redirects": 16,

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use rebound_sim::valkey::{Behaviour, HashSlot};
 
-use super::script::Script;
+use super::script::ClusterScript;
 use super::*;
-use crate::recording::{Event, Line};
-use crate::{Agreement, against_model, parse};
+use crate::recording::{LineEvent, RecordedLine};
+use crate::{Agreement, compare_recording, parse};
 
-fn recording() -> Vec<Line> {
+fn recording() -> Vec<RecordedLine> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/recordings/8.1.8")
         .join("S7-busdelay-1.jsonl");
@@ -18,13 +18,13 @@ fn recording() -> Vec<Line> {
     parse(&text).expect("a recording")
 }
 
-fn agreement(recording: &[Line]) -> Agreement {
+fn agreement(recording: &[RecordedLine]) -> Agreement {
     let behaviour = Behaviour::named("8.0.1").expect("a behaviour");
-    against_model(recording, behaviour).expect("a recording of a cluster")
+    compare_recording(recording, behaviour).expect("a recording of a cluster")
 }
 
 /// What differs once lines have been changed.
-fn differing(change: impl Fn(&mut Line)) -> Vec<String> {
+fn differing(change: impl Fn(&mut RecordedLine)) -> Vec<String> {
     let mut recording = recording();
     recording.iter_mut().for_each(change);
     let agreement = agreement(&recording);
@@ -34,21 +34,21 @@ fn differing(change: impl Fn(&mut Line)) -> Vec<String> {
 
 #[test]
 fn a_recording_tells_of_the_failover() {
-    let run = read(&recording()).expect("a cluster's recording");
+    let run = read_manual_failover(&recording()).expect("a cluster's recording");
     assert_eq!((&*run.reply, &*run.redirect), ("+OK", "MOVED SLOT"));
     assert_eq!(run.numbers("b election"), [5]);
     assert_eq!(run.numbers("b planned"), [0]);
     assert_eq!(run.numbers("b takes-over-from"), run.numbers("a asks-from"));
     assert!(run.redirects[2] > 0 && run.redirects[3] == 0);
     assert!(run.held().count() > 0);
-    assert!(paths_of(&run).contains("\"200ms\""));
+    assert!(bus_paths(&run).contains("\"200ms\""));
 }
 
 #[test]
 fn another_reply_is_a_difference() {
     let differs = differing(|line| {
         let answered = line.who == "admin";
-        if let Event::Rx { reply, .. } = &mut line.event
+        if let LineEvent::Rx { reply, .. } = &mut line.event
             && answered
         {
             *reply = "-ERR no".into();
@@ -60,7 +60,7 @@ fn another_reply_is_a_difference() {
 #[test]
 fn another_answer_is_a_difference() {
     let differs = differing(|line| {
-        if let Event::Op { cmd, last, red, .. } = &mut line.event
+        if let LineEvent::Op { cmd, last, red, .. } = &mut line.event
             && cmd.starts_with("GET")
             && *red == 0
         {
@@ -76,7 +76,7 @@ fn another_answer_is_a_difference() {
 #[test]
 fn a_chain_that_the_model_does_not_have_is_a_difference() {
     let differs = differing(|line| {
-        if let Event::Op { red, .. } = &mut line.event {
+        if let LineEvent::Op { red, .. } = &mut line.event {
             *red = (*red * 2).min(3);
         }
     });
@@ -86,7 +86,7 @@ fn a_chain_that_the_model_does_not_have_is_a_difference() {
 #[test]
 fn a_step_that_takes_otherwise_is_a_difference() {
     let differs = differing(|line| {
-        if let Event::Log { line: text } = &line.event
+        if let LineEvent::Log { line: text } = &line.event
             && text.starts_with("Failover election won")
         {
             line.t -= 150.0;
@@ -102,20 +102,20 @@ fn a_step_that_takes_otherwise_is_a_difference() {
 fn logs_that_do_not_tell_of_the_failover_are_refused() {
     let mut recording = recording();
     recording.retain(|line| {
-        let Event::Log { line } = &line.event else {
+        let LineEvent::Log { line } = &line.event else {
             return true;
         };
         !line.starts_with("Failover election won")
     });
-    let error = read(&recording).expect_err("no line of the election");
+    let error = read_manual_failover(&recording).expect_err("no line of the election");
     assert!(error.to_string().contains("`b won`"), "{error}");
 }
 
 #[test]
 fn another_script_is_refused() {
     let mut recording = recording();
-    recording.retain(|line| !matches!(&line.event, Event::Start { node, .. } if node == "D"));
-    let error = read(&recording).expect_err("three nodes");
+    recording.retain(|line| !matches!(&line.event, LineEvent::Start { node, .. } if node == "D"));
+    let error = read_manual_failover(&recording).expect_err("three nodes");
     assert!(error.to_string().contains("nodes \"A, B, C\""), "{error}");
 }
 
@@ -125,14 +125,14 @@ fn a_client_that_is_stopped_has_no_answer_to_compare() {
         let mut recording = recording();
         let end = recording
             .iter()
-            .rposition(|line| matches!(line.event, Event::End { .. }));
+            .rposition(|line| matches!(line.event, LineEvent::End { .. }));
         let end = end.expect("an end");
         let op = recording
             .iter()
-            .rfind(|line| matches!(line.event, Event::Op { .. }));
+            .rfind(|line| matches!(line.event, LineEvent::Op { .. }));
         let mut op = op.expect("a command").clone();
         op.t = recording[end].t - 10.0;
-        if let Event::Op {
+        if let LineEvent::Op {
             last,
             t0,
             lat: took,
@@ -143,7 +143,10 @@ fn a_client_that_is_stopped_has_no_answer_to_compare() {
             (*t0, *took) = (op.t - lat, lat);
         }
         recording.insert(end, op);
-        read(&recording).expect("a recording").ops.len()
+        read_manual_failover(&recording)
+            .expect("a recording")
+            .ops
+            .len()
     };
     assert_eq!(stopped(1.0) + 1, stopped(500.0));
 }
@@ -162,8 +165,8 @@ fn held_buses_and_new_epochs_are_carried_out() {
     let lines = text
         .lines()
         .map(|line| serde_json::from_str(line).expect(line));
-    let script = Script::of(&lines.collect::<Vec<Line>>()).expect("a script");
-    assert!(script.is_whole, "{:?}", script.left_out);
+    let script = ClusterScript::of(&lines.collect::<Vec<RecordedLine>>()).expect("a script");
+    assert!(script.is_complete, "{:?}", script.skipped);
     let scenario = script.scenario(0);
     for done in [
         r#"{"clog":{"from":"b@bus","lasts":"400000us","to":"a@bus"}}"#,
@@ -176,7 +179,7 @@ fn held_buses_and_new_epochs_are_carried_out() {
 
 /// What happened when B was told to take over without A, in short. Lines of logs are as 8.1.8
 /// writes them.
-fn without_the_primary(how: &str, log: &[(f64, &str, &str)]) -> Vec<Line> {
+fn without_the_primary(how: &str, log: &[(f64, &str, &str)]) -> Vec<RecordedLine> {
     let slot = HashSlot::of(b"k").0;
     let moved = format!("MOVED {slot} 127.0.0.1:7004");
     let mut text = format!(
@@ -194,7 +197,7 @@ fn without_the_primary(how: &str, log: &[(f64, &str, &str)]) -> Vec<Line> {
     for (t, who, line) in log {
         text += &format!("\n{{\"t\":{t},\"who\":\"{who}\",\"ev\":\"log\",\"line\":\"{line}\"}}");
     }
-    let mut lines: Vec<Line> = text
+    let mut lines: Vec<RecordedLine> = text
         .lines()
         .map(|line| serde_json::from_str(line).expect(line))
         .collect();

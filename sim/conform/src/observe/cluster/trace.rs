@@ -11,14 +11,14 @@ use rebound_sim::valkey::{
     Note as NodeNote, Reply, Resync, Role,
 };
 
-use super::history::{Milestone, Story, What, Writes};
+use super::history::{ClusterHistory, ClusterMilestone, MilestoneKind, ShardWrites};
 use crate::observe::statistics::Millis;
 
 /// A sink that keeps all trace records except the network's.
 #[derive(Default)]
-pub struct Kept(Vec<Record>);
+pub struct ClusterTrace(Vec<Record>);
 
-impl Sink for Kept {
+impl Sink for ClusterTrace {
     fn record(&mut self, record: &Record) {
         if !matches!(record.event, Event::Net(_)) {
             self.0.push(*record);
@@ -26,7 +26,7 @@ impl Sink for Kept {
     }
 }
 
-impl Kept {
+impl ClusterTrace {
     /// Returns the records in time order.
     pub fn records(&self) -> &[Record] {
         &self.0
@@ -35,10 +35,10 @@ impl Kept {
 
 /// Longest gap between two redirects of one chain. A longer gap means that an attempt failed and
 /// the client backed off.
-const IN_A_ROW: Millis = 15.0;
+const MAX_CHAIN_GAP: Millis = 15.0;
 
 #[derive(Copy, Clone)]
-struct Open {
+struct TracedCommand {
     write: bool,
     slot: HashSlot,
     hop: Millis,
@@ -47,28 +47,28 @@ struct Open {
 
 /// The state of the nodes at the current position in the trace.
 #[derive(Default)]
-struct Known {
+struct TracedNodes {
     roles: BTreeMap<NodeId, Role>,
     /// Nodes that have joined another shard and have not sent `PSYNC` yet.
     joined: BTreeSet<NodeId>,
 }
 
-impl Story {
+impl ClusterHistory {
     /// Builds the history of a model run of `plan` from `since` on.
-    pub(crate) fn modelled<'a>(
+    pub(crate) fn from_trace<'a>(
         name: String,
         plan: &Plan,
         since: Time,
         records: impl IntoIterator<Item = &'a Record>,
-    ) -> Story {
+    ) -> ClusterHistory {
         let called = |node: NodeId| plan.node_name(node).to_lowercase();
-        let mut story = Story {
+        let mut history = ClusterHistory {
             name,
             end: plan.limits.load_until.since(since).as_nanos() as f64 / 1e6,
-            ..Story::default()
+            ..ClusterHistory::default()
         };
         for (node, its) in (0..).map(NodeId).zip(&plan.nodes) {
-            (story.nodes).insert(called(node), its.replica_of.map(called));
+            (history.nodes).insert(called(node), its.replica_of.map(called));
         }
         let owners = plan.cluster.iter().flat_map(|cluster| &cluster.slots);
         let slots: Vec<((u16, u16), String)> = (0..)
@@ -81,9 +81,9 @@ impl Story {
             })
             .collect();
         let keys_per_tag = plan.cluster.as_ref().map_or(1, |c| c.keys_per_tag);
-        let mut served = Writes::new(&slots);
+        let mut served = ShardWrites::new(&slots);
         let mut open = BTreeMap::new();
-        let mut known = Known::default();
+        let mut traced = TracedNodes::default();
         for record in records {
             let at = (record.at.0 as f64 - since.0 as f64) / 1e6;
             #[expect(
@@ -92,8 +92,8 @@ impl Story {
             )]
             match record.event {
                 Event::Node(node, note) => {
-                    let what = story.notes(plan, &mut known, at, node, note);
-                    story.milestones.extend(what.map(|what| Milestone {
+                    let what = history.read_server_event(plan, &mut traced, at, node, note);
+                    history.milestones.extend(what.map(|what| ClusterMilestone {
                         at,
                         node: called(node),
                         what,
@@ -108,7 +108,7 @@ impl Story {
                         ..
                     },
                 ) => {
-                    let its = Open {
+                    let its = TracedCommand {
                         write: kind == CommandKind::Set,
                         slot: HashSlot::of_key(keys.key(0), keys_per_tag),
                         hop: Millis::NEG_INFINITY,
@@ -118,14 +118,14 @@ impl Story {
                 }
                 Event::Client(client, ClientNote::Hop { command, .. }) => {
                     if let Some(its) = open.get_mut(&(client, command)) {
-                        its.row = if at - its.hop > IN_A_ROW {
+                        its.row = if at - its.hop > MAX_CHAIN_GAP {
                             1
                         } else {
                             its.row + 1
                         };
                         its.hop = at;
                         if at > 0.0 {
-                            story.redirects = story.redirects.max(its.row);
+                            history.redirects = history.redirects.max(its.row);
                         }
                     }
                 }
@@ -139,22 +139,22 @@ impl Story {
                         && its.write
                         && outcome == CommandOutcome::Served
                     {
-                        served.took(its.slot.0, at);
+                        served.add(its.slot.0, at);
                     }
                 }
                 _ => {}
             }
         }
-        story.milestones.retain(|milestone| milestone.at >= 0.0);
-        story.outages = served.outages(&story.nodes);
-        story.put_in_order();
-        story
+        history.milestones.retain(|milestone| milestone.at >= 0.0);
+        history.outages = served.outages(&history.nodes);
+        history.normalize();
+        history
     }
 
     /// Removes the node's last demotion. A real server logs a demotion only if it keeps its
     /// replication ID for a partial resync, and a node that joins another shard does not.
     fn forget_demotion(&mut self, node: &str) {
-        let demoted = |m: &Milestone| m.node == node && m.what == What::Demoted;
+        let demoted = |m: &ClusterMilestone| m.node == node && m.what == MilestoneKind::Demoted;
         if let Some(last) = self.milestones.iter().rposition(demoted) {
             self.milestones.remove(last);
         }
@@ -165,48 +165,48 @@ impl Story {
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of notes and replies a few tell of the cluster"
     )]
-    fn notes(
+    fn read_server_event(
         &mut self,
         plan: &Plan,
-        known: &mut Known,
+        traced: &mut TracedNodes,
         at: Millis,
         node: NodeId,
         note: NodeNote,
-    ) -> Option<What> {
+    ) -> Option<MilestoneKind> {
         let called = |node: NodeId| plan.node_name(node).to_lowercase();
         match note {
             NodeNote::Cluster(event) => {
                 if matches!(event, ClusterEvent::ShardJoined { .. }) {
-                    known.joined.insert(node);
+                    traced.joined.insert(node);
                 }
-                cluster(node, event, &called)
+                milestone_of(node, event, &called)
             }
             NodeNote::Role { role, .. } => {
                 let first = match plan.nodes[usize::from(node.0)].replica_of {
                     Some(_) => Role::Replica,
                     None => Role::Primary,
                 };
-                let before = known.roles.insert(node, role).unwrap_or(first);
+                let before = traced.roles.insert(node, role).unwrap_or(first);
                 (before != role).then_some(match role {
-                    Role::Primary => What::Promoted,
-                    Role::Replica => What::Demoted,
+                    Role::Primary => MilestoneKind::Promoted,
+                    Role::Replica => MilestoneKind::Demoted,
                 })
             }
             NodeNote::Resync { peer, how } => {
                 if let Some(replica) = plan.node_at(peer) {
-                    if how == Resync::NoHistory && known.joined.remove(&replica) {
+                    if how == Resync::NoHistory && traced.joined.remove(&replica) {
                         self.forget_demotion(&called(replica));
                     }
-                    self.milestones.push(Milestone {
+                    self.milestones.push(ClusterMilestone {
                         at,
                         node: called(replica),
                         what: match how {
-                            Resync::Partial => What::GoesOn,
+                            Resync::Partial => MilestoneKind::GoesOn,
                             Resync::NoHistory
                             | Resync::OtherHistory
                             | Resync::AheadOfHistory
                             | Resync::NoBacklog
-                            | Resync::NotInBacklog => What::StartsOver,
+                            | Resync::NotInBacklog => MilestoneKind::StartsOver,
                         },
                     });
                 }
@@ -221,7 +221,7 @@ impl Story {
                 let readonly = plan
                     .client_at(peer)
                     .is_some_and(|client| plan.groups[plan.group_of(client.0).0].policy.readonly);
-                if let Some(said) = said(verdict) {
+                if let Some(said) = describe_verdict(verdict) {
                     let after = if readonly { " after READONLY" } else { "" };
                     let said = format!("{}{after}: {said}", kind.name());
                     self.words.insert((called(node), said));
@@ -243,7 +243,7 @@ impl Story {
 }
 
 /// Describes the reply to a client, or returns `None` if the command is postponed.
-fn said(verdict: GateVerdict) -> Option<&'static str> {
+fn describe_verdict(verdict: GateVerdict) -> Option<&'static str> {
     match verdict {
         GateVerdict::Passed => Some("served"),
         GateVerdict::Redirected(..) => Some("MOVED"),
@@ -252,19 +252,23 @@ fn said(verdict: GateVerdict) -> Option<&'static str> {
     }
 }
 
-fn cluster(node: NodeId, event: ClusterEvent, called: &impl Fn(NodeId) -> String) -> Option<What> {
+fn milestone_of(
+    node: NodeId,
+    event: ClusterEvent,
+    called: &impl Fn(NodeId) -> String,
+) -> Option<MilestoneKind> {
     Some(match event {
-        ClusterEvent::PossiblyFailing { peer } => What::Suspects(called(peer)),
-        ClusterEvent::Failed { peer } => What::Fails(called(peer)),
-        ClusterEvent::Reachable { peer } => What::TakesBack(called(peer)),
+        ClusterEvent::PossiblyFailing { peer } => MilestoneKind::Suspects(called(peer)),
+        ClusterEvent::Failed { peer } => MilestoneKind::Fails(called(peer)),
+        ClusterEvent::Reachable { peer } => MilestoneKind::TakesBack(called(peer)),
         ClusterEvent::State { state } => match state {
-            ClusterHealth::Ok => What::Up,
+            ClusterHealth::Ok => MilestoneKind::Up,
             ClusterHealth::Starting | ClusterHealth::NotCovered | ClusterHealth::InMinority => {
-                What::Down
+                MilestoneKind::Down
             }
         },
         ClusterEvent::CannotFailOver { why } => match why {
-            rebound_sim::valkey::CannotFailOver::Expired => What::Expires,
+            rebound_sim::valkey::CannotFailOver::Expired => MilestoneKind::Expires,
             // No recording has such a replica.
             rebound_sim::valkey::CannotFailOver::DataTooOld => return None,
         },
@@ -272,25 +276,27 @@ fn cluster(node: NodeId, event: ClusterEvent, called: &impl Fn(NodeId) -> String
             delay,
             rank,
             primaries,
-        } => What::Plans {
+        } => MilestoneKind::Plans {
             delay: (delay.0 / 1_000_000) as Millis,
             rank,
             primaries,
         },
-        ClusterEvent::ElectionMoved { .. } => What::Moves,
-        ClusterEvent::ElectionReset { why, .. } => What::GivesUp(why),
-        ClusterEvent::ElectionStarted { epoch } => What::Asks(epoch),
-        ClusterEvent::ElectionWon { epoch } => What::Wins(epoch),
-        ClusterEvent::Voted { to, epoch } => What::Votes(called(to), epoch),
-        ClusterEvent::VoteRefused { to, why, .. } => What::Refuses(called(to), why),
-        ClusterEvent::ManualFailoverStarted { replica } if replica == node => What::Accepts,
-        ClusterEvent::ManualFailoverStarted { replica } => What::Pauses(called(replica)),
+        ClusterEvent::ElectionMoved { .. } => MilestoneKind::Moves,
+        ClusterEvent::ElectionReset { why, .. } => MilestoneKind::GivesUp(why),
+        ClusterEvent::ElectionStarted { epoch } => MilestoneKind::Asks(epoch),
+        ClusterEvent::ElectionWon { epoch } => MilestoneKind::Wins(epoch),
+        ClusterEvent::Voted { to, epoch } => MilestoneKind::Votes(called(to), epoch),
+        ClusterEvent::VoteRefused { to, why, .. } => MilestoneKind::Refuses(called(to), why),
+        ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
+            MilestoneKind::Accepts
+        }
+        ClusterEvent::ManualFailoverStarted { replica } => MilestoneKind::Pauses(called(replica)),
         ClusterEvent::ManualFailoverEnded { how } => match how {
             ManualEnd::Over => return None,
-            ManualEnd::TimedOut => What::TimesOut,
+            ManualEnd::TimedOut => MilestoneKind::TimesOut,
         },
-        ClusterEvent::EpochTaken { epoch, .. } => What::TakesEpoch(epoch),
-        ClusterEvent::SlotsMoved { to, .. } => What::Learns(called(to)),
+        ClusterEvent::EpochTaken { epoch, .. } => MilestoneKind::TakesEpoch(epoch),
+        ClusterEvent::SlotsMoved { to, .. } => MilestoneKind::Learns(called(to)),
         // A recording shows this only as a change of the node's primary.
         ClusterEvent::ShardJoined { .. } => return None,
         // A recording shows these only as a change in `CLUSTER NODES`.

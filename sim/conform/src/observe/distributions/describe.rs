@@ -2,22 +2,22 @@
 
 use rebound_sim::scenario::Plan;
 
-use super::Compared;
-use super::measurements::{Counted, Measure, TO_THE_END};
+use super::MetricComparison;
+use super::measurements::{ClientCounter, RunMetric, TO_THE_END};
 use crate::Difference;
 
-impl Measure {
+impl RunMetric {
     /// Returns the title of the table row that the metric belongs to.
     pub(super) fn row(&self, plan: &Plan) -> String {
         match self {
-            Measure::Phase(node, ..) => {
+            RunMetric::Phase(node, ..) => {
                 format!("{}: time spent in each state", plan.node_name(*node))
             }
-            Measure::Tries(from, to) => {
+            RunMetric::Tries(from, to) => {
                 let (from, to) = (plan.node_name(*from), plan.node_name(*to));
                 format!("{from} to {to}: number of handshakes")
             }
-            Measure::Clients(group, _) => {
+            RunMetric::Clients(group, _) => {
                 let name = &plan.groups[*group].name;
                 format!("{name}: numbers of redirects and errors")
             }
@@ -27,33 +27,35 @@ impl Measure {
     /// Returns the metric's name within its row.
     fn name(&self) -> String {
         match self {
-            Measure::Phase(_, state, 1) => state.clone(),
-            Measure::Phase(_, state, time) => format!("{state}, time {time}"),
-            Measure::Tries(..) => "handshakes".to_owned(),
-            Measure::Clients(_, Counted::Redirects) => "redirects".to_owned(),
-            Measure::Clients(_, Counted::Errors) => "errors".to_owned(),
+            RunMetric::Phase(_, state, 1) => state.clone(),
+            RunMetric::Phase(_, state, time) => format!("{state}, time {time}"),
+            RunMetric::Tries(..) => "handshakes".to_owned(),
+            RunMetric::Clients(_, ClientCounter::Redirects) => "redirects".to_owned(),
+            RunMetric::Clients(_, ClientCounter::Errors) => "errors".to_owned(),
         }
     }
 }
 
-impl Compared<'_> {
+impl MetricComparison<'_> {
     /// Describes both distributions and the p-value.
     pub(super) fn difference(&self) -> Difference {
-        let by_chance = match self.probability {
-            Some(probability) if probability >= LEAST => format!("p = {}", rounded(probability)),
-            _ => format!("p < {LEAST}"),
+        let p_value = match self.probability {
+            Some(probability) if probability >= MIN_P_VALUE => {
+                format!("p = {}", rounded(probability))
+            }
+            _ => format!("p < {MIN_P_VALUE}"),
         };
-        let (name, model) = (self.measure.name(), self.measure.told(&self.model));
+        let (name, model) = (self.metric.name(), self.metric.describe(&self.model));
         Difference {
             at_ms: 0.0,
-            recorded: format!("{name}: {}", self.measure.told(&self.real)),
-            model: format!("{model}, {by_chance}"),
+            recorded: format!("{name}: {}", self.metric.describe(&self.real)),
+            model: format!("{model}, {p_value}"),
         }
     }
 }
 
 /// Smaller p-values are reported only as below this.
-const LEAST: f64 = 0.000_001;
+const MIN_P_VALUE: f64 = 0.000_001;
 
 /// Formats a probability with one significant digit.
 fn rounded(probability: f64) -> String {
@@ -61,11 +63,11 @@ fn rounded(probability: f64) -> String {
     format!("{probability:.0$}", digits as usize)
 }
 
-impl Measure {
+impl RunMetric {
     /// Describes a sample: its range and median, and the runs in which a phase is absent or never
     /// ends.
-    fn told(&self, values: &[u64]) -> String {
-        let Measure::Phase(..) = self else {
+    fn describe(&self, values: &[u64]) -> String {
+        let RunMetric::Phase(..) = self else {
             return range(values.to_vec(), 1, "");
         };
         let often = |wanted: u64| values.iter().filter(|value| **value == wanted).count();

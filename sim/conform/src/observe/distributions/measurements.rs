@@ -7,8 +7,8 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
-use crate::observe::live_plan::START;
-use crate::observe::observed::{NOT_RUNNING, Seen};
+use crate::observe::live_plan::START_JITTER;
+use crate::observe::observed::{NOT_RUNNING, ObservedRun};
 
 /// Thresholds below which a state is merged into the state before it. Polls miss short states and
 /// then see their neighbours as one, so the model's runs are treated alike. A phase near a
@@ -18,17 +18,17 @@ pub(super) const BRIEF: [Duration; 2] = [Duration::millis(10), Duration::millis(
 
 /// A quantity that has one value in each run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Measure {
+pub(super) enum RunMetric {
     /// The time that a node spends in a state on its nth visit.
     Phase(NodeId, String, u32),
     /// The number of handshakes that one node starts with another.
     Tries(NodeId, NodeId),
     /// A count over the clients of a group.
-    Clients(usize, Counted),
+    Clients(usize, ClientCounter),
 }
 
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Counted {
+pub(super) enum ClientCounter {
     /// Redirects followed, at most three for each command, because the speed of a bounce depends on
     /// the machine.
     Redirects,
@@ -40,33 +40,35 @@ pub(super) enum Counted {
 pub(super) const TO_THE_END: u64 = u64::MAX;
 
 /// The values of a run, in nanoseconds or as counts. An absent value is zero.
-pub(super) type Values = BTreeMap<Measure, u64>;
+pub(super) type Values = BTreeMap<RunMetric, u64>;
 
 /// The phase durations and event counts of one run.
 #[derive(Clone, Debug)]
-pub struct Measured {
+pub struct RunMeasurements {
     /// One set for each threshold in [`BRIEF`].
     pub(super) values: [Values; BRIEF.len()],
     /// The error of the durations.
     pub(super) late: Duration,
 }
 
-impl Measured {
+impl RunMeasurements {
     /// Measures a finished run on a machine whose largest lag was `late`.
-    pub(crate) fn of(plan: &Plan, seen: &Seen, late: Duration) -> Measured {
+    pub(crate) fn of(plan: &Plan, seen: &ObservedRun, late: Duration) -> RunMeasurements {
         let mut counts = Values::new();
         for (from, to, _) in seen.exchanges.keys() {
-            *counts.entry(Measure::Tries(*from, *to)).or_default() += 1;
+            *counts.entry(RunMetric::Tries(*from, *to)).or_default() += 1;
         }
         let mut count = |group, counted, count| {
-            *counts.entry(Measure::Clients(group, counted)).or_default() += count;
+            *counts
+                .entry(RunMetric::Clients(group, counted))
+                .or_default() += count;
         };
         for ((group, _), often) in &seen.commands {
-            count(*group, Counted::Redirects, often.redirects);
+            count(*group, ClientCounter::Redirects, often.redirects);
         }
         for (client, _) in seen.run().clients() {
             let failed = seen.run().client_state(client).failed;
-            count(plan.group_of(client.0).0, Counted::Errors, failed);
+            count(plan.group_of(client.0).0, ClientCounter::Errors, failed);
         }
         let values = BRIEF.map(|brief| {
             let mut values = counts.clone();
@@ -76,7 +78,7 @@ impl Measured {
                     if state != NOT_RUNNING {
                         let time = times.entry(state).or_default();
                         *time += 1;
-                        values.insert(Measure::Phase(node, state.to_owned(), *time), lasts);
+                        values.insert(RunMetric::Phase(node, state.to_owned(), *time), lasts);
                     }
                 }
             }
@@ -84,9 +86,9 @@ impl Measured {
         });
         let states = seen.states.iter().flatten();
         let starts = states.filter(|(_, state)| state == NOT_RUNNING).count();
-        Measured {
+        RunMeasurements {
             values,
-            late: Duration(late.0 + START.times(starts as u64).0),
+            late: Duration(late.0 + START_JITTER.times(starts as u64).0),
         }
     }
 }

@@ -12,24 +12,27 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use kuiper::{Blurred, probability};
+use kuiper::{BoundedValue, probability};
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::Runner;
 
-use super::live_plan::at_peace;
-use super::observed::Seen;
+use super::live_plan::after_warm_up;
+use super::observed::ObservedRun;
 use crate::agreement::{self, observation};
-use crate::{Observation, Outcome};
-use measurements::{Measure, TO_THE_END};
+use crate::{Observation, ObservationOutcome};
+use measurements::{RunMetric, TO_THE_END};
 
-pub use measurements::Measured;
+pub use measurements::RunMeasurements;
+
+#[doc(hidden)]
+pub use crate::compat::distributions::*;
 
 /// The family-wise significance level for all comparisons of one scenario on one server.
 const LEVEL: f64 = 0.001;
 /// With fewer runs, even a constant against a wide range is not significant.
-const FEWEST: usize = 5;
+const MIN_RUNS: usize = 5;
 /// Minimum number of model runs. It is rounded up to a multiple of the number of real runs.
 const SEEDS: usize = 400;
 
@@ -37,29 +40,29 @@ const SEEDS: usize = 400;
 /// takes time.
 const JITTER: Duration = Duration::millis(20);
 /// A count may be off by one part in this many, because faster clients do more in the same time.
-const PART: u64 = 3;
+const COUNT_TOLERANCE: u64 = 3;
 
 /// Compares live runs of `plan` with the model's runs of it.
 pub fn compare(
     plan: &Arc<Plan>,
     behaviour: &'static Behaviour,
-    real: &[Measured],
+    real: &[RunMeasurements],
 ) -> Vec<Observation> {
-    if real.len() < FEWEST {
-        return not_compared(format!("{} runs of {FEWEST} at least", real.len()));
+    if real.len() < MIN_RUNS {
+        return not_compared(format!("{} runs of {MIN_RUNS} at least", real.len()));
     }
-    let (later, begins) = at_peace(plan);
+    let (later, begins) = after_warm_up(plan);
     let later = Arc::new(later);
     let mut runner = Runner::new(later.clone(), behaviour);
     let seeds = real.len() * SEEDS.div_ceil(real.len());
-    let model: Vec<Measured> = (0..seeds as u64)
+    let model: Vec<RunMeasurements> = (0..seeds as u64)
         .map(|seed| {
-            let mut seen = Seen::new(&later, begins);
+            let mut seen = ObservedRun::new(&later, begins);
             runner.run(seed, &mut seen);
-            Measured::of(&later, &seen, Duration::ZERO)
+            RunMeasurements::of(&later, &seen, Duration::ZERO)
         })
         .collect();
-    observe(plan, real, &model)
+    compare_samples(plan, real, &model)
 }
 
 /// Returns the single row which reports that the distributions were not compared.
@@ -71,27 +74,32 @@ pub fn not_compared(why: String) -> Vec<Observation> {
 }
 
 /// The samples and the test result of one metric.
-struct Compared<'a> {
-    measure: &'a Measure,
+struct MetricComparison<'a> {
+    metric: &'a RunMetric,
     real: Vec<u64>,
     model: Vec<u64>,
     /// The p-value, or `None` if all values are equal within their error.
     probability: Option<f64>,
 }
 
-fn observe(plan: &Plan, real: &[Measured], model: &[Measured]) -> Vec<Observation> {
+fn compare_samples(
+    plan: &Plan,
+    real: &[RunMeasurements],
+    model: &[RunMeasurements],
+) -> Vec<Observation> {
     let runs = real.iter().chain(model);
-    let measures = runs.flat_map(|run| run.values.iter().flat_map(BTreeMap::keys));
-    let measures: BTreeSet<&Measure> = measures.collect();
-    let compared = measures.into_iter().map(|one| one.compare(real, model));
-    let compared: Vec<Compared<'_>> = compared.collect();
+    let metrics = runs.flat_map(|run| run.values.iter().flat_map(BTreeMap::keys));
+    let metrics: BTreeSet<&RunMetric> = metrics.collect();
+    let compared = metrics.into_iter().map(|one| one.compare(real, model));
+    let compared: Vec<MetricComparison<'_>> = compared.collect();
     let limit = holm(compared.iter().filter_map(|one| one.probability).collect());
-    let what = |one: &Compared<'_>| one.measure.row(plan);
+    let what = |one: &MetricComparison<'_>| one.metric.row(plan);
     let rows = compared.chunk_by(|one, next| what(one) == what(next));
-    let differs = |one: &&Compared<'_>| one.probability.is_some_and(|by_chance| by_chance <= limit);
+    let differs =
+        |one: &&MetricComparison<'_>| one.probability.is_some_and(|p_value| p_value <= limit);
     rows.map(|row| {
         let differing = row.iter().filter(differs);
-        let differences = differing.map(Compared::difference).collect();
+        let differences = differing.map(MetricComparison::difference).collect();
         observation(what(&row[0]), row.len(), differences)
     })
     .collect()
@@ -107,15 +115,15 @@ fn holm(mut probabilities: Vec<f64>) -> f64 {
     differ.last().map_or(-1.0, |(one, _)| one)
 }
 
-impl Measure {
+impl RunMetric {
     /// Returns the bounds on a real measurement, given the lag of the servers and the driver.
-    fn blurred(&self, measured: u64, late: Duration) -> Blurred {
+    fn bounds(&self, measured: u64, late: Duration) -> BoundedValue {
         let by = match self {
-            Measure::Phase(..) if measured == TO_THE_END => 0,
-            Measure::Phase(..) => JITTER.as_nanos() + late.as_nanos(),
-            Measure::Tries(..) | Measure::Clients(..) => measured / PART,
+            RunMetric::Phase(..) if measured == TO_THE_END => 0,
+            RunMetric::Phase(..) => JITTER.as_nanos() + late.as_nanos(),
+            RunMetric::Tries(..) | RunMetric::Clients(..) => measured / COUNT_TOLERANCE,
         };
-        Blurred {
+        BoundedValue {
             least: measured.saturating_sub(by),
             measured,
             most: measured + by,
@@ -124,26 +132,28 @@ impl Measure {
 
     /// Tests the metric with each threshold for brief phases, and returns the less significant
     /// result.
-    fn compare(&self, real: &[Measured], model: &[Measured]) -> Compared<'_> {
+    fn compare(&self, real: &[RunMeasurements], model: &[RunMeasurements]) -> MetricComparison<'_> {
         let latest = real.iter().map(|run| run.late).max().unwrap_or_default();
         let [one, other] = [0, 1].map(|brief| {
-            let value = |run: &Measured| run.values[brief].get(self).copied().unwrap_or(0);
-            let values = |runs: &[Measured]| -> Vec<u64> { runs.iter().map(value).collect() };
-            let blurred = real.iter().map(|run| self.blurred(value(run), run.late));
-            let blurred: Vec<Blurred> = blurred.collect();
+            let value = |run: &RunMeasurements| run.values[brief].get(self).copied().unwrap_or(0);
+            let values =
+                |runs: &[RunMeasurements]| -> Vec<u64> { runs.iter().map(value).collect() };
+            let blurred = real.iter().map(|run| self.bounds(value(run), run.late));
+            let blurred: Vec<BoundedValue> = blurred.collect();
             let (real, model) = (values(real), values(model));
             let all = || real.iter().chain(&model).copied();
             let (least, most) = (all().min().unwrap_or(0), all().max().unwrap_or(0));
-            let varies = most > self.blurred(least, latest).most;
-            Compared {
-                measure: self,
+            let varies = most > self.bounds(least, latest).most;
+            MetricComparison {
+                metric: self,
                 probability: varies.then(|| probability(&blurred, &model)),
                 real,
                 model,
             }
         });
-        let by_chance = |compared: &Compared<'_>| compared.probability.unwrap_or(f64::INFINITY);
-        if by_chance(&one) < by_chance(&other) {
+        let p_value =
+            |compared: &MetricComparison<'_>| compared.probability.unwrap_or(f64::INFINITY);
+        if p_value(&one) < p_value(&other) {
             other
         } else {
             one

@@ -7,7 +7,7 @@ use rebound_sim::scenario::parse;
 use rebound_sim::trace::{Event, Record, Sink};
 
 use super::*;
-use crate::observe::statistics::kuiper::{Blurred, probability, statistic};
+use crate::observe::statistics::kuiper::{BoundedValue, probability, statistic};
 
 /// A replica whose primary ends and is started again: when it dials again is up to its cron.
 const SCENARIO: &str = r#"{
@@ -25,7 +25,7 @@ fn scenario(restart_after: &str) -> Arc<Plan> {
 
 /// Lets an onlooker see each record up to this much later, as polls do.
 struct Late<'a> {
-    seen: Seen,
+    seen: ObservedRun,
     chance: &'a mut dyn FnMut(u64) -> u64,
     at: Time,
 }
@@ -43,20 +43,20 @@ impl Sink for Late<'_> {
 }
 
 /// What is measured of these runs of the model, seen through polls.
-fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<Measured> {
+fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<RunMeasurements> {
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
-    let (plan, begins) = at_peace(plan);
+    let (plan, begins) = after_warm_up(plan);
     let plan = &Arc::new(plan);
     let mut runner = Runner::new(plan.clone(), behaviour);
     let mut chance = chance(seeds.start);
     let one = |seed| {
         let mut late = Late {
-            seen: Seen::new(plan, begins),
+            seen: ObservedRun::new(plan, begins),
             chance: &mut chance,
             at: Time::ZERO,
         };
         runner.run(seed, &mut late);
-        Measured::of(plan, &late.seen, Duration::ZERO)
+        RunMeasurements::of(plan, &late.seen, Duration::ZERO)
     };
     seeds.map(one).collect()
 }
@@ -117,12 +117,12 @@ fn few_runs_are_not_compared() {
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
     let found = compare(&plan, behaviour, &runs(&plan, 0..4));
     let why = "4 runs of 5 at least".to_owned();
-    assert_eq!(found[0].outcome, Outcome::NotCompared { why });
+    assert_eq!(found[0].outcome, ObservationOutcome::NotCompared { why });
     assert_eq!(found.len(), 1);
 }
 
-const fn exactly(measured: u64) -> Blurred {
-    Blurred {
+const fn exactly(measured: u64) -> BoundedValue {
+    BoundedValue {
         least: measured,
         measured,
         most: measured,
@@ -139,10 +139,10 @@ fn drawn(seed: u64, from: u64, to: u64, count: usize) -> Vec<u64> {
 
 /// How probable these lengths of a phase are.
 fn of_phase(real: &[u64], model: &[u64]) -> f64 {
-    let phase = Measure::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
-    let real: Vec<Blurred> = real
+    let phase = RunMetric::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
+    let real: Vec<BoundedValue> = real
         .iter()
-        .map(|value| phase.blurred(*value, Duration::ZERO))
+        .map(|value| phase.bounds(*value, Duration::ZERO))
         .collect();
     probability(&real, model)
 }
@@ -153,7 +153,7 @@ const OF_TEN: f64 = LEVEL / 10.0;
 #[test]
 fn fixed_and_drawn_lengths_are_told_apart_by_the_fewest_runs() {
     let wide = drawn(1, 36, 929, SEEDS);
-    let fixed = drawn(2, 640, 648, FEWEST);
+    let fixed = drawn(2, 640, 648, MIN_RUNS);
     assert!(of_phase(&fixed, &wide) <= OF_TEN);
     assert!(of_phase(&fixed[1..], &wide) > OF_TEN);
     let fixed = drawn(3, 640, 641, SEEDS);
@@ -169,7 +169,7 @@ fn the_same_distribution_differs_as_seldom_as_it_says() {
     for seed in 0..SAMPLES {
         let model = drawn(seed, 0, 300, 100);
         let mut real = drawn(seed + SAMPLES, 0, 300, 10);
-        let exact: Vec<Blurred> = real.iter().copied().map(exactly).collect();
+        let exact: Vec<BoundedValue> = real.iter().copied().map(exactly).collect();
         found[0] += u64::from(probability(&exact, &model) <= 0.1);
         let late = drawn(seed + 2 * SAMPLES, 0, 20, real.len());
         for (value, late) in real.iter_mut().zip(late) {
@@ -193,7 +193,7 @@ fn the_probability_is_that_of_all_orders() {
                     .enumerate()
                     .filter(move |(place, _)| deal >> place & 1 == side)
             };
-            let real: Vec<Blurred> = to(1).map(|(_, value)| exactly(*value)).collect();
+            let real: Vec<BoundedValue> = to(1).map(|(_, value)| exactly(*value)).collect();
             let model: Vec<u64> = to(0).map(|(_, value)| *value).collect();
             (statistic(&real, &model), probability(&real, &model))
         });

@@ -16,55 +16,55 @@ use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Behaviour, NodeId};
 use rebound_sim::world::Runner;
 
-use super::cluster::{self, Kept, Story};
-use super::findings::{Judged, judged_live};
-use super::live_plan::{at_peace, unpunctual};
-use super::observed::Seen;
+use super::cluster::{self, ClusterHistory, ClusterTrace};
+use super::findings::{LiveFindings, check_live_support};
+use super::live_plan::{after_warm_up, with_jitter};
+use super::observed::ObservedRun;
 use super::sentinels;
 use crate::agreement::{Difference, Observation, observation};
 use crate::recording::ms;
 
 /// A live run must show a command outcome that every model run has at least this often.
-const AMPLE: u32 = 5;
+const MIN_OCCURRENCES: u32 = 5;
 /// Polls must see a node state that lasts this long in every model run.
-const LONG: Duration = Duration::millis(80);
+const VISIBLE_DURATION: Duration = Duration::millis(80);
 /// The number of seeds doubles up to this limit while a difference remains, because real servers
 /// may show a behaviour that the model has in one run of a hundred.
-const MOST: u64 = 400;
+const MAX_SEEDS: u64 = 400;
 /// The limit on seeds for a cluster, whose runs take longer.
-const MOST_OF_CLUSTER: u64 = 160;
+const MAX_CLUSTER_SEEDS: u64 = 160;
 
 /// Time by which polling may shorten a state. A shorter state may be missed entirely.
 const SLACK: Duration = Duration::millis(40);
 
 /// The observable results of one model run.
-struct Shown {
-    seen: Seen,
+struct ModelRun {
+    seen: ObservedRun,
     /// The number of findings of each check that has any.
     totals: BTreeMap<CheckId, u64>,
     /// The checks that still have findings if every state is shortened by [`SLACK`].
-    amply: BTreeSet<CheckId>,
+    robust: BTreeSet<CheckId>,
     /// Indices of the timeline items whose trigger never fired.
     missed: BTreeSet<usize>,
 }
 
 /// The sink of a model run. It observes the run and repeats the polled checks with more tolerance.
-struct Onlooker {
-    seen: Seen,
-    patient: Checks,
-    kept: Option<Kept>,
-    watched: Option<sentinels::Kept>,
+struct RunObserver {
+    seen: ObservedRun,
+    tolerant: Checks,
+    cluster_trace: Option<ClusterTrace>,
+    sentinel_trace: Option<sentinels::SentinelTrace>,
 }
 
-impl Sink for Onlooker {
+impl Sink for RunObserver {
     fn record(&mut self, record: &Record) {
         self.seen.record(record);
-        self.patient.observe(record.at, &record.event);
-        if let Some(kept) = &mut self.kept {
-            kept.record(record);
+        self.tolerant.observe(record.at, &record.event);
+        if let Some(cluster_trace) = &mut self.cluster_trace {
+            cluster_trace.record(record);
         }
-        if let Some(watched) = &mut self.watched {
-            watched.record(record);
+        if let Some(trace) = &mut self.sentinel_trace {
+            trace.record(record);
         }
     }
 }
@@ -75,11 +75,11 @@ fn is_polled(check: CheckId) -> bool {
 }
 
 /// Returns `plan` with [`SLACK`] added to the limits of the polled checks.
-fn patient(plan: &Plan) -> Arc<Plan> {
-    let mut patient = plan.clone();
-    patient.checks.two_primaries.allowed_for += SLACK;
-    patient.checks.no_primary.allowed_for += SLACK;
-    Arc::new(patient)
+fn with_polling_slack(plan: &Plan) -> Arc<Plan> {
+    let mut tolerant = plan.clone();
+    tolerant.checks.two_primaries.allowed_for += SLACK;
+    tolerant.checks.no_primary.allowed_for += SLACK;
+    Arc::new(tolerant)
 }
 
 /// The model's runs of one scenario, against which live runs are compared.
@@ -89,31 +89,31 @@ pub struct Envelope {
     behaviour: &'static Behaviour,
     /// The number of seeds that run with exact timing. Later seeds, which run only if something
     /// differs, have jitter.
-    punctual: u64,
-    patient: Arc<Plan>,
+    exact_seeds: u64,
+    tolerant: Arc<Plan>,
     runner: Runner,
-    runs: Vec<Shown>,
+    runs: Vec<ModelRun>,
     /// The history of each run, if the plan has a cluster.
-    stories: Vec<Story>,
+    cluster_histories: Vec<ClusterHistory>,
     /// The history of each run, if the plan has Sentinels.
-    watched: Vec<sentinels::Story>,
+    sentinel_histories: Vec<sentinels::SentinelHistory>,
 }
 
 impl Envelope {
     /// Runs `plan` with seeds `0..seeds`.
     pub fn new(plan: Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) -> Envelope {
-        let (plan, begins) = at_peace(&plan);
+        let (plan, begins) = after_warm_up(&plan);
         let plan = Arc::new(plan);
         let mut envelope = Envelope {
             begins,
             behaviour,
-            punctual: seeds,
+            exact_seeds: seeds,
             runner: Runner::new(plan.clone(), behaviour),
-            patient: patient(&plan),
+            tolerant: with_polling_slack(&plan),
             plan,
             runs: Vec::new(),
-            stories: Vec::new(),
-            watched: Vec::new(),
+            cluster_histories: Vec::new(),
+            sentinel_histories: Vec::new(),
         };
         envelope.grow(seeds);
         envelope
@@ -125,7 +125,7 @@ impl Envelope {
     }
 
     #[cfg(test)]
-    pub(crate) fn all_seen(&self) -> impl Iterator<Item = &Seen> {
+    pub(crate) fn all_seen(&self) -> impl Iterator<Item = &ObservedRun> {
         self.runs.iter().map(|run| &run.seen)
     }
 
@@ -133,31 +133,36 @@ impl Envelope {
         for seed in self.seeds()..seeds {
             let mut begins = self.begins;
             let mut plan = self.plan.clone();
-            if seed >= self.punctual {
-                let (late, silent) = unpunctual(&self.plan, seed);
-                begins += silent;
+            if seed >= self.exact_seeds {
+                let (late, idle) = with_jitter(&self.plan, seed);
+                begins += idle;
                 plan = Arc::new(late);
                 self.runner = Runner::new(plan.clone(), self.behaviour);
             }
-            let mut onlooker = Onlooker {
-                seen: Seen::new(&self.plan, begins),
-                patient: Checks::new(&self.patient, is_polled),
-                kept: plan.cluster.as_ref().map(|_| Kept::default()),
-                watched: plan.sentinel.as_ref().map(|_| sentinels::Kept::default()),
+            let mut observer = RunObserver {
+                seen: ObservedRun::new(&self.plan, begins),
+                tolerant: Checks::new(&self.tolerant, is_polled),
+                cluster_trace: plan.cluster.as_ref().map(|_| ClusterTrace::default()),
+                sentinel_trace: plan
+                    .sentinel
+                    .as_ref()
+                    .map(|_| sentinels::SentinelTrace::default()),
             };
-            let report = self.runner.run(seed, &mut onlooker);
-            let Onlooker {
+            let report = self.runner.run(seed, &mut observer);
+            let RunObserver {
                 mut seen,
-                mut patient,
-                kept,
-                watched,
-            } = onlooker;
-            let story = kept.map(|kept| cluster::modelled(&plan, begins, seed, &kept));
-            self.stories.extend(story);
-            let watched = watched.map(|kept| sentinels::Story::told(&plan, begins, &kept.0));
-            self.watched.extend(watched);
+                mut tolerant,
+                cluster_trace,
+                sentinel_trace,
+            } = observer;
+            let cluster_history = cluster_trace
+                .map(|cluster_trace| cluster::model_history(&plan, begins, seed, &cluster_trace));
+            self.cluster_histories.extend(cluster_history);
+            let sentinel_history = sentinel_trace
+                .map(|trace| sentinels::SentinelHistory::from_trace(&plan, begins, &trace.0));
+            self.sentinel_histories.extend(sentinel_history);
             seen.end();
-            patient.end(&Ending {
+            tolerant.end(&Ending {
                 at: Time(report.virtual_ns),
                 healed_at: self.plan.limits.heal_at,
                 nodes: Vec::new(),
@@ -166,14 +171,14 @@ impl Envelope {
             let total = |check: CheckId| report.findings_total.get(check.name()).copied();
             let all = CheckId::ALL.into_iter();
             let totals: BTreeMap<_, _> = all.filter_map(|c| Some((c, total(c)?))).collect();
-            let amply = |check: &CheckId| {
+            let robust = |check: &CheckId| {
                 // Later writes to the same keys can hide a lost write in a live run.
                 let hidden = *check == CheckId::LostWrite;
-                !hidden && (!is_polled(*check) || patient.total(*check) > 0)
+                !hidden && (!is_polled(*check) || tolerant.total(*check) > 0)
             };
-            self.runs.push(Shown {
+            self.runs.push(ModelRun {
                 seen,
-                amply: totals.keys().copied().filter(amply).collect(),
+                robust: totals.keys().copied().filter(robust).collect(),
                 totals,
                 missed: self.runner.missed().collect(),
             });
@@ -182,26 +187,32 @@ impl Envelope {
 
     /// Compares a live run with the model's runs, adding seeds while a difference remains. `missed`
     /// holds the indices of the timeline items whose trigger never fired.
-    pub fn hold(
+    pub fn compare(
         &mut self,
-        live: &Seen,
-        judged: &Judged,
+        live: &ObservedRun,
+        findings: &LiveFindings,
         missed: &[usize],
-        story: Option<&Story>,
-        watched: Option<&sentinels::Story>,
+        cluster_history: Option<&ClusterHistory>,
+        sentinel_history: Option<&sentinels::SentinelHistory>,
     ) -> Vec<Observation> {
         let most = match self.plan.cluster {
-            Some(_) => MOST_OF_CLUSTER,
-            None => MOST,
+            Some(_) => MAX_CLUSTER_SEEDS,
+            None => MAX_SEEDS,
         };
         loop {
-            let mut found = self.occasions(missed);
-            found.extend(self.compare(live, judged));
-            if let Some(story) = story {
-                found.extend(cluster::hold(story, &self.stories));
+            let mut found = self.compare_triggers(missed);
+            found.extend(self.compare_observed(live, findings));
+            if let Some(cluster_history) = cluster_history {
+                found.extend(cluster::compare_live(
+                    cluster_history,
+                    &self.cluster_histories,
+                ));
             }
-            if let Some(watched) = watched {
-                found.extend(sentinels::against(watched, &self.watched));
+            if let Some(sentinel_history) = sentinel_history {
+                found.extend(sentinels::compare_histories(
+                    sentinel_history,
+                    &self.sentinel_histories,
+                ));
             }
             if self.seeds() >= most || !found.iter().any(Observation::differs) {
                 return found;
@@ -210,31 +221,31 @@ impl Envelope {
         }
     }
 
-    fn compare(&self, live: &Seen, judged: &Judged) -> Vec<Observation> {
+    fn compare_observed(&self, live: &ObservedRun, findings: &LiveFindings) -> Vec<Observation> {
         let mut found = Vec::new();
         let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
         for node in nodes.clone() {
-            found.extend(self.operator(live, node));
+            found.extend(self.compare_operator(live, node));
         }
         for node in nodes.clone() {
-            found.push(self.states(live, node));
+            found.push(self.compare_states(live, node));
         }
-        found.push(self.endings(live));
+        found.push(self.compare_final_states(live));
         for from in nodes.clone() {
             for to in nodes.clone().filter(|to| *to != from) {
-                found.extend(self.handshakes(live, from, to));
+                found.extend(self.compare_handshakes(live, from, to));
             }
         }
         for group in 0..self.plan.groups.len() {
-            found.push(self.commands(live, group));
+            found.push(self.compare_commands(live, group));
         }
-        found.extend(self.checks(judged));
+        found.extend(self.compare_findings(findings));
         found
     }
 
     /// Compares which triggers fired. A step whose trigger never fired did not run, so its effects
     /// cannot be compared.
-    fn occasions(&self, missed: &[usize]) -> Vec<Observation> {
+    fn compare_triggers(&self, missed: &[usize]) -> Vec<Observation> {
         let items = self.plan.timeline.iter().enumerate();
         let waiting = items.filter(|(_, item)| matches!(item.occasion, Occasion::When { .. }));
         let mut found = Vec::new();
@@ -263,14 +274,15 @@ impl Envelope {
         self.plan.node_name(node)
     }
 
-    fn operator(&self, live: &Seen, node: NodeId) -> Option<Observation> {
-        let texts = |seen: &Seen| -> Vec<String> {
+    fn compare_operator(&self, live: &ObservedRun, node: NodeId) -> Option<Observation> {
+        let texts = |seen: &ObservedRun| -> Vec<String> {
             let said = seen.operator.get(&node).into_iter().flatten();
             said.map(|(_, text)| text.clone()).collect()
         };
-        let own = texts(live);
-        let theirs: BTreeSet<Vec<String>> = self.runs.iter().map(|run| texts(&run.seen)).collect();
-        if own.is_empty() && theirs.iter().all(Vec::is_empty) {
+        let real = texts(live);
+        let modelled: BTreeSet<Vec<String>> =
+            self.runs.iter().map(|run| texts(&run.seen)).collect();
+        if real.is_empty() && modelled.iter().all(Vec::is_empty) {
             return None;
         }
         let at = live
@@ -278,26 +290,26 @@ impl Envelope {
             .get(&node)
             .and_then(|said| Some(said.first()?.0));
         let mut differences = Vec::new();
-        if !theirs.contains(&own) {
+        if !modelled.contains(&real) {
             differences.push(Difference {
                 at_ms: ms(at.unwrap_or(Time::ZERO)),
-                recorded: own.join("; "),
-                model: alternatives(theirs.iter().map(|said| said.join("; "))),
+                recorded: real.join("; "),
+                model: alternatives(modelled.iter().map(|said| said.join("; "))),
             });
         }
         let what = format!("{}: replies to operator commands", self.name(node));
-        Some(observation(what, own.len(), differences))
+        Some(observation(what, real.len(), differences))
     }
 
     /// Compares a node's states. Polls can miss short ones, so the live states must be a
     /// subsequence of some run's, and must include every state that lasts long in all runs.
-    fn states(&self, live: &Seen, node: NodeId) -> Observation {
+    fn compare_states(&self, live: &ObservedRun, node: NodeId) -> Observation {
         let place = usize::from(node.0);
-        let own: Vec<&str> = texts(&live.states[place]);
+        let real: Vec<&str> = texts(&live.states[place]);
         let mut differences = Vec::new();
-        let fits = |run: &Shown| {
-            let theirs = texts(&run.seen.states[place]);
-            theirs.last() == own.last() && is_part(&own, &theirs)
+        let fits = |run: &ModelRun| {
+            let modelled = texts(&run.seen.states[place]);
+            modelled.last() == real.last() && is_subsequence(&real, &modelled)
         };
         let at = live.states[place].first().map_or(Time::ZERO, |(at, _)| *at);
         let model = || {
@@ -310,7 +322,7 @@ impl Envelope {
         if !self.runs.iter().any(fits) {
             differences.push(Difference {
                 at_ms: ms(at),
-                recorded: own.join(" > "),
+                recorded: real.join(" > "),
                 model: model(),
             });
         }
@@ -319,7 +331,7 @@ impl Envelope {
             let states = &run.seen.states[place];
             let long = states
                 .windows(2)
-                .filter(|pair| pair[1].0.since(pair[0].0) >= LONG);
+                .filter(|pair| pair[1].0.since(pair[0].0) >= VISIBLE_DURATION);
             let long: BTreeSet<&str> = long.map(|pair| pair[0].1.as_str()).collect();
             lasting = Some(match lasting {
                 Some(known) => known.intersection(&long).copied().collect(),
@@ -327,7 +339,7 @@ impl Envelope {
             });
         }
         for state in lasting.unwrap_or_default() {
-            if !own.contains(&state) {
+            if !real.contains(&state) {
                 differences.push(Difference {
                     at_ms: ms(at),
                     recorded: format!("never {state}"),
@@ -339,11 +351,11 @@ impl Envelope {
             "{}: role, failover state and link, in order",
             self.name(node)
         );
-        observation(what, own.len(), differences)
+        observation(what, real.len(), differences)
     }
 
-    fn endings(&self, live: &Seen) -> Observation {
-        let words = |seen: &Seen| {
+    fn compare_final_states(&self, live: &ObservedRun) -> Observation {
+        let words = |seen: &ObservedRun| {
             let states = seen.last_states();
             let named = self.plan.nodes.iter().zip(states);
             let named: Vec<String> = named
@@ -351,15 +363,15 @@ impl Envelope {
                 .collect();
             named.join("; ")
         };
-        let own = words(live);
-        let theirs: BTreeSet<String> = self.runs.iter().map(|run| words(&run.seen)).collect();
-        let differences = if theirs.contains(&own) {
+        let real = words(live);
+        let modelled: BTreeSet<String> = self.runs.iter().map(|run| words(&run.seen)).collect();
+        let differences = if modelled.contains(&real) {
             Vec::new()
         } else {
             vec![Difference {
                 at_ms: 0.0,
-                recorded: own,
-                model: alternatives(theirs.into_iter()),
+                recorded: real,
+                model: alternatives(modelled.into_iter()),
             }]
         };
         observation(
@@ -371,8 +383,13 @@ impl Envelope {
 
     /// Compares handshakes. A connection may close early, so a live handshake must be a prefix of
     /// one in the model.
-    fn handshakes(&self, live: &Seen, from: NodeId, to: NodeId) -> Option<Observation> {
-        let said = |seen: &Seen| -> BTreeMap<String, Time> {
+    fn compare_handshakes(
+        &self,
+        live: &ObservedRun,
+        from: NodeId,
+        to: NodeId,
+    ) -> Option<Observation> {
+        let said = |seen: &ObservedRun| -> BTreeMap<String, Time> {
             let mut said = BTreeMap::new();
             for exchange in seen.exchanges.range((from, to, 0)..=(from, to, u64::MAX)) {
                 let exchange = exchange.1;
@@ -386,11 +403,11 @@ impl Envelope {
             }
             said
         };
-        let own = said(live);
+        let real = said(live);
         let runs: Vec<BTreeMap<String, Time>> =
             self.runs.iter().map(|run| said(&run.seen)).collect();
         let all: BTreeSet<&String> = runs.iter().flat_map(BTreeMap::keys).collect();
-        if own.is_empty() && all.is_empty() {
+        if real.is_empty() && all.is_empty() {
             return None;
         }
         let begins = |text: &str, whole: &str| {
@@ -400,7 +417,7 @@ impl Envelope {
                     .is_some_and(|rest| rest.starts_with(','))
         };
         let mut differences = Vec::new();
-        for (text, at) in &own {
+        for (text, at) in &real {
             if !all.iter().any(|whole| begins(text, whole)) {
                 differences.push(Difference {
                     at_ms: ms(*at),
@@ -412,10 +429,10 @@ impl Envelope {
         for text in all {
             let always = runs.iter().all(|run| run.contains_key(text));
             let longer = all_longer(&runs, text);
-            if always && !longer && !own.keys().any(|whole| begins(text, whole)) {
+            if always && !longer && !real.keys().any(|whole| begins(text, whole)) {
                 differences.push(Difference {
                     at_ms: 0.0,
-                    recorded: alternatives(own.keys().cloned()),
+                    recorded: alternatives(real.keys().cloned()),
                     model: text.clone(),
                 });
             }
@@ -425,23 +442,23 @@ impl Envelope {
             self.name(from),
             self.name(to)
         );
-        Some(observation(what, own.len(), differences))
+        Some(observation(what, real.len(), differences))
     }
 
-    fn commands(&self, live: &Seen, group: usize) -> Observation {
-        let own = live.commands.iter().filter(|((its, _), _)| *its == group);
+    fn compare_commands(&self, live: &ObservedRun, group: usize) -> Observation {
+        let real = live.commands.iter().filter(|((its, _), _)| *its == group);
         let mut differences = Vec::new();
         let mut total = 0;
-        for (key, often) in own {
-            total += often.count;
+        for (key, outcome) in real {
+            total += outcome.count;
             if !self
                 .runs
                 .iter()
                 .any(|run| run.seen.commands.contains_key(key))
             {
                 differences.push(Difference {
-                    at_ms: ms(often.first),
-                    recorded: format!("{} times {}", often.count, key.1),
+                    at_ms: ms(outcome.first),
+                    recorded: format!("{} times {}", outcome.count, key.1),
                     model: "in no run".to_owned(),
                 });
             }
@@ -452,12 +469,14 @@ impl Envelope {
             .flatten()
             .filter(|((its, _), _)| *its == group)
         {
-            let counts = self
-                .runs
-                .iter()
-                .map(|run| run.seen.commands.get(key).map_or(0, |often| often.count));
+            let counts = self.runs.iter().map(|run| {
+                run.seen
+                    .commands
+                    .get(key)
+                    .map_or(0, |outcome| outcome.count)
+            });
             let least = counts.min().unwrap_or(0);
-            if least >= AMPLE && !live.commands.contains_key(key) {
+            if least >= MIN_OCCURRENCES && !live.commands.contains_key(key) {
                 differences.push(Difference {
                     at_ms: 0.0,
                     recorded: "never".to_owned(),
@@ -473,28 +492,28 @@ impl Envelope {
         )
     }
 
-    fn checks(&self, judged: &Judged) -> Vec<Observation> {
+    fn compare_findings(&self, findings: &LiveFindings) -> Vec<Observation> {
         let mut found = Vec::new();
-        let seen = |check: &CheckId| judged_live(*check).is_ok();
+        let seen = |check: &CheckId| check_live_support(*check).is_ok();
         for check in CheckId::ALL.into_iter().filter(seen) {
             let runs = self.runs.len();
-            let count = |with: &dyn Fn(&Shown) -> bool| {
+            let count = |with: &dyn Fn(&ModelRun) -> bool| {
                 let runs = self.runs.iter();
                 runs.filter(|run| with(run)).count()
             };
             let with = count(&|run| run.totals.contains_key(&check));
-            let amply = count(&|run| run.amply.contains(&check));
-            let own = judged.totals.get(&check).copied().unwrap_or(0);
-            let differs = (own > 0 && with == 0) || (own == 0 && amply == runs);
+            let robust = count(&|run| run.robust.contains(&check));
+            let real = findings.totals.get(&check).copied().unwrap_or(0);
+            let differs = (real > 0 && with == 0) || (real == 0 && robust == runs);
             let differences = if differs {
-                let first = judged
+                let first = findings
                     .found
                     .iter()
                     .find(|found| found.cause.check() == check);
                 vec![Difference {
                     at_ms: first.map_or(0.0, |found| ms(found.at)),
                     recorded: first.map_or("no finding".to_owned(), |found| {
-                        format!("{own} findings, first: {}", found.why)
+                        format!("{real} findings, first: {}", found.why)
                     }),
                     model: format!("findings in {with} of {runs} runs"),
                 }]
@@ -522,7 +541,7 @@ fn texts(states: &[(Time, String)]) -> Vec<&str> {
     states.iter().map(|(_, text)| text.as_str()).collect()
 }
 
-fn is_part(part: &[&str], whole: &[&str]) -> bool {
+fn is_subsequence(part: &[&str], whole: &[&str]) -> bool {
     let mut rest = whole.iter();
     part.iter().all(|each| rest.any(|other| other == each))
 }

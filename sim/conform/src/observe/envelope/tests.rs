@@ -23,8 +23,8 @@ fn differing(gap: &str, missed: &[usize]) -> Vec<String> {
     let plan = Arc::new(plan);
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
     let envelope = Envelope::new(plan, behaviour, 3);
-    let mut found = envelope.occasions(missed);
-    found.extend(envelope.checks(&Judged::default()));
+    let mut found = envelope.compare_triggers(missed);
+    found.extend(envelope.compare_findings(&LiveFindings::default()));
     found.retain(Observation::differs);
     found.into_iter().map(|one| one.what).collect()
 }

@@ -2,22 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use super::history::{Story, Time};
+use super::history::{SentinelHistory, SentinelMilestone};
 use crate::agreement::{Observation, difference, observation};
 use crate::observe::statistics::{
-    Millis, SIGNIFICANCE, differ_by_chance, expected_range, min_median_max,
+    Millis, SIGNIFICANCE, expected_range, kuiper_p_value, min_median_max,
 };
 
 /// Timing tolerance. Logs have whole milliseconds, and a process on a shared processor lags.
 const SLACK: Millis = 60.0;
 
 /// Compares the history of real Sentinels with the model's histories of the same script.
-pub fn against(recorded: &Story, model: &[Story]) -> Vec<Observation> {
-    vec![happenings(recorded, model), times(recorded, model)]
+pub fn compare_histories(
+    recorded: &SentinelHistory,
+    model: &[SentinelHistory],
+) -> Vec<Observation> {
+    vec![
+        compare_events(recorded, model),
+        compare_times(recorded, model),
+    ]
 }
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
-fn happenings(recorded: &Story, model: &[Story]) -> Observation {
+fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Observation {
     let said = recorded.by_role();
     let mut shown: BTreeMap<String, (usize, Millis)> = BTreeMap::new();
     for run in model {
@@ -43,10 +49,10 @@ fn happenings(recorded: &Story, model: &[Story]) -> Observation {
     observation("Sentinel events".to_owned(), said.len(), differ)
 }
 
-fn times(recorded: &Story, model: &[Story]) -> Observation {
+fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Observation {
     let mut differ = Vec::new();
     let mut compared = 0;
-    for of in Time::ALL {
+    for of in SentinelMilestone::ALL {
         let Some(seen) = recorded.time(of) else {
             continue;
         };
@@ -75,28 +81,34 @@ fn times(recorded: &Story, model: &[Story]) -> Observation {
 
 /// Compares the distribution of each milestone's time over several runs of one script. Milestones
 /// that fewer than half of the recorded runs have are skipped.
-pub fn distributions(recorded: &[Story], model: &[Story]) -> Vec<Observation> {
-    let compared = |of: Time| {
-        let times = |runs: &[Story]| -> Vec<Millis> {
+pub fn compare_distributions(
+    recorded: &[SentinelHistory],
+    model: &[SentinelHistory],
+) -> Vec<Observation> {
+    let compared = |of: SentinelMilestone| {
+        let times = |runs: &[SentinelHistory]| -> Vec<Millis> {
             runs.iter().filter_map(|run| run.time(of)).collect()
         };
         let (seen, shown) = (times(recorded), times(model));
         if 2 * seen.len() < recorded.len() {
             return None;
         }
-        let by_chance = if shown.is_empty() {
+        let p_value = if shown.is_empty() {
             0.0
         } else {
-            differ_by_chance(&seen, &shown, SLACK)
+            kuiper_p_value(&seen, &shown, SLACK)
         };
-        let told = |times: &[Millis]| match min_median_max(times) {
+        let describe = |times: &[Millis]| match min_median_max(times) {
             Some([first, median, last]) => format!("{median:.0} ms ({first:.0} to {last:.0})"),
             None => "never".to_owned(),
         };
-        let differ = by_chance < SIGNIFICANCE;
-        let differ = differ.then(|| difference(0.0, told(&seen), told(&shown)));
+        let differ = p_value < SIGNIFICANCE;
+        let differ = differ.then(|| difference(0.0, describe(&seen), describe(&shown)));
         let what = format!("{} recordings: {}", seen.len(), of.name());
         Some(observation(what, seen.len(), Vec::from_iter(differ)))
     };
-    Time::ALL.into_iter().filter_map(compared).collect()
+    SentinelMilestone::ALL
+        .into_iter()
+        .filter_map(compared)
+        .collect()
 }

@@ -9,7 +9,7 @@ use crate::observe::statistics::Millis;
 
 /// The history of one Sentinel run. Times count from the first action.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Story {
+pub struct SentinelHistory {
     /// The machine's largest lag. Zero for the model.
     pub late: Millis,
     /// The end of the run.
@@ -17,23 +17,23 @@ pub struct Story {
     /// The primary that the Sentinels monitor at first.
     pub primary: String,
     /// The Sentinels' events, in time order.
-    pub said: Vec<Said>,
+    pub said: Vec<SentinelLogEntry>,
     /// The history of each client. A real client library goes by the library's name.
-    pub clients: BTreeMap<String, Client>,
+    pub clients: BTreeMap<String, ClientHistory>,
     /// The number of acknowledged writes, and the number of those that were lost.
     pub writes: (u64, u64),
 }
 
 /// The successes and errors of one client in a Sentinel run.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Client {
+pub struct ClientHistory {
     /// The time of each successful command, and the node that served it if that is known.
     pub served: Vec<(Millis, String)>,
     /// The number of errors returned to the application.
     pub errors: u64,
 }
 
-impl Client {
+impl ClientHistory {
     /// Returns the end of the longest gap between successful commands, if it exceeds `pause`.
     pub fn served_again(&self, pause: Millis) -> Option<Millis> {
         let mut longest = (pause, None);
@@ -56,7 +56,7 @@ impl Client {
 
 /// An event that a Sentinel logged.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Said {
+pub struct SentinelLogEntry {
     /// Milliseconds since the first action.
     pub at: Millis,
     /// The Sentinel, such as `s1`.
@@ -69,7 +69,7 @@ pub struct Said {
 
 /// A point in a Sentinel failover whose time is compared between runs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Time {
+pub enum SentinelMilestone {
     /// The first Sentinel marks the primary subjectively down (`+sdown`).
     Down,
     /// The first Sentinel marks it objectively down (`+odown`).
@@ -94,36 +94,36 @@ pub enum Time {
     ServedAgain,
 }
 
-impl Time {
+impl SentinelMilestone {
     /// All milestones, in their usual order.
-    pub const ALL: [Time; 11] = [
-        Time::Down,
-        Time::ObjectivelyDown,
-        Time::Elected,
-        Time::NotElected,
-        Time::Ordered,
-        Time::Promoted,
-        Time::FirstSwitch,
-        Time::LastSwitch,
-        Time::Converted,
-        Time::Fixed,
-        Time::ServedAgain,
+    pub const ALL: [SentinelMilestone; 11] = [
+        SentinelMilestone::Down,
+        SentinelMilestone::ObjectivelyDown,
+        SentinelMilestone::Elected,
+        SentinelMilestone::NotElected,
+        SentinelMilestone::Ordered,
+        SentinelMilestone::Promoted,
+        SentinelMilestone::FirstSwitch,
+        SentinelMilestone::LastSwitch,
+        SentinelMilestone::Converted,
+        SentinelMilestone::Fixed,
+        SentinelMilestone::ServedAgain,
     ];
 
     /// Returns the milestone's short name in reports.
     pub const fn name(self) -> &'static str {
         match self {
-            Time::Down => "sdown",
-            Time::ObjectivelyDown => "odown",
-            Time::Elected => "elected",
-            Time::NotElected => "not elected",
-            Time::Ordered => "ordered",
-            Time::Promoted => "promoted",
-            Time::FirstSwitch => "first switch",
-            Time::LastSwitch => "last switch",
-            Time::Converted => "converted",
-            Time::Fixed => "fixed",
-            Time::ServedAgain => "clients back",
+            SentinelMilestone::Down => "sdown",
+            SentinelMilestone::ObjectivelyDown => "odown",
+            SentinelMilestone::Elected => "elected",
+            SentinelMilestone::NotElected => "not elected",
+            SentinelMilestone::Ordered => "ordered",
+            SentinelMilestone::Promoted => "promoted",
+            SentinelMilestone::FirstSwitch => "first switch",
+            SentinelMilestone::LastSwitch => "last switch",
+            SentinelMilestone::Converted => "converted",
+            SentinelMilestone::Fixed => "fixed",
+            SentinelMilestone::ServedAgain => "clients back",
         }
     }
 }
@@ -133,11 +133,11 @@ impl Time {
 pub const LIBRARIES: [&str; 5] = ["redis-py", "valkey-py", "ioredis", "iovalkey", "node-redis"];
 
 /// A longer gap between a client's successful commands counts as an outage.
-const PAUSE: Millis = 300.0;
+const MIN_OUTAGE: Millis = 300.0;
 
-impl Story {
+impl SentinelHistory {
     /// Returns the time of a milestone, if the run reached it.
-    pub fn time(&self, of: Time) -> Option<Millis> {
+    pub fn time(&self, of: SentinelMilestone) -> Option<Millis> {
         let first = |what: Note, about: Option<&str>| {
             let mut said = self.said.iter();
             let found = said
@@ -145,24 +145,24 @@ impl Story {
             found.map(|said| said.at)
         };
         match of {
-            Time::Down => first(Note::Down, Some(&self.primary)),
-            Time::ObjectivelyDown => first(Note::ObjectivelyDown, None),
-            Time::Elected => first(Note::ElectedLeader, None),
-            Time::NotElected => first(Note::NotElected, None),
-            Time::Ordered => first(Note::WaitPromotion, None),
-            Time::Promoted => first(Note::Promoted, None),
-            Time::FirstSwitch => first(Note::SwitchPrimary, None),
-            Time::LastSwitch => {
+            SentinelMilestone::Down => first(Note::Down, Some(&self.primary)),
+            SentinelMilestone::ObjectivelyDown => first(Note::ObjectivelyDown, None),
+            SentinelMilestone::Elected => first(Note::ElectedLeader, None),
+            SentinelMilestone::NotElected => first(Note::NotElected, None),
+            SentinelMilestone::Ordered => first(Note::WaitPromotion, None),
+            SentinelMilestone::Promoted => first(Note::Promoted, None),
+            SentinelMilestone::FirstSwitch => first(Note::SwitchPrimary, None),
+            SentinelMilestone::LastSwitch => {
                 let switches = self.said.iter().rev();
                 let mut switches = switches.filter(|said| said.what == Note::SwitchPrimary);
                 switches.next().map(|said| said.at)
             }
-            Time::Converted => first(Note::ConvertToReplica, Some(&self.primary)),
-            Time::Fixed => first(Note::FixReplica, None),
-            Time::ServedAgain => {
+            SentinelMilestone::Converted => first(Note::ConvertToReplica, Some(&self.primary)),
+            SentinelMilestone::Fixed => first(Note::FixReplica, None),
+            SentinelMilestone::ServedAgain => {
                 let clients = self.clients.iter();
                 let own = clients.filter(|(name, _)| !LIBRARIES.contains(&name.as_str()));
-                let pause = PAUSE + 2.0 * self.late;
+                let pause = MIN_OUTAGE + 2.0 * self.late;
                 own.filter_map(|(_, client)| client.served_again(pause))
                     .reduce(Millis::max)
             }
@@ -186,14 +186,14 @@ impl Story {
             .filter(|said| said.what == Note::ElectedLeader)
             .map(|said| said.by.as_str())
             .collect();
-        let whom = |said: &Said| match said.about.as_str() {
+        let whom = |said: &SentinelLogEntry| match said.about.as_str() {
             about if about == self.primary => "the old primary",
             about if about == said.by => "itself",
             about if about.starts_with('s') => "another",
             about if Some(about) == promoted => "the selected replica",
             _ => "the other replica",
         };
-        let told = |said: &Said| {
+        let describe = |said: &SentinelLogEntry| {
             let by = if leaders.contains(said.by.as_str()) {
                 "the leader"
             } else {
@@ -208,7 +208,7 @@ impl Story {
             };
             (key, said.at)
         };
-        self.said.iter().map(told).collect()
+        self.said.iter().map(describe).collect()
     }
 
     fn first_about(&self, what: Note) -> Option<&str> {

@@ -4,87 +4,92 @@ use std::collections::BTreeMap;
 
 use rebound_sim::sentinel::Note;
 
-use super::history::{Said, Story};
-use super::script::Script;
+use super::history::{SentinelHistory, SentinelLogEntry};
+use super::script::SentinelScript;
 use crate::observe::statistics::Millis;
-use crate::recording::{Event, Line};
+use crate::recording::{LineEvent, RecordedLine};
 
 /// The error of log timestamps, which have whole milliseconds and come from another clock.
 const CLOCK: Millis = 10.0;
 
-impl Story {
+impl SentinelHistory {
     /// Reads the history of a recording from the first action of its script on.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "of many kinds of lines a few say this"
     )]
-    pub(super) fn recorded(recording: &[Line], script: &Script) -> Story {
-        let mut story = Story {
+    pub(super) fn recorded(recording: &[RecordedLine], script: &SentinelScript) -> SentinelHistory {
+        let mut history = SentinelHistory {
             primary: "a".to_owned(),
-            ..Story::default()
+            ..SentinelHistory::default()
         };
         let begins = script.began;
         for line in recording {
             let at = line.t - begins;
             match &line.event {
-                Event::Log { line: text } if script.is_sentinel(&line.who) => {
+                LineEvent::Log { line: text } if script.is_sentinel(&line.who) => {
                     let by = line.who.clone();
-                    let said = script.understand(text);
-                    story.said.extend(said.map(|(what, about)| Said {
-                        at,
-                        about: about.unwrap_or_else(|| by.clone()),
-                        by,
-                        what,
-                    }));
+                    let said = script.parse_event(text);
+                    history
+                        .said
+                        .extend(said.map(|(what, about)| SentinelLogEntry {
+                            at,
+                            about: about.unwrap_or_else(|| by.clone()),
+                            by,
+                            what,
+                        }));
                 }
-                Event::Op { last, node, .. } if script.is_client(&line.who) => {
+                LineEvent::Op { last, node, .. } if script.is_client(&line.who) => {
                     let is_error = last.as_str().is_some_and(|reply| reply.starts_with('-'));
                     if !last.is_null() && !is_error {
-                        let client = story.clients.entry(line.who.clone()).or_default();
+                        let client = history.clients.entry(line.who.clone()).or_default();
                         client.served.push((at, node.to_lowercase()));
                     }
                 }
-                Event::Error {} if at > 0.0 => {
-                    story.clients.entry(line.who.clone()).or_default().errors += 1;
+                LineEvent::Error {} if at > 0.0 => {
+                    history.clients.entry(line.who.clone()).or_default().errors += 1;
                 }
-                Event::Lost { acked, missing, .. } => {
-                    story.writes.0 = story.writes.0.max(*acked);
-                    story.writes.1 = story.writes.1.max(*missing);
+                LineEvent::Lost { acked, missing, .. } => {
+                    history.writes.0 = history.writes.0.max(*acked);
+                    history.writes.1 = history.writes.1.max(*missing);
                 }
-                Event::End { loop_maxlag_ms } => story.late = *loop_maxlag_ms,
+                LineEvent::End { loop_maxlag_ms } => history.late = *loop_maxlag_ms,
                 _ => {}
             }
         }
         // Events after the last command or the count of lost writes belong to the teardown.
-        let ends = |event: &Event| {
+        let ends = |event: &LineEvent| {
             matches!(
                 event,
-                Event::Op { .. } | Event::Probe { .. } | Event::Error {} | Event::Lost { .. }
+                LineEvent::Op { .. }
+                    | LineEvent::Probe { .. }
+                    | LineEvent::Error {}
+                    | LineEvent::Lost { .. }
             )
         };
         let last = recording.iter().rev().find(|line| ends(&line.event));
-        story.end = last.map_or(0.0, |line| line.t - begins);
-        let end = story.end;
-        let during = |said: &Said| said.at >= -CLOCK && said.at <= end;
-        story.said.retain(during);
-        story.said.sort_by(|a, b| a.at.total_cmp(&b.at));
-        story
+        history.end = last.map_or(0.0, |line| line.t - begins);
+        let end = history.end;
+        let during = |said: &SentinelLogEntry| said.at >= -CLOCK && said.at <= end;
+        history.said.retain(during);
+        history.said.sort_by(|a, b| a.at.total_cmp(&b.at));
+        history
     }
 }
 
 /// The mapping from the addresses and IDs in Sentinel logs to instance names.
 #[derive(Default)]
-pub(crate) struct Names {
+pub(crate) struct InstanceNames {
     /// Nodes and Sentinels, by their announced ports.
     pub(crate) ports: BTreeMap<u16, String>,
     /// Sentinels, by their IDs.
     pub(crate) ids: BTreeMap<String, String>,
 }
 
-impl Names {
+impl InstanceNames {
     /// Parses a logged event into its kind and its subject. An event without a subject concerns the
     /// Sentinel itself.
-    pub(crate) fn understand(&self, text: &str) -> Option<(Note, Option<String>)> {
+    pub(crate) fn parse_event(&self, text: &str) -> Option<(Note, Option<String>)> {
         let mut words = text.split(' ');
         let first = words.next()?;
         let what = Note::events().find(|note| note.name() == first)?;

@@ -2,7 +2,7 @@
 //!
 //! Like cluster nodes, Sentinels make their own random choices. The recorded script therefore runs
 //! in the model under many seeds, and the recorded behaviour must be among the results. Both sides
-//! are reduced to a [`Story`].
+//! are reduced to a [`SentinelHistory`].
 
 mod compare;
 mod history;
@@ -19,57 +19,65 @@ use rebound_sim::sentinel::SentinelConfig;
 use rebound_sim::trace::Record;
 use rebound_sim::valkey::Behaviour;
 
-use super::live_plan::on_one_machine;
+use super::live_plan::use_loopback_tcp;
 use super::statistics::Millis;
 use crate::agreement::Observation;
 use crate::recording::error::RecordingError;
-use crate::recording::{Event, Line};
+use crate::recording::{LineEvent, RecordedLine};
 
-pub use compare::{against, distributions};
-pub use history::{Client, LIBRARIES, Said, Story, Time as TimeOf};
-pub(crate) use logs::Names;
-pub use script::Script;
-pub(crate) use trace::Kept;
+pub use compare::{compare_distributions, compare_histories};
+pub use history::{ClientHistory, LIBRARIES, SentinelHistory, SentinelLogEntry, SentinelMilestone};
+pub(crate) use logs::InstanceNames;
+pub use script::SentinelScript;
+pub(crate) use trace::SentinelTrace;
+
+#[doc(hidden)]
+pub use crate::compat::sentinels::*;
 
 /// The initial number of model runs.
-const RUNS: u64 = 20;
+const INITIAL_RUNS: u64 = 20;
 /// The number of model runs doubles up to this limit while a difference remains.
-const MOST: u64 = 1_280;
+const MAX_RUNS: u64 = 1_280;
 
 /// Returns whether a recording has Sentinels.
-pub(crate) fn has_sentinels(recording: &[Line]) -> bool {
+pub(crate) fn has_sentinels(recording: &[RecordedLine]) -> bool {
     let mut lines = recording.iter();
-    lines.any(|line| matches!(line.event, Event::Sentinels { .. }))
+    lines.any(|line| matches!(line.event, LineEvent::Sentinels { .. }))
 }
 
 /// Compares a recording that has Sentinels with the model.
 ///
 /// # Errors
 /// Fails if its script cannot be converted to a scenario.
-pub(crate) fn observe(
-    recording: &[Line],
+pub(crate) fn compare_recording(
+    recording: &[RecordedLine],
     behaviour: &'static Behaviour,
 ) -> Result<Vec<Observation>, RecordingError> {
-    let script = Script::of(recording)?;
-    let story = Story::recorded(recording, &script);
+    let script = SentinelScript::of(recording)?;
+    let history = SentinelHistory::recorded(recording, &script);
     let plan = plan_of(&script)?;
     let mut model = Vec::new();
     loop {
         let known = model.len() as u64;
-        let more = known..RUNS.max(2 * known);
-        model.extend(told(plan.clone(), script.begins(), behaviour, more));
-        let observed = against(&story, &model);
-        if model.len() as u64 >= MOST || !observed.iter().any(Observation::differs) {
+        let more = known..INITIAL_RUNS.max(2 * known);
+        model.extend(model_histories(
+            plan.clone(),
+            script.begins(),
+            behaviour,
+            more,
+        ));
+        let observed = compare_histories(&history, &model);
+        if model.len() as u64 >= MAX_RUNS || !observed.iter().any(Observation::differs) {
             return Ok(observed);
         }
     }
 }
 
 /// Returns the Sentinel history of a live run on a machine whose largest lag was `late`.
-pub fn driven(plan: &Plan, records: &[Record], late: Duration) -> Story {
-    Story {
+pub fn live_history(plan: &Plan, records: &[Record], late: Duration) -> SentinelHistory {
+    SentinelHistory {
         late: late.as_nanos() as Millis / 1e6,
-        ..Story::told(plan, Time::ZERO, records)
+        ..SentinelHistory::from_trace(plan, Time::ZERO, records)
     }
 }
 
@@ -78,46 +86,49 @@ pub fn driven(plan: &Plan, records: &[Record], late: Duration) -> Story {
 ///
 /// # Errors
 /// Fails if the script cannot be converted to a scenario.
-pub fn stories(
-    recording: &[Line],
+pub fn histories(
+    recording: &[RecordedLine],
     behaviour: &'static Behaviour,
     runs: std::ops::Range<u64>,
     change: impl Fn(&mut SentinelConfig),
-) -> Result<(Story, Vec<Story>), RecordingError> {
-    let script = Script::of(recording)?;
-    let story = Story::recorded(recording, &script);
+) -> Result<(SentinelHistory, Vec<SentinelHistory>), RecordingError> {
+    let script = SentinelScript::of(recording)?;
+    let history = SentinelHistory::recorded(recording, &script);
     let mut plan = plan_of(&script)?;
     if let Some(sentinel) = &mut plan.sentinel {
         change(&mut sentinel.config);
     }
-    Ok((story, told(plan, script.begins(), behaviour, runs)))
+    Ok((
+        history,
+        model_histories(plan, script.begins(), behaviour, runs),
+    ))
 }
 
 /// Converts a recording's script to a plan.
-fn plan_of(script: &Script) -> Result<Plan, RecordingError> {
+fn plan_of(script: &SentinelScript) -> Result<Plan, RecordingError> {
     let plan = scenario::parse(&script.scenario().to_string(), "the recorded Sentinels");
     let mut plan = plan.map_err(|error| {
         RecordingError::whole(format!("{error}"), "Sentinels that the model can have")
     })?;
-    on_one_machine(&mut plan, false);
+    use_loopback_tcp(&mut plan, false);
     Ok(plan)
 }
 
 /// Runs `plan` with each seed in `runs`, and returns the Sentinel histories from `begins` on.
-pub fn told(
+pub fn model_histories(
     plan: Plan,
     begins: Time,
     behaviour: &'static Behaviour,
     runs: std::ops::Range<u64>,
-) -> Vec<Story> {
+) -> Vec<SentinelHistory> {
     let plan = Arc::new(plan);
     let mut runner = Runner::new(plan.clone(), behaviour);
     let run = |seed| {
-        let mut kept = Kept::default();
-        let report = runner.run(seed, &mut kept);
-        let mut story = Story::told(&plan, begins, &kept.0);
-        story.writes.1 = report.writes.lost;
-        story
+        let mut trace = SentinelTrace::default();
+        let report = runner.run(seed, &mut trace);
+        let mut history = SentinelHistory::from_trace(&plan, begins, &trace.0);
+        history.writes.1 = report.writes.lost;
+        history
     };
     runs.map(run).collect()
 }

@@ -8,25 +8,25 @@ use rebound_sim::sentinel::{Note, Release};
 use serde_json::{Value, json};
 
 use super::history::LIBRARIES;
-use super::logs::Names;
+use super::logs::InstanceNames;
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
-use crate::recording::{Event, Line, Way};
+use crate::recording::{LineEvent, ProxyDirection, RecordedLine};
 
 /// The recorder reacts to an event within this time.
-const AT_ONCE: Millis = 300.0;
+const REACTION_TIME: Millis = 300.0;
 /// Mean think time of a model client. Recorded clients always wait 30 ms, and a random think time
 /// should seldom exceed that by much.
-const THINKS: &str = "15ms";
+const THINK_TIME: &str = "15ms";
 /// The pause of a recorded library's application after an error. In the model it follows every
 /// command.
-const AFTER_AN_ERROR: &str = "100ms";
+const ERROR_PAUSE: &str = "100ms";
 /// Latency between recorded Sentinels, which connect through proxies. It can matter whether another
 /// Sentinel replies before a node does: see `last_pub_time`.
-const BY_PROXY: &str = "300us";
+const PROXY_LATENCY: &str = "300us";
 
 /// The `SENTINEL` subcommands that do not affect the run.
-const ASKED: [&str; 10] = [
+const READ_ONLY_SUBCOMMANDS: [&str; 10] = [
     "CKQUORUM",
     "FLUSHCONFIG",
     "GET-MASTER-ADDR-BY-NAME",
@@ -40,13 +40,13 @@ const ASKED: [&str; 10] = [
 ];
 
 /// The script of a Sentinel recording.
-pub struct Script {
+pub struct SentinelScript {
     /// The time of the first action, in milliseconds since the start of the recording.
     pub(super) began: Millis,
     /// The Sentinels' uptime at the first action.
-    ran: Millis,
+    uptime: Millis,
     lasts: Millis,
-    names: Names,
+    names: InstanceNames,
     sentinel: Value,
     nodes: Vec<String>,
     /// The replica that the recorder acted on as soon as a Sentinel selected it.
@@ -57,26 +57,26 @@ pub struct Script {
     diskless_delay: Millis,
 }
 
-impl Script {
+impl SentinelScript {
     /// Reads the script of a recording.
     ///
     /// # Errors
     /// Fails if the recording has no action, or one that the model does not support.
-    pub fn of(recording: &[Line]) -> Result<Script, RecordingError> {
+    pub fn of(recording: &[RecordedLine]) -> Result<SentinelScript, RecordingError> {
         let mark = recording
             .iter()
-            .find(|line| matches!(line.event, Event::Mark { .. }));
+            .find(|line| matches!(line.event, LineEvent::Mark { .. }));
         let Some(mark) = mark else {
             return Err(RecordingError::whole(
                 "nothing that is done",
                 "a \"mark\" line where the script begins",
             ));
         };
-        let mut script = Script {
+        let mut script = SentinelScript {
             began: mark.t,
-            ran: 0.0,
+            uptime: 0.0,
             lasts: 0.0,
-            names: Names::default(),
+            names: InstanceNames::default(),
             sentinel: Value::Null,
             nodes: Vec::new(),
             selected: None,
@@ -84,7 +84,9 @@ impl Script {
             timeline: Vec::new(),
             diskless_delay: 0.0,
         };
-        let paired = recording.iter().find(|line| line.event == Event::Paired);
+        let paired = recording
+            .iter()
+            .find(|line| line.event == LineEvent::Paired);
         let paired = paired.map_or(0.0, |line| line.t);
         for (place, line) in recording.iter().enumerate() {
             script.read(recording, place, line.t >= paired)?;
@@ -98,15 +100,15 @@ impl Script {
     )]
     fn read(
         &mut self,
-        recording: &[Line],
+        recording: &[RecordedLine],
         place: usize,
         running: bool,
     ) -> Result<(), RecordingError> {
         let line = &recording[place];
         let at = line.t - self.began;
         match &line.event {
-            Event::Meta { label, .. } => self.sentinel = json!({"version": release(label)}),
-            Event::Sentinels {
+            LineEvent::Meta { label, .. } => self.sentinel = json!({"version": release(label)}),
+            LineEvent::Sentinels {
                 sentinels,
                 quorum,
                 down_after,
@@ -123,7 +125,7 @@ impl Script {
                     "config_write": {"log_normal": {"median": "9ms", "p99": "150ms"}},
                 });
             }
-            Event::Start { node, port, .. } if !running => {
+            LineEvent::Start { node, port, .. } if !running => {
                 // A Sentinel announces its proxy's port.
                 let is_sentinel = node.starts_with('s');
                 let port = if is_sentinel { port + 10 } else { *port };
@@ -132,34 +134,36 @@ impl Script {
                     self.nodes.push(node.to_lowercase());
                 }
             }
-            Event::Log { line: text } => {
+            LineEvent::Log { line: text } => {
                 if let Some(id) = text.strip_prefix("Sentinel ID is ") {
                     self.names.ids.insert(id.to_owned(), line.who.clone());
-                    self.ran = self.ran.max(-at);
+                    self.uptime = self.uptime.max(-at);
                 }
             }
-            Event::Start { node, .. } => {
-                self.does(at, json!({"restart": {"node": self.called(node)}}))
+            LineEvent::Start { node, .. } => {
+                self.add_step(at, json!({"restart": {"node": self.model_name(node)}}))
             }
-            Event::Signal { node, sig } if running => self.signal(recording, place, node, sig)?,
-            Event::Tx { node, cmd } if running && line.who == "admin" => {
-                self.command(at, node, cmd)?;
+            LineEvent::Signal { node, sig } if running => {
+                self.add_signal(recording, place, node, sig)?
             }
-            Event::PxHold { dirs, from } if running => {
-                self.held(recording, place, dirs, from.as_deref());
+            LineEvent::Tx { node, cmd } if running && line.who == "admin" => {
+                self.add_command(at, node, cmd)?;
             }
-            Event::Op { t0, .. } => {
+            LineEvent::PxHold { dirs, from } if running => {
+                self.add_clog(recording, place, dirs, from.as_deref());
+            }
+            LineEvent::Op { t0, .. } => {
                 let begun = self.clients.entry(line.who.clone());
                 begun.or_insert(t0 - self.began);
             }
-            Event::End { .. } => self.lasts = at,
+            LineEvent::End { .. } => self.lasts = at,
             _ => {}
         }
         Ok(())
     }
 
     /// Translates a recorded name of a node or Sentinel to the model's.
-    fn called(&self, recorded: &str) -> String {
+    fn model_name(&self, recorded: &str) -> String {
         match recorded
             .strip_prefix('s')
             .and_then(|n| n.parse::<u32>().ok())
@@ -169,32 +173,32 @@ impl Script {
         }
     }
 
-    fn does(&mut self, at: Millis, action: Value) {
-        let at = format!("{:.0}us", (self.ran + at).max(0.0) * 1e3);
+    fn add_step(&mut self, at: Millis, action: Value) {
+        let at = format!("{:.0}us", (self.uptime + at).max(0.0) * 1e3);
         self.timeline.push(json!({"at": at, "do": action}));
     }
 
     /// Adds the action for a signal. If a Sentinel has just selected the target, or the target has
     /// just been elected leader, that event becomes the action's trigger.
-    fn signal(
+    fn add_signal(
         &mut self,
-        recording: &[Line],
+        recording: &[RecordedLine],
         place: usize,
         node: &str,
         sig: &str,
     ) -> Result<(), RecordingError> {
         let line = &recording[place];
         let at = line.t - self.began;
-        let mut name = self.called(node);
+        let mut name = self.model_name(node);
         let lately = recording[..place]
             .iter()
             .rev()
-            .take_while(|before| line.t - before.t < AT_ONCE);
+            .take_while(|before| line.t - before.t < REACTION_TIME);
         let mut said = lately.filter_map(|before| {
-            let Event::Log { line: text } = &before.event else {
+            let LineEvent::Log { line: text } = &before.event else {
                 return None;
             };
-            let (what, about) = self.names.understand(text)?;
+            let (what, about) = self.names.parse_event(text)?;
             (self.is_sentinel(&before.who)).then(|| (before.who.clone(), what, about))
         });
         let cause = said.find(|(by, what, about)| {
@@ -209,7 +213,7 @@ impl Script {
                 json!({"crash": {"node": name}})
             }
             "SIGSTOP" => {
-                let going_on = |line: &&Line| matches!(&line.event, Event::Signal { node: of, sig } if of == node && sig == "SIGCONT");
+                let going_on = |line: &&RecordedLine| matches!(&line.event, LineEvent::Signal { node: of, sig } if of == node && sig == "SIGCONT");
                 let until = recording[place..].iter().find(going_on);
                 let lasts = until.map_or(1_000.0, |until| until.t - line.t);
                 json!({"pause": {"node": name, "lasts": format!("{lasts:.0}ms")}})
@@ -224,8 +228,8 @@ impl Script {
         let hands_over = recording[..place].iter().rev().find(|before| {
             let promoted =
                 |d: &serde_json::Map<String, Value>| d.get("role") == Some(&json!("master"));
-            matches!(&before.event, Event::Info { d } if promoted(d) && before.who != node)
-                && line.t - before.t < AT_ONCE
+            matches!(&before.event, LineEvent::Info { d } if promoted(d) && before.who != node)
+                && line.t - before.t < REACTION_TIME
         });
         let item = match (cause, hands_over) {
             (Some((_, what, _)), _) => {
@@ -245,7 +249,7 @@ impl Script {
                 return Ok(());
             }
             (None, None) => {
-                self.does(at, action);
+                self.add_step(at, action);
                 return Ok(());
             }
         };
@@ -253,9 +257,9 @@ impl Script {
         Ok(())
     }
 
-    fn command(&mut self, at: Millis, node: &str, cmd: &str) -> Result<(), RecordingError> {
+    fn add_command(&mut self, at: Millis, node: &str, cmd: &str) -> Result<(), RecordingError> {
         let words: Vec<&str> = cmd.split(' ').collect();
-        let name = self.called(node);
+        let name = self.model_name(node);
         let run = match words[..] {
             ["SENTINEL", "FAILOVER", _, ref rest @ ..] => {
                 [&["SENTINEL", "FAILOVER", MONITORED], rest]
@@ -268,7 +272,7 @@ impl Script {
                 return Ok(());
             }
             // Read-only commands do not affect the run.
-            ["SENTINEL", asked, ..] if ASKED.contains(&asked) => return Ok(()),
+            ["SENTINEL", asked, ..] if READ_ONLY_SUBCOMMANDS.contains(&asked) => return Ok(()),
             ["PING" | "ROLE" | "SCARD" | "SMEMBERS" | "INFO", ..] | ["CONFIG", "GET", ..] => {
                 return Ok(());
             }
@@ -280,13 +284,13 @@ impl Script {
             // A sleeping server does nothing else, like a stopped one.
             ["DEBUG", "SLEEP", seconds] => {
                 let pause = json!({"pause": {"node": name, "lasts": format!("{seconds}s")}});
-                self.does(at, pause);
+                self.add_step(at, pause);
                 return Ok(());
             }
             // The scenario parser rejects any command that the model does not support.
             _ => self.renamed(&words).join(" "),
         };
-        self.does(at, json!({"command": {"node": name, "run": [run]}}));
+        self.add_step(at, json!({"command": {"node": name, "run": [run]}}));
         Ok(())
     }
 
@@ -304,26 +308,33 @@ impl Script {
     }
 
     /// Adds a clog for the time in which a Sentinel's proxy holds data.
-    fn held(&mut self, recording: &[Line], place: usize, dirs: &[Way], from: Option<&str>) {
+    fn add_clog(
+        &mut self,
+        recording: &[RecordedLine],
+        place: usize,
+        dirs: &[ProxyDirection],
+        from: Option<&str>,
+    ) {
         let line = &recording[place];
         let Some(to) = line.who.strip_prefix('P').filter(|to| self.is_sentinel(to)) else {
             return;
         };
-        let released =
-            |later: &&Line| later.who == line.who && matches!(later.event, Event::PxRelease { .. });
+        let released = |later: &&RecordedLine| {
+            later.who == line.who && matches!(later.event, LineEvent::PxRelease { .. })
+        };
         let until = recording[place..].iter().find(released);
         let until = until.or(recording.last()).map_or(line.t, |until| until.t);
         let mut clog = json!({
-            "from": from.map_or_else(|| "sentinel".to_owned(), |from| self.called(from)),
-            "to": self.called(to),
+            "from": from.map_or_else(|| "sentinel".to_owned(), |from| self.model_name(from)),
+            "to": self.model_name(to),
             "lasts": format!("{:.0}ms", (until - line.t).max(1.0)),
         });
         match dirs {
-            [Way::C2s] => clog["direction"] = json!("forward"),
-            [Way::S2c] => clog["direction"] = json!("backward"),
+            [ProxyDirection::C2s] => clog["direction"] = json!("forward"),
+            [ProxyDirection::S2c] => clog["direction"] = json!("backward"),
             _ => {}
         }
-        self.does(line.t - self.began, json!({"clog": clog}));
+        self.add_step(line.t - self.began, json!({"clog": clog}));
     }
 
     pub(super) fn is_sentinel(&self, who: &str) -> bool {
@@ -340,7 +351,7 @@ impl Script {
         let group = |name: &str, count: usize, policy: Value, begun: Millis, think: &str| {
             json!({
                 "name": name, "count": count, "start": "a", "policy": policy,
-                "arrive": format!("{:.0}ms", (self.ran + begun).max(0.0)),
+                "arrive": format!("{:.0}ms", (self.uptime + begun).max(0.0)),
                 "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": think}}},
             })
         };
@@ -349,25 +360,25 @@ impl Script {
             known.partition(|(who, _)| LIBRARIES.contains(&who.as_str()));
         let libraries = libraries.into_iter().map(|(who, begun)| {
             let policy = json!(format!("{who}-sentinel"));
-            group(who, 1, policy, *begun, AFTER_AN_ERROR)
+            group(who, 1, policy, *begun, ERROR_PAUSE)
         });
         let mut groups: Vec<Value> = libraries.collect();
         if let Some(begun) = own.iter().map(|(_, begun)| **begun).reduce(Millis::min) {
             let policy = json!({
                 "preset": "sentinel-aware", "command_timeout": "1s", "dial_timeout": "1s",
             });
-            groups.push(group("app", own.len(), policy, begun, THINKS));
+            groups.push(group("app", own.len(), policy, begun, THINK_TIME));
         }
         groups
     }
 
-    pub(super) fn understand(&self, text: &str) -> Option<(Note, Option<String>)> {
-        self.names.understand(text)
+    pub(super) fn parse_event(&self, text: &str) -> Option<(Note, Option<String>)> {
+        self.names.parse_event(text)
     }
 
     /// Returns the model's time of the first action, which gives its Sentinels the recorded uptime.
     pub(super) fn begins(&self) -> Time {
-        Time((self.ran * 1e6) as u64)
+        Time((self.uptime * 1e6) as u64)
     }
 
     /// Returns the scenario as JSON.
@@ -385,7 +396,7 @@ impl Script {
             node
         };
         let nodes: Vec<Value> = self.nodes.iter().map(node).collect();
-        let end = self.ran + self.lasts;
+        let end = self.uptime + self.lasts;
         json!({
             "name": "recorded",
             "nodes": nodes,
@@ -394,7 +405,7 @@ impl Script {
                 "persistence": "none", "boot": "25ms",
             },
             "clients": self.groups(),
-            "network": {"paths": [{"from": "sentinel", "to": "sentinel", "latency": BY_PROXY}]},
+            "network": {"paths": [{"from": "sentinel", "to": "sentinel", "latency": PROXY_LATENCY}]},
             "sentinel": self.sentinel,
             "timeline": self.timeline,
             "phases": {"faults_until": format!("{:.0}ms", end - 1.0), "load_until": format!("{end:.0}ms")},

@@ -7,38 +7,38 @@ use rebound_sim::sentinel::{Note, Party};
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::NodeId;
 
-use super::history::{LIBRARIES, Said, Story};
+use super::history::{LIBRARIES, SentinelHistory, SentinelLogEntry};
 use crate::observe::statistics::Millis;
 
 /// A sink that keeps Sentinel events and command outcomes.
 #[derive(Default)]
-pub(crate) struct Kept(pub(crate) Vec<Record>);
+pub(crate) struct SentinelTrace(pub(crate) Vec<Record>);
 
-impl Sink for Kept {
+impl Sink for SentinelTrace {
     fn record(&mut self, record: &Record) {
-        let kept = matches!(
+        let keep = matches!(
             record.event,
             Event::Sentinel { .. } | Event::Client(_, ClientNote::Ended { .. })
         );
-        if kept {
+        if keep {
             self.0.push(*record);
         }
     }
 }
 
-impl Story {
+impl SentinelHistory {
     /// Builds the history from `begins` on. Nodes are named by letters, as in recordings.
-    pub(crate) fn told(plan: &Plan, begins: Time, records: &[Record]) -> Story {
+    pub(crate) fn from_trace(plan: &Plan, begins: Time, records: &[Record]) -> SentinelHistory {
         let millis = |at: Time| (at.nanos() as Millis - begins.nanos() as Millis) / 1e6;
         let called = |party: Party| match party {
             Party::Node(NodeId(node)) => char::from(b'a' + node as u8).to_string(),
             Party::Sentinel(sentinel) => format!("s{}", sentinel.0 + 1),
         };
         let watched = plan.sentinel.as_ref().map(|sentinel| sentinel.primary);
-        let mut story = Story {
+        let mut history = SentinelHistory {
             end: millis(plan.limits.load_until),
             primary: called(Party::Node(watched.unwrap_or(NodeId(0)))),
-            ..Story::default()
+            ..SentinelHistory::default()
         };
         for Record { at, event } in records {
             let at = millis(*at);
@@ -53,14 +53,14 @@ impl Story {
                 } else {
                     called(about)
                 };
-                let said = Said {
+                let said = SentinelLogEntry {
                     at,
                     by,
                     what,
                     about,
                 };
-                if at >= 0.0 && at <= story.end && !what.is_of_process() {
-                    story.said.push(said);
+                if at >= 0.0 && at <= history.end && !what.is_of_process() {
+                    history.said.push(said);
                 }
             } else if let Event::Client(id, ClientNote::Ended { outcome, from, .. }) = *event {
                 let name = plan.client_name(id);
@@ -68,18 +68,18 @@ impl Story {
                     .strip_suffix("/0")
                     .filter(|name| LIBRARIES.contains(name));
                 let name = name.map_or_else(|| plan.client_name(id), str::to_owned);
-                let client = story.clients.entry(name).or_default();
+                let client = history.clients.entry(name).or_default();
                 if outcome == CommandOutcome::Served {
                     let by = plan.addresses.node(from);
                     let by = by.map(|node| called(Party::Node(node)));
                     client.served.push((at, by.unwrap_or_default()));
                     // These clients only write.
-                    story.writes.0 += 1;
+                    history.writes.0 += 1;
                 } else if at > 0.0 {
                     client.errors += 1;
                 }
             }
         }
-        story
+        history
     }
 }

@@ -8,7 +8,7 @@
 
 /// A value measured on a busy machine, with bounds on the true value.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Blurred {
+pub(crate) struct BoundedValue {
     pub least: u64,
     pub measured: u64,
     pub most: u64,
@@ -16,7 +16,7 @@ pub(crate) struct Blurred {
 
 /// Cap on the statistic, in units of its spread. Beyond it the p-value (about 10⁻¹²) is lost in
 /// rounding.
-const BEYOND: f64 = 4.0;
+const MAX_STATISTIC: f64 = 4.0;
 
 /// Returns the p-value: the probability that samples of these sizes from one distribution differ at
 /// least this much. Each `real` value is taken, within its bounds, to be as close to `model` as
@@ -24,12 +24,12 @@ const BEYOND: f64 = 4.0;
 ///
 /// The result is exact given the ties: it counts all assignments of the pooled values to the two
 /// samples.
-pub(crate) fn probability(real: &[Blurred], model: &[u64]) -> f64 {
+pub(crate) fn probability(real: &[BoundedValue], model: &[u64]) -> f64 {
     let mut pooled: Vec<u64> = real.iter().map(|value| value.measured).collect();
     pooled.extend(model);
     pooled.sort_unstable();
     let next = pooled.iter().skip(1).map(Some).chain([None]);
-    let dealt = Dealt {
+    let dealt = PooledSample {
         real: real.len() as i64,
         model: model.len() as i64,
         ends: pooled
@@ -39,7 +39,7 @@ pub(crate) fn probability(real: &[Blurred], model: &[u64]) -> f64 {
             .collect(),
     };
     let (k, n) = (dealt.real as f64, dealt.model as f64);
-    let beyond = BEYOND * (k * n * (k + n)).sqrt();
+    let beyond = MAX_STATISTIC * (k * n * (k + n)).sqrt();
     let differ = statistic(real, model).min(beyond as i64);
     // The difference of the distribution functions is a multiple of this.
     let step = gcd(dealt.real, dealt.model).max(1);
@@ -54,7 +54,7 @@ pub(crate) fn probability(real: &[Blurred], model: &[u64]) -> f64 {
 }
 
 /// Returns Kuiper's statistic, multiplied by the sizes of both samples.
-pub(crate) fn statistic(real: &[Blurred], model: &[u64]) -> i64 {
+pub(crate) fn statistic(real: &[BoundedValue], model: &[u64]) -> i64 {
     let sorted = |mut values: Vec<u64>| {
         values.sort_unstable();
         values
@@ -82,7 +82,7 @@ fn gcd(one: i64, other: i64) -> i64 {
 }
 
 /// The sorted values of both samples, to be assigned to the samples at random.
-struct Dealt {
+struct PooledSample {
     real: i64,
     model: i64,
     /// For each value, whether the next one differs. The distribution functions are compared only
@@ -90,7 +90,7 @@ struct Dealt {
     ends: Vec<bool>,
 }
 
-impl Dealt {
+impl PooledSample {
     /// Returns the probability that the difference of the distribution functions, multiplied by
     /// both sizes, always stays above `low` and at most `high`.
     fn between(&self, low: i64, high: i64) -> f64 {

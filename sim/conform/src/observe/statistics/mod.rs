@@ -2,7 +2,7 @@
 
 pub(crate) mod kuiper;
 
-use kuiper::{Blurred, probability};
+use kuiper::{BoundedValue, probability};
 
 /// The p-value below which two samples count as different.
 pub(crate) const SIGNIFICANCE: f64 = 0.001;
@@ -31,9 +31,9 @@ pub(crate) fn min_median_max(values: &[f64]) -> Option<[f64; 3]> {
 }
 
 /// Returns the p-value of Kuiper's test. Each `real` value may be off by `blur`.
-pub(crate) fn differ_by_chance(real: &[f64], model: &[f64], blur: f64) -> f64 {
+pub(crate) fn kuiper_p_value(real: &[f64], model: &[f64], blur: f64) -> f64 {
     let whole = |value: f64| (value.max(0.0) * 1e3).round() as u64;
-    let real = real.iter().map(|value| Blurred {
+    let real = real.iter().map(|value| BoundedValue {
         least: whole(value - blur),
         measured: whole(*value),
         most: whole(value + blur),
@@ -44,7 +44,7 @@ pub(crate) fn differ_by_chance(real: &[f64], model: &[f64], blur: f64) -> f64 {
 
 /// Returns the two-sided p-value of a binomial test: `seen` successes in `all` trials with
 /// probability `share`.
-pub(crate) fn as_far_off(seen: usize, all: usize, share: f64) -> f64 {
+pub(crate) fn binomial_p_value(seen: usize, all: usize, share: f64) -> f64 {
     let chance = |times: usize| {
         let ways = (0..times).map(|i| (all - i) as f64 / (i + 1) as f64);
         ways.product::<f64>() * share.powi(times as i32) * (1.0 - share).powi((all - times) as i32)

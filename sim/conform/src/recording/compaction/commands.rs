@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use serde_json::Value;
 
-use super::Stretches;
-use crate::recording::{Event, Line, client_group};
+use super::ChangeIntervals;
+use crate::recording::{LineEvent, RecordedLine, client_group};
 
 /// A slower command has waited for something.
 const LONG_MS: f64 = 20.0;
@@ -20,30 +20,30 @@ const AFTER_MS: f64 = 70.0;
 
 /// The key under which commands count as repetitions: client group, command name with first node,
 /// redirecting nodes with errors, and final reply.
-type Kind = (String, String, Vec<String>, String);
+type RepetitionKey = (String, String, Vec<String>, String);
 
 /// Returns the line indices of the commands to keep.
-pub fn chosen(recording: &[Line]) -> BTreeSet<usize> {
+pub fn select(recording: &[RecordedLine]) -> BTreeSet<usize> {
     let changes = super::changes(recording);
     let mut chosen = BTreeSet::new();
-    let stretches = Stretches::of(&changes);
-    let clusters_failover = &clusters_failover(recording);
+    let intervals = ChangeIntervals::of(&changes);
+    let cluster_failover = &cluster_failover(recording);
     let mut first = BTreeMap::new();
     let mut clients: BTreeMap<&String, (usize, u32)> = BTreeMap::new();
     for (index, line) in recording.iter().enumerate() {
-        let Event::Op {
+        let LineEvent::Op {
             t0, last: reply, ..
         } = &line.event
         else {
             continue;
         };
         let under_way = changes.iter().any(|change| (*t0..=line.t).contains(change));
-        let in_a_clusters_failover =
-            (clusters_failover.as_ref()).is_some_and(|around| around.contains(t0));
-        if took_long(&line.event) || reply.is_null() || under_way || in_a_clusters_failover {
+        let in_cluster_failover =
+            (cluster_failover.as_ref()).is_some_and(|around| around.contains(t0));
+        if is_slow(&line.event) || reply.is_null() || under_way || in_cluster_failover {
             chosen.insert(index);
         }
-        let key = (kind(line), stretches.at(*t0));
+        let key = (kind(line), intervals.at(*t0));
         first.entry(key).or_insert(index);
         clients
             .entry(&line.who)
@@ -59,21 +59,21 @@ pub fn chosen(recording: &[Line]) -> BTreeSet<usize> {
 
 /// Returns the time range of a cluster failover, from before the request until all nodes know the
 /// result. Its phases appear only in logs, and some last only a few milliseconds.
-fn clusters_failover(recording: &[Line]) -> Option<Range<f64>> {
+fn cluster_failover(recording: &[RecordedLine]) -> Option<Range<f64>> {
     let start = recording.iter().find(
-        |line| matches!(&line.event, Event::Tx { cmd, .. } if cmd.starts_with("CLUSTER FAILOVER")),
+        |line| matches!(&line.event, LineEvent::Tx { cmd, .. } if cmd.starts_with("CLUSTER FAILOVER")),
     )?;
-    let reached = |line: &&Line| matches!(line.event, Event::Reached { .. });
+    let reached = |line: &&RecordedLine| matches!(line.event, LineEvent::Reached { .. });
     let end = recording.iter().rfind(reached)?;
     Some(start.t - BEFORE_MS..end.t + AFTER_MS)
 }
 
-fn took_long(event: &Event) -> bool {
-    matches!(event, Event::Op { lat, red, .. } if *lat > LONG_MS || *red >= 2)
+fn is_slow(event: &LineEvent) -> bool {
+    matches!(event, LineEvent::Op { lat, red, .. } if *lat > LONG_MS || *red >= 2)
 }
 
-fn kind(line: &Line) -> Kind {
-    let Event::Op {
+fn kind(line: &RecordedLine) -> RepetitionKey {
+    let LineEvent::Op {
         cmd,
         start,
         last,
@@ -82,7 +82,7 @@ fn kind(line: &Line) -> Kind {
         ..
     } = &line.event
     else {
-        return Kind::default();
+        return RepetitionKey::default();
     };
     let asked = hops.iter().map(|hop| hop.0.clone());
     let failed = errs.iter().map(|failure| failure.2.clone());

@@ -8,23 +8,23 @@ mod lines;
 
 use std::collections::BTreeMap;
 
-use super::{Event, Line};
+use super::{LineEvent, RecordedLine};
 
 /// A repeated line is kept again after this many milliseconds.
-const STRETCH_MS: f64 = 2_000.0;
+const PERIOD_MS: f64 = 2_000.0;
 
 /// Changes that are closer together than this count as one.
-const AT_ONCE_MS: f64 = 20.0;
+const SAME_CHANGE_MS: f64 = 20.0;
 
 /// Drops repetitive lines, and adds a `dropped` line that counts them. A recording that already has
 /// such a line is returned unchanged.
-pub fn compact(recording: &[Line]) -> Vec<Line> {
-    if (recording.iter()).any(|line| matches!(line.event, Event::Dropped { .. })) {
+pub fn compact(recording: &[RecordedLine]) -> Vec<RecordedLine> {
+    if (recording.iter()).any(|line| matches!(line.event, LineEvent::Dropped { .. })) {
         return recording.to_vec();
     }
-    let kept = kept(recording);
+    let kept = select_lines(recording);
     let mut dropped: BTreeMap<String, u64> = BTreeMap::new();
-    let mut short: Vec<Line> = Vec::new();
+    let mut short: Vec<RecordedLine> = Vec::new();
     for (line, kept) in recording.iter().zip(kept) {
         if kept {
             short.push(line.clone());
@@ -32,24 +32,26 @@ pub fn compact(recording: &[Line]) -> Vec<Line> {
             *dropped.entry(lines::name(&line.event)).or_default() += 1;
         }
     }
-    let end = (short.iter()).position(|line| matches!(line.event, Event::End { .. }));
+    let end = (short.iter()).position(|line| matches!(line.event, LineEvent::End { .. }));
     let at = end.unwrap_or(short.len());
     if !dropped.is_empty() {
         let t = short.get(at).or(short.last()).map_or(0.0, |line| line.t);
         let who = "lab".to_owned();
-        let event = Event::Dropped { lines: dropped };
-        short.insert(at, Line { t, who, event });
+        let event = LineEvent::Dropped { lines: dropped };
+        short.insert(at, RecordedLine { t, who, event });
     }
     short
 }
 
 /// Returns, for each line, whether to keep it.
-fn kept(recording: &[Line]) -> Vec<bool> {
-    let paired = (recording.iter()).position(|line| line.event == Event::Paired);
+fn select_lines(recording: &[RecordedLine]) -> Vec<bool> {
+    let paired = (recording.iter()).position(|line| line.event == LineEvent::Paired);
     let mut kept: Vec<bool> = (recording.iter().enumerate())
-        .map(|(index, line)| lines::stays(line, paired.is_some_and(|paired| index < paired)))
+        .map(|(index, line)| {
+            lines::is_always_kept(line, paired.is_some_and(|paired| index < paired))
+        })
         .collect();
-    for index in commands::chosen(recording) {
+    for index in commands::select(recording) {
         kept[index] = true;
     }
     for index in lines::first_of_repeated(recording) {
@@ -59,30 +61,33 @@ fn kept(recording: &[Line]) -> Vec<bool> {
 }
 
 /// Returns the times of all server state changes and script steps, in order.
-fn changes(recording: &[Line]) -> Vec<f64> {
+fn changes(recording: &[RecordedLine]) -> Vec<f64> {
     let changing = recording.iter().filter(|line| lines::is_change(line));
     changing.map(|line| line.t).collect()
 }
 
 /// The intervals between changes, as their boundaries. Nearly simultaneous changes, such as those
 /// of both nodes in a failover, make one boundary.
-struct Stretches(Vec<f64>);
+struct ChangeIntervals(Vec<f64>);
 
-impl Stretches {
-    fn of(changes: &[f64]) -> Stretches {
+impl ChangeIntervals {
+    fn of(changes: &[f64]) -> ChangeIntervals {
         let mut cuts: Vec<f64> = Vec::new();
         for change in changes {
-            if cuts.last().is_none_or(|last| change - last > AT_ONCE_MS) {
+            if cuts
+                .last()
+                .is_none_or(|last| change - last > SAME_CHANGE_MS)
+            {
                 cuts.push(*change);
             }
         }
-        Stretches(cuts)
+        ChangeIntervals(cuts)
     }
 
-    /// Returns the index of the interval that contains `t`, and of the [`STRETCH_MS`] period.
+    /// Returns the index of the interval that contains `t`, and of the [`PERIOD_MS`] period.
     fn at(&self, t: f64) -> (usize, u64) {
         let before = self.0.partition_point(|cut| *cut <= t);
-        (before, (t / STRETCH_MS) as u64)
+        (before, (t / PERIOD_MS) as u64)
     }
 }
 

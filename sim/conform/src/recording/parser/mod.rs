@@ -5,14 +5,14 @@ use serde_json::error::Category;
 use serde_json::{Map, Value};
 
 use super::error::RecordingError;
-use super::{Event, Line};
+use super::{LineEvent, RecordedLine};
 
 /// Milliseconds by which a line may precede an earlier line. Lines from several sources are merged
 /// by time, and some sources round.
 const OUT_OF_ORDER_MS: f64 = 50.0;
 
 /// Maximum length of a recording in milliseconds, the same as that of a run.
-const LONGEST_MS: f64 = 3_600_000.0;
+const MAX_LENGTH_MS: f64 = 3_600_000.0;
 
 /// The valid values of `ev`.
 const EVENTS: [&str; 48] = [
@@ -74,7 +74,7 @@ const EVENTS: [&str; 48] = [
 /// # Errors
 /// Fails if the text is not a recording, is truncated, is longer than an hour or has an invalid
 /// line.
-pub fn parse(text: &str) -> Result<Vec<Line>, RecordingError> {
+pub fn parse(text: &str) -> Result<Vec<RecordedLine>, RecordingError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut numbered = (text.lines().enumerate())
         .filter(|(_, line)| !line.trim().is_empty())
@@ -83,26 +83,26 @@ pub fn parse(text: &str) -> Result<Vec<Line>, RecordingError> {
         let expected = "a recording: one JSON object per line, the first with \"ev\": \"meta\"";
         return Err(RecordingError::whole("nothing at all", expected));
     };
-    let mut meta = first_line(text, index, first)?;
+    let mut meta = parse_first_line(text, index, first)?;
     let origin = std::mem::take(&mut meta.t);
     let mut latest = 0.0_f64;
     let mut lines = vec![meta];
-    lines.extend(node_timeout(first));
-    lines.extend(sentinels(first));
+    lines.extend(config_from_meta(first));
+    lines.extend(sentinels_from_meta(first));
     while let Some((index, text)) = numbered.next() {
-        let mut line = line(index, text).map_err(|error| match numbered.peek() {
-            None if is_cut(text) => cut_short(latest, "in the middle of a line"),
+        let mut line = parse_line(index, text).map_err(|error| match numbered.peek() {
+            None if is_truncated(text) => truncated(latest, "in the middle of a line"),
             None | Some(_) => error,
         })?;
-        count_from(origin, &mut line);
+        rebase_times(origin, &mut line);
         check_length(index, &mut line)?;
         check_time(index, line.t, latest)?;
         check_once(index, &line.event, &lines)?;
         latest = latest.max(line.t);
         lines.push(line);
     }
-    if !lines.iter().any(ends) {
-        return Err(cut_short(latest, "without an \"end\" line"));
+    if !lines.iter().any(is_end) {
+        return Err(truncated(latest, "without an \"end\" line"));
     }
     // The sort is stable, so simultaneous lines keep their order in the file.
     lines[1..].sort_by(|a, b| a.t.total_cmp(&b.t));
@@ -110,29 +110,29 @@ pub fn parse(text: &str) -> Result<Vec<Line>, RecordingError> {
 }
 
 /// Returns a `config` line if `meta` holds the cluster's node timeout (`nt`).
-fn node_timeout(meta: &str) -> Option<Line> {
+fn config_from_meta(meta: &str) -> Option<RecordedLine> {
     let meta: Value = serde_json::from_str(meta).ok()?;
     let node_timeout = u32::try_from(meta["nt"].as_u64()?).ok()?;
-    Some(Line {
+    Some(RecordedLine {
         t: 0.0,
         who: "lab".to_owned(),
-        event: Event::Config { node_timeout },
+        event: LineEvent::Config { node_timeout },
     })
 }
 
 /// Returns a `sentinels` line if `meta` holds the Sentinels' settings.
-fn sentinels(meta: &str) -> Option<Line> {
+fn sentinels_from_meta(meta: &str) -> Option<RecordedLine> {
     let mut meta: Map<String, Value> = serde_json::from_str(meta).ok()?;
     meta.insert("ev".to_owned(), "sentinels".into());
     meta.insert("t".to_owned(), 0.into());
-    read(&meta).ok()
+    deserialize(&meta).ok()
 }
 
-fn ends(line: &Line) -> bool {
-    matches!(line.event, Event::End { .. })
+fn is_end(line: &RecordedLine) -> bool {
+    matches!(line.event, LineEvent::End { .. })
 }
 
-fn cut_short(latest: f64, how: &str) -> RecordingError {
+fn truncated(latest: f64, how: &str) -> RecordingError {
     RecordingError::whole(
         format!("that the recording ends after t={latest} {how}"),
         "an \"end\" line: is the file truncated?",
@@ -141,11 +141,11 @@ fn cut_short(latest: f64, how: &str) -> RecordingError {
 
 /// Parses the first line, which must be `meta`. If the file is of another known kind, the error
 /// says which.
-fn first_line(text: &str, index: usize, first: &str) -> Result<Line, RecordingError> {
+fn parse_first_line(text: &str, index: usize, first: &str) -> Result<RecordedLine, RecordingError> {
     let expected = "a recording, whose first line is an object with \"ev\": \"meta\"";
-    let read = line(index, first);
+    let read = parse_line(index, first);
     if let Ok(line) = &read
-        && matches!(line.event, Event::Meta { .. })
+        && matches!(line.event, LineEvent::Meta { .. })
     {
         return read;
     }
@@ -199,27 +199,27 @@ fn other_kind(value: Value) -> Option<String> {
 }
 
 /// Returns whether a line is truncated JSON.
-fn is_cut(text: &str) -> bool {
+fn is_truncated(text: &str) -> bool {
     let read: Result<Value, _> = serde_json::from_str(text);
     read.is_err_and(|error| error.classify() == Category::Eof)
 }
 
 /// Makes a line's times relative to `origin`. Times below `origin` are relative already.
-fn count_from(origin: f64, line: &mut Line) {
-    for at in line.instants() {
+fn rebase_times(origin: f64, line: &mut RecordedLine) {
+    for at in line.timestamps() {
         if *at >= origin {
             *at -= origin;
         }
     }
 }
 
-fn check_length(index: usize, line: &mut Line) -> Result<(), RecordingError> {
-    let took = line.took();
-    let instants = line.instants();
+fn check_length(index: usize, line: &mut RecordedLine) -> Result<(), RecordingError> {
+    let took = line.latency();
+    let instants = line.timestamps();
     let latest = instants
         .into_iter()
         .fold(took, |latest, at| latest.max(*at));
-    if latest > LONGEST_MS {
+    if latest > MAX_LENGTH_MS {
         return Err(RecordingError::at(
             index,
             format!("a time of {latest:.0} ms after the first line"),
@@ -240,21 +240,25 @@ fn check_time(index: usize, t: f64, latest: f64) -> Result<(), RecordingError> {
     Ok(())
 }
 
-fn check_once(index: usize, event: &Event, before: &[Line]) -> Result<(), RecordingError> {
+fn check_once(
+    index: usize,
+    event: &LineEvent,
+    before: &[RecordedLine],
+) -> Result<(), RecordingError> {
     let second = |what: &str| {
         let found = format!("a second \"{what}\" line");
         RecordingError::at(index, found, "one recording per file")
     };
-    if matches!(event, Event::Meta { .. }) {
+    if matches!(event, LineEvent::Meta { .. }) {
         return Err(second("meta"));
     }
-    if matches!(event, Event::End { .. }) && before.iter().any(ends) {
+    if matches!(event, LineEvent::End { .. }) && before.iter().any(is_end) {
         return Err(second("end"));
     }
     Ok(())
 }
 
-fn line(index: usize, text: &str) -> Result<Line, RecordingError> {
+fn parse_line(index: usize, text: &str) -> Result<RecordedLine, RecordingError> {
     let wrong = |found: String, expected: String| RecordingError::at(index, found, expected);
     let value: Value = serde_json::from_str(text).map_err(|error| {
         let why = phrase(&error.to_string());
@@ -268,17 +272,17 @@ fn line(index: usize, text: &str) -> Result<Line, RecordingError> {
         let found = quoted(text);
         return Err(wrong(found, "a JSON object".to_owned()));
     };
-    match read(&fields) {
+    match deserialize(&fields) {
         Ok(line) => Ok(line),
         Err(error) => {
-            let (found, expected) = mistake(&fields, &error);
+            let (found, expected) = explain_error(&fields, &error);
             Err(wrong(found, expected))
         }
     }
 }
 
 /// Deserializes a line. `ev` must be a string, although serde would accept a variant's index.
-fn read(fields: &Map<String, Value>) -> Result<Line, String> {
+fn deserialize(fields: &Map<String, Value>) -> Result<RecordedLine, String> {
     if fields.get("ev").is_some_and(|event| !event.is_string()) {
         return Err("an event without a name".to_owned());
     }
@@ -286,7 +290,7 @@ fn read(fields: &Map<String, Value>) -> Result<Line, String> {
 }
 
 /// Explains why a JSON object is not a valid line, as (found, expected).
-fn mistake(fields: &Map<String, Value>, error: &str) -> (String, String) {
+fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
     let named = match fields.get("ev") {
         Some(Value::String(name)) => name,
         Some(other) => {
@@ -318,7 +322,7 @@ fn mistake(fields: &Map<String, Value>, error: &str) -> (String, String) {
     let fault = own.iter().chain(&all).find(|name| {
         let mut rest = fields.clone();
         rest.remove(**name);
-        read(&rest).err().is_none_or(|other| other != error)
+        deserialize(&rest).err().is_none_or(|other| other != error)
     });
     let at = fault.map_or(String::new(), |name| format!("\"{name}\": "));
     match said

@@ -3,14 +3,14 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, Persistence};
 
-use super::{GETACK, Stop};
-use crate::recording::node_table::Members;
-use crate::recording::traffic::{openers, seen_by_proxy};
-use crate::recording::{Event, Line, Way, instant};
+use super::{GETACK, ProcessStop};
+use crate::recording::node_table::NodeTable;
+use crate::recording::traffic::{openers, proxy_chunks};
+use crate::recording::{LineEvent, ProxyDirection, RecordedLine, instant};
 
 /// The inferred timing of one server.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Clock {
+pub struct CronTiming {
     /// A time at which its cron ran: a periodic ACK (`replicationCron`, every second), or a
     /// reconnection during a failover (at most every 100 ms).
     pub tick: Option<Time>,
@@ -26,46 +26,46 @@ pub struct Clock {
 const ACK: &str = "REPLCONF\r\n$3\r\nACK";
 
 /// Returns the duration of ten cron runs that are each `late`.
-pub(crate) fn second(late: Duration) -> Duration {
+pub(crate) fn cron_second(late: Duration) -> Duration {
     Duration(Duration::secs(1).0 + 10 * late.0)
 }
 
-pub(super) fn clock(
-    recording: &[Line],
-    members: &Members,
+pub(super) fn cron_timing(
+    recording: &[RecordedLine],
+    node_table: &NodeTable,
     of: NodeId,
-    turn: Time,
-    stops: &[Stop],
-) -> Clock {
+    role_change: Time,
+    stops: &[ProcessStop],
+) -> CronTiming {
     let mut load = Duration::millis(1);
     let mut ticks = Vec::new();
     let mut dials = Vec::new();
-    for (primary, _) in members.nodes().filter(|(id, _)| *id != of) {
-        let openers = openers(recording, members, primary);
+    for (primary, _) in node_table.nodes().filter(|(id, _)| *id != of) {
+        let openers = openers(recording, node_table, primary);
         let mut asked = None;
         let mut resyncing: Option<Time> = None;
-        for s in seen_by_proxy(recording, members, primary) {
-            if openers.get(&s.link) != Some(&of) || !s.came {
+        for s in proxy_chunks(recording, node_table, primary) {
+            if openers.get(&s.link) != Some(&of) || !s.incoming {
                 continue;
             }
             match s.way {
-                Way::S2c if s.data.starts_with("+FULLRESYNC") => resyncing = Some(s.at),
-                Way::S2c if s.data.contains(GETACK) => asked = Some(s.at),
-                Way::C2s if s.data.contains(ACK) => {
-                    let of_itself = asked.is_none_or(|at| s.at.since(at) > Duration::millis(100));
+                ProxyDirection::S2c if s.data.starts_with("+FULLRESYNC") => resyncing = Some(s.at),
+                ProxyDirection::S2c if s.data.contains(GETACK) => asked = Some(s.at),
+                ProxyDirection::C2s if s.data.contains(ACK) => {
+                    let periodic = asked.is_none_or(|at| s.at.since(at) > Duration::millis(100));
                     if let Some(at) = resyncing.take() {
                         load = s.at.since(at).max(load);
-                    } else if of_itself {
+                    } else if periodic {
                         ticks.push(s.at);
                     }
                     asked = None;
                 }
-                Way::S2c | Way::C2s => {}
+                ProxyDirection::S2c | ProxyDirection::C2s => {}
             }
         }
         for line in recording {
-            if members.behind(&line.who) == Some(primary)
-                && let Event::PxAccept { link, .. } = &line.event
+            if node_table.behind_proxy(&line.who) == Some(primary)
+                && let LineEvent::PxAccept { link, .. } = &line.event
                 && openers.get(link) == Some(&of)
             {
                 dials.push(instant(line.t));
@@ -73,13 +73,13 @@ pub(super) fn clock(
         }
     }
     // A restarted process has another cron phase.
-    let died = died(recording, members, of);
+    let died = killed_at(recording, node_table, of);
     ticks.retain(|at| *at < died);
     dials.retain(|at| *at < died);
     ticks.sort_unstable();
     let stop = stops.iter().find(|stop| stop.node == of);
-    let late = lateness(&ticks, stop);
-    let first_after = ticks.iter().find(|at| **at >= turn);
+    let late = cron_drift(&ticks, stop);
+    let first_after = ticks.iter().find(|at| **at >= role_change);
     let tick = first_after.or(ticks.last()).copied();
     let tick = match (tick, stop) {
         (Some(tick), Some(stop)) if stop.to <= tick => {
@@ -88,39 +88,40 @@ pub(super) fn clock(
         }
         (tick, _) => tick,
     };
-    let asked = members.nodes().filter(|(id, _)| *id != of);
+    let asked = node_table.nodes().filter(|(id, _)| *id != of);
     let asked: Vec<Time> = asked
-        .flat_map(|(primary, _)| asked_times(recording, members, primary))
+        .flat_map(|(primary, _)| getack_times(recording, node_table, primary))
         .collect();
-    let tick = tick.map(|tick| clear_of(tick, late, &asked, &ticks));
+    let tick = tick.map(|tick| move_before_getack(tick, late, &asked, &ticks));
     // A failover's second connection attempt is the first that the cron times.
-    let mut again = dials.iter().filter(|at| **at > turn).skip(1);
+    let mut again = dials.iter().filter(|at| **at > role_change).skip(1);
     let again = again.next().copied();
-    Clock {
+    CronTiming {
         tick: match (tick, again) {
-            (Some(tick), Some(again)) => Some(in_step(tick, again)),
+            (Some(tick), Some(again)) => Some(align_tick(tick, again)),
             (tick, again) => tick.or(again),
         },
         late,
         load,
-        persistence: persistence(recording, members, of),
+        persistence: persistence(recording, node_table, of),
     }
 }
 
 /// Returns the time at which the server's first process was killed.
-fn died(recording: &[Line], members: &Members, of: NodeId) -> Time {
+fn killed_at(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Time {
     let killed = recording.iter().find(|line| {
-        matches!(&line.event, Event::Signal { node, sig }
-            if sig == "SIGKILL" && members.node(node) == Some(of))
+        matches!(&line.event, LineEvent::Signal { node, sig }
+            if sig == "SIGKILL" && node_table.node(node) == Some(of))
     });
     killed.map_or(Time::NEVER, |line| instant(line.t))
 }
 
-fn persistence(recording: &[Line], members: &Members, of: NodeId) -> Persistence {
-    let died = died(recording, members, of);
+fn persistence(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Persistence {
+    let died = killed_at(recording, node_table, of);
     let loaded = recording.iter().any(|line| {
-        let of_later = members.node(&line.who) == Some(of) && instant(line.t) > died;
-        of_later && matches!(&line.event, Event::Log { line } if line.starts_with("DB loaded from"))
+        let of_later = node_table.node(&line.who) == Some(of) && instant(line.t) > died;
+        of_later
+            && matches!(&line.event, LineEvent::Log { line } if line.starts_with("DB loaded from"))
     });
     if loaded {
         Persistence::LastSync
@@ -130,11 +131,11 @@ fn persistence(recording: &[Line], members: &Members, of: NodeId) -> Persistence
 }
 
 /// Real crons ran up to 1.2 ms late each. More than this is the recorder's own lag.
-const LATEST: Duration = Duration::millis(2);
+const MAX_DRIFT: Duration = Duration::millis(2);
 
 /// Estimates the excess of the cron period over 100 ms from the periodic ACKs before any stop.
 /// Returns zero if they span less than two seconds.
-fn lateness(ticks: &[Time], stop: Option<&Stop>) -> Duration {
+fn cron_drift(ticks: &[Time], stop: Option<&ProcessStop>) -> Duration {
     let second = Duration::secs(1).0;
     let until = stop.map_or(Time::NEVER, |stop| stop.from);
     let first = ticks.first().filter(|at| **at < until);
@@ -147,13 +148,13 @@ fn lateness(ticks: &[Time], stop: Option<&Stop>) -> Duration {
     if seconds < 2 {
         return Duration::ZERO;
     }
-    Duration(length.saturating_sub(seconds * second) / (seconds * 10)).min(LATEST)
+    Duration(length.saturating_sub(seconds * second) / (seconds * 10)).min(MAX_DRIFT)
 }
 
 /// Extrapolates an ACK time before a stop from the ACK at `tick` after it. A stopped process misses
 /// cron runs and counts only those that it has had. On resuming it runs the cron at once, and every
 /// tenth run sends an ACK.
-fn before_stop(tick: Time, stop: &Stop) -> Time {
+fn before_stop(tick: Time, stop: &ProcessStop) -> Time {
     let tenth = Duration::millis(100).0;
     let since = (tick.since(stop.to).0 + tenth / 2) / tenth;
     // The last run before the stop came this many runs after one that sent an ACK.
@@ -163,7 +164,7 @@ fn before_stop(tick: Time, stop: &Stop) -> Time {
 }
 
 /// Returns the time nearest to `tick` that is a multiple of 100 ms away from `again`.
-fn in_step(tick: Time, again: Time) -> Time {
+fn align_tick(tick: Time, again: Time) -> Time {
     let period = Duration::millis(100).0;
     let off = (tick.0 + period - again.0 % period) % period;
     if off > period / 2 {
@@ -173,17 +174,18 @@ fn in_step(tick: Time, again: Time) -> Time {
     }
 }
 
-fn asked_times(recording: &[Line], members: &Members, of: NodeId) -> Vec<Time> {
-    let seen = seen_by_proxy(recording, members, of);
-    let asked = seen.filter(|s| s.came && s.way == Way::S2c && s.data.contains(GETACK));
+fn getack_times(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Vec<Time> {
+    let chunks = proxy_chunks(recording, node_table, of);
+    let asked =
+        chunks.filter(|s| s.incoming && s.way == ProxyDirection::S2c && s.data.contains(GETACK));
     asked.map(|s| s.at).collect()
 }
 
 /// Moves `tick` so that no extrapolated ACK falls just after a `GETACK` unless one was recorded
 /// there. The drift is not known exactly, so counting back from a later tick can put an ACK just
 /// after the request when it really came just before, and it would then acknowledge another offset.
-fn clear_of(tick: Time, late: Duration, asked: &[Time], ticks: &[Time]) -> Time {
-    let (second, near) = (second(late).0, Duration::millis(30).0);
+fn move_before_getack(tick: Time, late: Duration, asked: &[Time], ticks: &[Time]) -> Time {
+    let (second, near) = (cron_second(late).0, Duration::millis(30).0);
     for at in asked.iter().filter(|at| **at < tick) {
         let after = tick.since(*at).0 % second;
         let ticked = |other: &Time| *other > *at && other.since(*at).0 <= near;
@@ -201,24 +203,24 @@ mod tests {
     #[test]
     fn the_tick_falls_in_step_with_repetitions() {
         let ms = |n| Time(Duration::millis(n).0);
-        assert_eq!(in_step(ms(1014), ms(509)), ms(1009));
-        assert_eq!(in_step(ms(1014), ms(570)), ms(970));
-        assert_eq!(in_step(ms(1090), ms(505)), ms(1105));
+        assert_eq!(align_tick(ms(1014), ms(509)), ms(1009));
+        assert_eq!(align_tick(ms(1014), ms(570)), ms(970));
+        assert_eq!(align_tick(ms(1090), ms(505)), ms(1105));
     }
 
     #[test]
     fn a_clock_ticks_before_its_server_is_asked_rather_than_just_after() {
         let ms = |n| Time(Duration::millis(n).0);
         assert_eq!(
-            clear_of(ms(2061), Duration::ZERO, &[ms(1058)], &[ms(2061)]),
+            move_before_getack(ms(2061), Duration::ZERO, &[ms(1058)], &[ms(2061)]),
             ms(2055)
         );
         assert_eq!(
-            clear_of(ms(2061), Duration::ZERO, &[ms(1500)], &[ms(2061)]),
+            move_before_getack(ms(2061), Duration::ZERO, &[ms(1500)], &[ms(2061)]),
             ms(2061)
         );
         assert_eq!(
-            clear_of(ms(2061), Duration::ZERO, &[ms(1058)], &[ms(1060), ms(2061)]),
+            move_before_getack(ms(2061), Duration::ZERO, &[ms(1058)], &[ms(1060), ms(2061)]),
             ms(2061)
         );
     }
@@ -226,7 +228,7 @@ mod tests {
     #[test]
     fn a_stopped_clock_misses_ticks_and_goes_on_counting() {
         let ms = |n| Time(Duration::millis(n).0);
-        let stop = Stop {
+        let stop = ProcessStop {
             node: NodeId(1),
             from: ms(450),
             to: ms(1300),

@@ -8,16 +8,16 @@ use std::collections::BTreeMap;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
-use crate::recording::node_table::Members;
-use crate::recording::traffic::{Seen, openers, seen_by_proxy};
-use crate::recording::{Event, Line, Way, instant};
-use clocks::clock;
+use crate::recording::node_table::NodeTable;
+use crate::recording::traffic::{ProxyChunk, openers, proxy_chunks};
+use crate::recording::{LineEvent, ProxyDirection, RecordedLine, instant};
+use clocks::cron_timing;
 
-pub(super) use clocks::{Clock, second};
+pub(super) use clocks::{CronTiming, cron_second};
 
 /// The measured properties of the proxy in front of a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Path {
+pub struct ProxyTiming {
     /// One-way latency without any delay from the script.
     pub latency: Duration,
     /// True if the handshake's writes after `PING` arrived together, so that none waited for the
@@ -27,18 +27,18 @@ pub struct Path {
 
 /// A change in a proxy's delay, inferred from bytes that it forwarded late.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Delay {
+pub struct InferredDelay {
     pub at: Time,
     /// The server behind the proxy.
     pub node: NodeId,
-    pub way: Way,
+    pub way: ProxyDirection,
     /// The extra latency from then on.
     pub by: Duration,
 }
 
 /// A change in whether a proxy resets connections as soon as they are established.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Rejection {
+pub struct RejectionChange {
     pub at: Time,
     /// The server behind the proxy.
     pub node: NodeId,
@@ -47,15 +47,15 @@ pub struct Rejection {
 
 /// The properties of the recording machine that a replay reproduces.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Evidence {
+pub struct Calibration {
     /// Indexed by node.
-    pub clocks: Vec<Clock>,
+    pub clocks: Vec<CronTiming>,
     /// Indexed by the node behind the proxy.
-    pub paths: Vec<Path>,
+    pub paths: Vec<ProxyTiming>,
     /// Delays that no `px_delay` line states.
-    pub delays: Vec<Delay>,
+    pub delays: Vec<InferredDelay>,
     /// The periods in which proxies reset connections. The recording has only the single resets.
-    pub rejections: Vec<Rejection>,
+    pub rejections: Vec<RejectionChange>,
     /// Each `REPLCONF GETACK` that no recorded `WAIT` explains, with the primary that sent it.
     pub asked: Vec<(Time, NodeId)>,
     /// The periods in which servers loaded a snapshot, by their logs. With a small dataset, a
@@ -67,77 +67,94 @@ pub struct Evidence {
 
 const GETACK: &str = "GETACK";
 
-impl Evidence {
-    /// Calibrates from a recording whose first role change was requested at `turn`.
-    pub fn of(recording: &[Line], members: &Members, turn: Time, stops: &[Stop]) -> Evidence {
-        let nodes: Vec<NodeId> = members.nodes().map(|(id, _)| id).collect();
-        let paths = nodes.iter().map(|of| path(recording, members, *of));
+impl Calibration {
+    /// Calibrates from a recording whose first role change was requested at `role_change`.
+    pub fn of(
+        recording: &[RecordedLine],
+        node_table: &NodeTable,
+        role_change: Time,
+        stops: &[ProcessStop],
+    ) -> Calibration {
+        let nodes: Vec<NodeId> = node_table.nodes().map(|(id, _)| id).collect();
+        let paths = nodes
+            .iter()
+            .map(|of| proxy_timing(recording, node_table, *of));
         let clocks = nodes
             .iter()
-            .map(|of| clock(recording, members, *of, turn, stops));
-        let said = |line: &Line| matches!(line.event, Event::PxDelay { .. });
+            .map(|of| cron_timing(recording, node_table, *of, role_change, stops));
+        let said = |line: &RecordedLine| matches!(line.event, LineEvent::PxDelay { .. });
         let mut delays = Vec::new();
         if !recording.iter().any(said) {
             for of in &nodes {
-                delays.extend(silent_delays(recording, members, *of));
+                delays.extend(infer_delays(recording, node_table, *of));
             }
         }
-        Evidence {
+        Calibration {
             clocks: clocks.collect(),
             paths: paths.collect(),
             delays,
             rejections: nodes
                 .iter()
-                .flat_map(|of| rejections(recording, members, *of))
+                .flat_map(|of| rejections(recording, node_table, *of))
                 .collect(),
             asked: nodes
                 .iter()
-                .flat_map(|of| asked(recording, members, *of))
+                .flat_map(|of| unexplained_getacks(recording, node_table, *of))
                 .collect(),
-            loading: loading(recording, members),
-            sync_delay: sync_delay(recording, members),
+            loading: loading(recording, node_table),
+            sync_delay: sync_delay(recording, node_table),
         }
     }
 }
 
 /// A period in which a process was stopped by `SIGSTOP`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Stop {
+pub struct ProcessStop {
     pub node: NodeId,
     pub from: Time,
     pub to: Time,
 }
 
-fn path(recording: &[Line], members: &Members, of: NodeId) -> Path {
-    let seen: Vec<Seen<'_>> = seen_by_proxy(recording, members, of).collect();
-    let latency = half_round_trip(&seen).unwrap_or(Duration::micros(300));
-    Path {
+fn proxy_timing(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> ProxyTiming {
+    let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, node_table, of).collect();
+    let latency = half_round_trip(&chunks).unwrap_or(Duration::micros(300));
+    ProxyTiming {
         // An outlier comes from a busy machine and is not part of the script.
         latency: latency.clamp(Duration::micros(50), Duration::micros(1_500)),
-        early: is_early(&seen),
+        early: is_early(&chunks),
     }
 }
 
 /// Returns whether the rest of a handshake arrived before the reply to its first `REPLCONF`.
-fn is_early(seen: &[Seen<'_>]) -> bool {
-    let Some(begin) = seen.iter().position(|s| s.data.contains("listening-port")) else {
+fn is_early(chunks: &[ProxyChunk<'_>]) -> bool {
+    let Some(begin) = chunks
+        .iter()
+        .position(|s| s.data.contains("listening-port"))
+    else {
         return false;
     };
-    let link = seen[begin].link;
-    let mut mine = seen[begin..].iter().filter(|s| s.came && s.link == link);
-    let answered = |s: &&Seen<'_>| s.way == Way::S2c;
+    let link = chunks[begin].link;
+    let mut mine = chunks[begin..]
+        .iter()
+        .filter(|s| s.incoming && s.link == link);
+    let answered = |s: &&ProxyChunk<'_>| s.way == ProxyDirection::S2c;
     let first = mine.find(|s| answered(s) || s.data.contains("ip-address"));
     first.is_some_and(|s| !answered(&s))
 }
 
-fn asked(recording: &[Line], members: &Members, of: NodeId) -> Vec<(Time, NodeId)> {
+fn unexplained_getacks(
+    recording: &[RecordedLine],
+    node_table: &NodeTable,
+    of: NodeId,
+) -> Vec<(Time, NodeId)> {
     let told = recording
         .iter()
-        .filter(|line| matches!(&line.event, Event::Tx { cmd, .. } if cmd.starts_with("WAIT")));
+        .filter(|line| matches!(&line.event, LineEvent::Tx { cmd, .. } if cmd.starts_with("WAIT")));
     let told = told.map(|line| instant(line.t));
     let told: Vec<Time> = told.collect();
-    let seen = seen_by_proxy(recording, members, of);
-    let asked = seen.filter(|s| s.came && s.way == Way::S2c && s.data.contains(GETACK));
+    let chunks = proxy_chunks(recording, node_table, of);
+    let asked =
+        chunks.filter(|s| s.incoming && s.way == ProxyDirection::S2c && s.data.contains(GETACK));
     let silent = asked.filter(|s| {
         let near = |at: &Time| *at <= s.at && s.at.since(*at) < Duration::millis(50);
         !told.iter().any(near)
@@ -145,11 +162,13 @@ fn asked(recording: &[Line], members: &Members, of: NodeId) -> Vec<(Time, NodeId
     silent.map(|s| (s.at, of)).collect()
 }
 
-fn loading(recording: &[Line], members: &Members) -> Vec<(NodeId, Time, Time)> {
+fn loading(recording: &[RecordedLine], node_table: &NodeTable) -> Vec<(NodeId, Time, Time)> {
     let mut all = Vec::new();
     let mut since: BTreeMap<NodeId, Time> = BTreeMap::new();
     for line in recording {
-        if let (Some(node), Event::Log { line: text }) = (members.node(&line.who), &line.event) {
+        if let (Some(node), LineEvent::Log { line: text }) =
+            (node_table.node(&line.who), &line.event)
+        {
             // From 9.0 on, a thread downloads the snapshot while the server keeps serving.
             if text.starts_with("Full resync from") || text.contains("detected RDB download") {
                 since.insert(node, instant(line.t));
@@ -166,32 +185,32 @@ fn loading(recording: &[Line], members: &Members) -> Vec<(NodeId, Time, Time)> {
 
 /// Estimates a proxy's one-way latency as the mean of two turnarounds: from the first `PING` to its
 /// `+PONG`, and from there to the next command.
-fn half_round_trip(seen: &[Seen<'_>]) -> Option<Duration> {
-    let pong = seen.iter().position(|s| s.data.starts_with("+PONG"))?;
-    let link = seen[pong].link;
-    let mine = |s: &&Seen<'_>| s.link == link;
-    let before = seen[..pong].iter().rev().filter(mine);
-    let ping = before.clone().find(|s| s.way == Way::C2s)?;
-    let to_server = seen[pong].at.since(ping.at);
-    let mut after = seen[pong + 1..].iter().filter(mine);
-    let next = after.find(|s| s.way == Way::C2s && s.came)?;
-    let went_on = seen[pong..].iter().filter(mine);
-    let went_on = went_on.filter(|s| s.way == Way::S2c && s.at <= next.at);
+fn half_round_trip(chunks: &[ProxyChunk<'_>]) -> Option<Duration> {
+    let pong = chunks.iter().position(|s| s.data.starts_with("+PONG"))?;
+    let link = chunks[pong].link;
+    let mine = |s: &&ProxyChunk<'_>| s.link == link;
+    let before = chunks[..pong].iter().rev().filter(mine);
+    let ping = before.clone().find(|s| s.way == ProxyDirection::C2s)?;
+    let to_server = chunks[pong].at.since(ping.at);
+    let mut after = chunks[pong + 1..].iter().filter(mine);
+    let next = after.find(|s| s.way == ProxyDirection::C2s && s.incoming)?;
+    let went_on = chunks[pong..].iter().filter(mine);
+    let went_on = went_on.filter(|s| s.way == ProxyDirection::S2c && s.at <= next.at);
     let from = went_on.map(|s| s.at).max()?;
     Some(Duration((to_server.0 + next.at.since(from).0) / 2))
 }
 
 /// Returns the periods in which a proxy held data.
-fn holds(recording: &[Line], members: &Members, of: NodeId) -> Vec<(Time, Time)> {
+fn holds(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
     let mut holds = Vec::new();
     let mut since = None;
     for line in recording {
-        if members.behind(&line.who) != Some(of) {
+        if node_table.behind_proxy(&line.who) != Some(of) {
             continue;
         }
         match (&line.event, since) {
-            (Event::PxHold { .. }, None) => since = Some(instant(line.t)),
-            (Event::PxRelease { .. }, Some(from)) => {
+            (LineEvent::PxHold { .. }, None) => since = Some(instant(line.t)),
+            (LineEvent::PxRelease { .. }, Some(from)) => {
                 holds.push((from, instant(line.t)));
                 since = None;
             }
@@ -204,12 +223,16 @@ fn holds(recording: &[Line], members: &Members, of: NodeId) -> Vec<(Time, Time)>
 
 /// Infers a proxy's delays from the bytes that it forwarded late outside of holds. The delay is
 /// taken to be their median, and to change halfway between a late chunk and a prompt one.
-fn silent_delays(recording: &[Line], members: &Members, of: NodeId) -> Vec<Delay> {
-    let seen: Vec<Seen<'_>> = seen_by_proxy(recording, members, of).collect();
-    let holds = holds(recording, members, of);
+fn infer_delays(
+    recording: &[RecordedLine],
+    node_table: &NodeTable,
+    of: NodeId,
+) -> Vec<InferredDelay> {
+    let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, node_table, of).collect();
+    let holds = holds(recording, node_table, of);
     let mut delays = Vec::new();
-    for way in [Way::C2s, Way::S2c] {
-        let gaps = forward_gaps(&seen, way, &holds);
+    for way in [ProxyDirection::C2s, ProxyDirection::S2c] {
+        let gaps = forward_gaps(&chunks, way, &holds);
         let mut late: Vec<Duration> = gaps.iter().filter_map(|(_, gap)| *gap).collect();
         late.sort_unstable();
         let Some(usual) = late.get(late.len() / 2).copied() else {
@@ -222,7 +245,7 @@ fn silent_delays(recording: &[Line], members: &Members, of: NodeId) -> Vec<Delay
                 let at = last.map_or(Time::ZERO, |last: Time| {
                     last + Duration(came.since(last).0 / 2)
                 });
-                delays.push(Delay {
+                delays.push(InferredDelay {
                     at,
                     node: of,
                     way,
@@ -237,20 +260,24 @@ fn silent_delays(recording: &[Line], members: &Members, of: NodeId) -> Vec<Delay
 
 /// Infers the periods in which a proxy reset connections. Each boundary lies halfway between a
 /// connection that it reset and one that it accepted.
-fn rejections(recording: &[Line], members: &Members, of: NodeId) -> Vec<Rejection> {
+fn rejections(
+    recording: &[RecordedLine],
+    node_table: &NodeTable,
+    of: NodeId,
+) -> Vec<RejectionChange> {
     let mut rejections = Vec::new();
     let (mut before, mut last) = (false, Time::ZERO);
     for line in recording {
-        if members.behind(&line.who) != Some(of) {
+        if node_table.behind_proxy(&line.who) != Some(of) {
             continue;
         }
-        let rejects = matches!(line.event, Event::PxReject { .. });
-        if !rejects && !matches!(line.event, Event::PxAccept { .. } | Event::PxListen) {
+        let rejects = matches!(line.event, LineEvent::PxReject { .. });
+        if !rejects && !matches!(line.event, LineEvent::PxAccept { .. } | LineEvent::PxListen) {
             continue;
         }
         let at = instant(line.t);
         if rejects != before {
-            rejections.push(Rejection {
+            rejections.push(RejectionChange {
                 at: last + Duration(at.since(last).0 / 2),
                 node: of,
                 begins: rejects,
@@ -264,15 +291,15 @@ fn rejections(recording: &[Line], members: &Members, of: NodeId) -> Vec<Rejectio
 /// Returns each chunk's arrival time, and its forwarding delay if it had one. Held chunks are
 /// skipped.
 fn forward_gaps(
-    seen: &[Seen<'_>],
-    way: Way,
+    chunks: &[ProxyChunk<'_>],
+    way: ProxyDirection,
     holds: &[(Time, Time)],
 ) -> Vec<(Time, Option<Duration>)> {
     let mut gaps: Vec<(Time, Option<Duration>)> = Vec::new();
     // Chunks not yet seen to be forwarded: link, size, index in `gaps`.
     let mut waiting: Vec<(u32, u64, usize)> = Vec::new();
-    for s in seen.iter().filter(|s| s.way == way) {
-        if s.came {
+    for s in chunks.iter().filter(|s| s.way == way) {
+        if s.incoming {
             waiting.push((s.link, s.bytes, gaps.len()));
             gaps.push((s.at, None));
             continue;
@@ -296,13 +323,13 @@ fn forward_gaps(
     gaps
 }
 
-fn sync_delay(recording: &[Line], members: &Members) -> Duration {
-    for (of, _) in members.nodes() {
+fn sync_delay(recording: &[RecordedLine], node_table: &NodeTable) -> Duration {
+    for (of, _) in node_table.nodes() {
         let mut asked = None;
-        for s in seen_by_proxy(recording, members, of) {
+        for s in proxy_chunks(recording, node_table, of) {
             match (s.way, asked) {
-                (Way::C2s, _) if s.data.contains("PSYNC") => asked = Some(s.at),
-                (Way::S2c, Some(at)) if s.data.starts_with("+FULLRESYNC") => {
+                (ProxyDirection::C2s, _) if s.data.contains("PSYNC") => asked = Some(s.at),
+                (ProxyDirection::S2c, Some(at)) if s.data.starts_with("+FULLRESYNC") => {
                     let slow = s.at.since(at) > Duration::secs(1);
                     return if slow {
                         Duration::secs(5)
@@ -321,7 +348,7 @@ fn sync_delay(recording: &[Line], members: &Members) -> Duration {
 mod tests {
     use super::*;
 
-    fn lines(text: &str) -> Vec<Line> {
+    fn lines(text: &str) -> Vec<RecordedLine> {
         let parse = |line| serde_json::from_str(line).expect("a line");
         text.lines().map(parse).collect()
     }
@@ -337,8 +364,8 @@ mod tests {
 {"t":2,"who":"PA","ev":"px_accept","link":3}
 {"t":3,"who":"PA","ev":"px","link":1,"dir":"c2s","n":49,"data":"*3\r\n$8\r\nREPLCONF\r\n$14\r\nlistening-port\r\n$4\r\n7013\r\n"}"#,
         );
-        let members = Members::of(&recording).expect("three servers");
-        let openers = openers(&recording, &members, NodeId(0));
+        let node_table = NodeTable::of(&recording).expect("three servers");
+        let openers = openers(&recording, &node_table, NodeId(0));
         let expected = [(1, NodeId(2)), (2, NodeId(1))];
         assert_eq!(openers, BTreeMap::from(expected));
     }
@@ -359,26 +386,26 @@ mod tests {
 {"t":900,"who":"PB","ev":"px","link":1,"dir":"c2s","n":34,"data":"*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$1\r\n0\r\n"}
 {"t":1050,"who":"PB","ev":"px_fwd","link":1,"dir":"c2s","n":34,"data":"*3"}"#,
         );
-        let members = Members::of(&recording).expect("two servers");
-        let evidence = Evidence::of(&recording, &members, Time::ZERO, &[]);
-        let (at, way) = (Time(7_000_000), Way::C2s);
+        let node_table = NodeTable::of(&recording).expect("two servers");
+        let calibration = Calibration::of(&recording, &node_table, Time::ZERO, &[]);
+        let (at, way) = (Time(7_000_000), ProxyDirection::C2s);
         let node = NodeId(1);
-        let there = Delay {
+        let there = InferredDelay {
             at,
             node,
             way,
             by: Duration::millis(150),
         };
-        let back = Delay {
+        let back = InferredDelay {
             at: Time::ZERO,
-            way: Way::S2c,
+            way: ProxyDirection::S2c,
             by: Duration::micros(150_600),
             ..there
         };
-        assert_eq!(evidence.delays, [there, back]);
-        assert_eq!(evidence.paths[1].latency, Duration::micros(300));
-        assert!(evidence.paths[1].early);
-        assert_eq!(evidence.clocks[0].tick, Some(Time(900_000_000)));
-        assert_eq!(evidence.clocks[1].tick, None);
+        assert_eq!(calibration.delays, [there, back]);
+        assert_eq!(calibration.paths[1].latency, Duration::micros(300));
+        assert!(calibration.paths[1].early);
+        assert_eq!(calibration.clocks[0].tick, Some(Time(900_000_000)));
+        assert_eq!(calibration.clocks[1].tick, None);
     }
 }

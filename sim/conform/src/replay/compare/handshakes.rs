@@ -9,37 +9,48 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
-use super::{Run, Sides, Tally};
+use super::{AlignedPlayback, ObservationBuilder, ReplayComparison};
 use crate::agreement::{Observation, not_compared};
 use crate::harness::WireEvent;
-use crate::recording::traffic::{self, Talk, first_word, openers};
-use crate::recording::{Event, Line};
+use crate::recording::traffic::{self, HandshakeLog, first_word, openers};
+use crate::recording::{LineEvent, RecordedLine};
 use crate::replay::replies;
 
-pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
-    let proxied = |line: &Line| sides.plan.members.behind(&line.who).is_some();
-    if !sides.recording.iter().any(proxied) {
+pub(super) fn compare_run(
+    comparison: &ReplayComparison<'_>,
+    run: &AlignedPlayback,
+) -> Vec<Observation> {
+    let proxied =
+        |line: &RecordedLine| comparison.plan.node_table.behind_proxy(&line.who).is_some();
+    if !comparison.recording.iter().any(proxied) {
         let why = "the recording has no lines of a proxy between servers";
         return vec![not_compared("servers: handshakes", why)];
     }
     let mut observations = Vec::new();
-    for (to, member) in sides.plan.members.nodes() {
-        for (from, other) in sides.plan.members.nodes().filter(|(from, _)| *from != to) {
+    for (to, member) in comparison.plan.node_table.nodes() {
+        for (from, other) in comparison
+            .plan
+            .node_table
+            .nodes()
+            .filter(|(from, _)| *from != to)
+        {
             let (name, opener) = (&member.name, &other.name);
-            let recorded = recorded(sides, from, to);
-            let (model, dials) = modelled(sides, run, from, to);
+            let recorded = recorded(comparison, from, to);
+            let (model, dials) = modelled(comparison, run, from, to);
             if recorded.is_empty() && model.is_empty() {
                 continue;
             }
-            let mut tally = Tally::of(format!("{opener} to {name}: handshakes"));
-            talks(&recorded, &model, &mut tally);
-            let tries = recorded.len() + refusals(sides, from, to) + rejected(sides, from, to);
-            tally.compared += 1;
+            let mut builder = ObservationBuilder::new(format!("{opener} to {name}: handshakes"));
+            compare_handshakes(&recorded, &model, &mut builder);
+            let tries = recorded.len()
+                + count_refused(comparison, from, to)
+                + count_rejected(comparison, from, to);
+            builder.compared += 1;
             if tries.abs_diff(dials) > (tries / 10).max(1) {
                 let at = recorded.first().map_or(Time::ZERO, |(at, _)| *at);
-                tally.differ(at, format!("{tries} tries"), format!("{dials} tries"));
+                builder.differ(at, format!("{tries} tries"), format!("{dials} tries"));
             }
-            observations.push(tally.observation());
+            observations.push(builder.finish());
         }
     }
     observations
@@ -47,41 +58,47 @@ pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
 
 /// Compares handshakes in order. Consecutive equal ones count once, because their number depends on
 /// timing.
-fn talks(recorded: &[(Time, Talk)], model: &[(Time, Talk)], tally: &mut Tally) {
-    let distinct = |talks: &[(Time, Talk)]| {
-        let mut talks: Vec<(Time, Talk)> = talks.to_vec();
-        talks.dedup_by(|a, b| a.1 == b.1);
+fn compare_handshakes(
+    recorded: &[(Time, HandshakeLog)],
+    model: &[(Time, HandshakeLog)],
+    builder: &mut ObservationBuilder,
+) {
+    let distinct = |handshakes: &[(Time, HandshakeLog)]| {
+        let mut handshakes: Vec<(Time, HandshakeLog)> = handshakes.to_vec();
+        handshakes.dedup_by(|a, b| a.1 == b.1);
         // A connection without a command carries no information.
-        talks.retain(|(_, talk)| !talk.said.is_empty());
-        talks
+        handshakes.retain(|(_, handshake)| !handshake.requests.is_empty());
+        handshakes
     };
     let (recorded, model) = (distinct(recorded), distinct(model));
     for place in 0..recorded.len().max(model.len()) {
         let at = recorded.get(place).or(recorded.last());
-        let nothing = Talk::default();
-        let talk = |talks: &[(Time, Talk)]| {
-            let talk = talks.get(place).map_or(&nothing, |(_, talk)| talk);
-            talk.clone()
+        let nothing = HandshakeLog::default();
+        let handshake = |handshakes: &[(Time, HandshakeLog)]| {
+            let handshake = handshakes
+                .get(place)
+                .map_or(&nothing, |(_, handshake)| handshake);
+            handshake.clone()
         };
-        let (one, other) = (talk(&recorded), talk(&model));
-        tally.compared += (one.said.len() + one.answered.len()) as u32;
+        let (one, other) = (handshake(&recorded), handshake(&model));
+        builder.compared += (one.requests.len() + one.replies.len()) as u32;
         if one != other {
             let at = at.map_or(Time::ZERO, |(at, _)| *at);
-            tally.differ(at, one.to_string(), other.to_string());
+            builder.differ(at, one.to_string(), other.to_string());
         }
     }
 }
 
 /// Counts refused connection attempts in the log of `from`. A proxy that is not listening cannot
 /// record them.
-fn refusals(sides: &Sides<'_>, from: NodeId, to: NodeId) -> usize {
-    let name = sides.plan.members.name(from);
-    let port = sides.plan.members.nodes().find(|(id, _)| *id == to);
+fn count_refused(comparison: &ReplayComparison<'_>, from: NodeId, to: NodeId) -> usize {
+    let name = comparison.plan.node_table.name(from);
+    let port = comparison.plan.node_table.nodes().find(|(id, _)| *id == to);
     let port = format!(":{}", port.map_or(0, |(_, member)| member.announced));
     let mut towards = false;
     let mut count = 0;
-    for line in sides.recording.iter().filter(|line| line.who == name) {
-        if let Event::Log { line } = &line.event {
+    for line in comparison.recording.iter().filter(|line| line.who == name) {
+        if let LineEvent::Log { line } = &line.event {
             let dials = line.starts_with("Connecting to") || line.starts_with("Reconnecting to");
             if dials {
                 towards = line.ends_with(&port);
@@ -94,28 +111,39 @@ fn refusals(sides: &Sides<'_>, from: NodeId, to: NodeId) -> usize {
 }
 
 /// Counts the connections that a proxy reset as soon as it had accepted them.
-fn rejected(sides: &Sides<'_>, from: NodeId, to: NodeId) -> usize {
-    let members = &sides.plan.members;
-    let rejected = sides.recording.iter().filter(|line| {
-        let Event::PxReject { from: named } = &line.event else {
+fn count_rejected(comparison: &ReplayComparison<'_>, from: NodeId, to: NodeId) -> usize {
+    let node_table = &comparison.plan.node_table;
+    let rejected = comparison.recording.iter().filter(|line| {
+        let LineEvent::PxReject { from: named } = &line.event else {
             return false;
         };
-        members.behind(&line.who) == Some(to) && members.dialler(named.as_deref(), to) == Some(from)
+        node_table.behind_proxy(&line.who) == Some(to)
+            && node_table.opener(named.as_deref(), to) == Some(from)
     });
     rejected.count()
 }
 
-fn recorded(sides: &Sides<'_>, from: NodeId, to: NodeId) -> Vec<(Time, Talk)> {
-    let openers = openers(sides.recording, &sides.plan.members, to);
-    let talks = traffic::talks(sides.recording, &sides.plan.members, to).into_iter();
-    let mine = talks.filter(|(link, _)| openers.get(link) == Some(&from));
-    mine.map(|(_, talk)| talk).collect()
+fn recorded(
+    comparison: &ReplayComparison<'_>,
+    from: NodeId,
+    to: NodeId,
+) -> Vec<(Time, HandshakeLog)> {
+    let openers = openers(comparison.recording, &comparison.plan.node_table, to);
+    let handshakes =
+        traffic::handshakes(comparison.recording, &comparison.plan.node_table, to).into_iter();
+    let mine = handshakes.filter(|(link, _)| openers.get(link) == Some(&from));
+    mine.map(|(_, handshake)| handshake).collect()
 }
 
-fn modelled(sides: &Sides<'_>, run: &Run, from: NodeId, to: NodeId) -> (Vec<(Time, Talk)>, usize) {
-    let mut links: BTreeMap<u32, (Time, Talk)> = BTreeMap::new();
+fn modelled(
+    comparison: &ReplayComparison<'_>,
+    run: &AlignedPlayback,
+    from: NodeId,
+    to: NodeId,
+) -> (Vec<(Time, HandshakeLog)>, usize) {
+    let mut links: BTreeMap<u32, (Time, HandshakeLog)> = BTreeMap::new();
     let mut dials = 0;
-    for passed in &run.played.wire {
+    for passed in &run.playback.wire {
         if (passed.from, passed.to) != (from, to) {
             continue;
         }
@@ -124,19 +152,23 @@ fn modelled(sides: &Sides<'_>, run: &Run, from: NodeId, to: NodeId) -> (Vec<(Tim
             WireEvent::Refused => dials += 1,
             WireEvent::Made => {
                 dials += 1;
-                link.or_insert((passed.at, Talk::default()));
+                link.or_insert((passed.at, HandshakeLog::default()));
             }
             WireEvent::Sent(Message::Request(Request { command, .. })) => {
-                let (_, talk) = link.or_default();
-                if let Some(text) = request(command, sides) {
-                    talk.said.push(text);
+                let (_, handshake) = link.or_default();
+                if let Some(text) = describe_request(command, comparison) {
+                    handshake.requests.push(text);
                 }
             }
             WireEvent::Answered(Message::Reply { reply, .. }) => {
-                let (_, talk) = link.or_default();
-                if talk.answered.len() < talk.said.len() {
-                    let text = replies::modelled(&reply, &sides.plan.words, &sides.plan.members);
-                    talk.answered.push(first_word(&text));
+                let (_, handshake) = link.or_default();
+                if handshake.replies.len() < handshake.requests.len() {
+                    let text = replies::modelled(
+                        &reply,
+                        &comparison.plan.words,
+                        &comparison.plan.node_table,
+                    );
+                    handshake.replies.push(first_word(&text));
                 }
             }
             WireEvent::Sent(_) | WireEvent::Answered(_) => {}
@@ -146,10 +178,12 @@ fn modelled(sides: &Sides<'_>, run: &Run, from: NodeId, to: NodeId) -> (Vec<(Tim
 }
 
 /// Formats a handshake command as a recorded one is formatted. Returns `None` for `REPLCONF ACK`.
-fn request(command: Command, sides: &Sides<'_>) -> Option<String> {
+fn describe_request(command: Command, comparison: &ReplayComparison<'_>) -> Option<String> {
     let name = |addr| {
-        let node = sides.plan.words.addresses.node(addr);
-        node.map_or("somebody else", |node| sides.plan.members.name(node))
+        let node = comparison.plan.words.addresses.node(addr);
+        node.map_or("somebody else", |node| {
+            comparison.plan.node_table.name(node)
+        })
     };
     if let Command::ReplConfAddress(addr) = command {
         return Some(format!("REPLCONF listening-port of {}", name(addr)));

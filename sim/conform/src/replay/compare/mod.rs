@@ -15,20 +15,20 @@ mod states;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::Behaviour;
 
-use super::calibration::Evidence;
-use super::clients::Clients;
+use super::calibration::Calibration;
+use super::clients::ReplayClients;
 use super::command_parser::Words;
-use super::milestones::{self, Milestone};
-use super::playback::{Pace, Plan, Played, Shift, play};
-use super::script::{Act, Script};
+use super::milestones::{self, FailoverMilestone};
+use super::playback::{ClientShift, Playback, RedirectPace, ReplayPlan, play};
+use super::script::{ReplayScript, ScriptAction};
 use super::time_map::TimeMap;
 use crate::agreement::{Difference, Observation, observation};
 use crate::recording::error::RecordingError;
-use crate::recording::node_table::Members;
-use crate::recording::{Event, Line, ms};
+use crate::recording::node_table::NodeTable;
+use crate::recording::{LineEvent, RecordedLine, ms};
 
 /// Limit on the replays that calibrate the time map.
-const PASSES: usize = 3;
+const MAX_PASSES: usize = 3;
 
 /// The client shifts to try, in tenths of a millisecond. Shifts beyond twice the recorder's lag are
 /// skipped.
@@ -37,66 +37,67 @@ const SHIFTS: [i64; 20] = [
 ];
 
 /// Minimum uncertainty of a recorded client's times.
-const LEAST_LAG: Duration = Duration::millis(5);
+const MIN_LAG: Duration = Duration::millis(5);
 
 /// One replay, with the mapping from recorded times to its own.
-struct Run {
-    played: Played,
+struct AlignedPlayback {
+    playback: Playback,
     time_map: TimeMap,
 }
 
 /// A recording together with its baseline replay.
-struct Sides<'a> {
-    recording: &'a [Line],
-    plan: &'a Plan,
-    milestones: Vec<Milestone>,
+struct ReplayComparison<'a> {
+    recording: &'a [RecordedLine],
+    plan: &'a ReplayPlan,
+    milestones: Vec<FailoverMilestone>,
     /// True if compaction dropped client commands, so that a key may lack a value in the replay.
-    thinned: bool,
+    compacted: bool,
     /// The replay without a client shift.
-    run: Run,
+    run: AlignedPlayback,
 }
 
 /// Replays a standalone recording in the model and compares the two.
-pub(super) fn observe(
-    recording: &[Line],
+pub(crate) fn replay_and_compare(
+    recording: &[RecordedLine],
     behaviour: &'static Behaviour,
 ) -> Result<Vec<Observation>, RecordingError> {
-    let plan = plan(recording, behaviour)?;
+    let plan = read_plan(recording, behaviour)?;
     let begin = plan.script.begin().map_or(Time::ZERO, |(at, _)| at);
-    let mut milestones = milestones::recorded(recording, &plan.members);
+    let mut milestones = milestones::recorded(recording, &plan.node_table);
     milestones.retain(|milestone| milestone.at >= begin);
     let mut time_map = TimeMap::default();
-    let mut run = run(&plan, &milestones, &time_map, Shift::default());
-    for _ in 1..PASSES {
-        if run.time_map.farthest(&time_map) < Duration::micros(200) {
+    let mut run = play_aligned(&plan, &milestones, &time_map, ClientShift::default());
+    for _ in 1..MAX_PASSES {
+        if run.time_map.max_distance(&time_map) < Duration::micros(200) {
             break;
         }
         time_map = run.time_map.clone();
-        run = self::run(&plan, &milestones, &time_map, Shift::default());
+        run = play_aligned(&plan, &milestones, &time_map, ClientShift::default());
     }
     let time_map = run.time_map.clone();
-    let sides = Sides {
+    let comparison = ReplayComparison {
         recording,
         plan: &plan,
         milestones,
-        thinned: recording.iter().any(is_thinned),
+        compacted: recording.iter().any(has_dropped_commands),
         run,
     };
-    let mut crowd = (commands::Open::new(&sides), probes::Open::new(&sides));
-    crowd.0.close(&sides, &sides.run);
-    crowd.1.close(&sides, &sides.run);
-    let mut servers = of_servers(&sides, &sides.run);
-    for shift in shifts(sides.lag()) {
+    let mut commands = commands::UnmatchedCommands::new(&comparison);
+    let mut probes = probes::UnmatchedProbeFacts::new(&comparison);
+    commands.remove_matches(&comparison, &comparison.run);
+    probes.remove_matches(&comparison, &comparison.run);
+    let mut servers = compare_servers(&comparison, &comparison.run);
+    for shift in shifts(comparison.lag()) {
         let open = servers.iter().any(Observation::differs);
-        if crowd.0.is_closed() && crowd.1.is_closed() && !open {
+        if commands.is_empty() && probes.is_empty() && !open {
             break;
         }
-        let run = self::run(&plan, &sides.milestones, &time_map, shift);
-        crowd.0.close(&sides, &run);
-        crowd.1.close(&sides, &run);
+        let run = play_aligned(&plan, &comparison.milestones, &time_map, shift);
+        commands.remove_matches(&comparison, &run);
+        probes.remove_matches(&comparison, &run);
         if open {
             // The timing of a client's write also affects what happens between the servers.
-            let other = of_servers(&sides, &run);
+            let other = compare_servers(&comparison, &run);
             for observation in servers.iter_mut().filter(|one| one.differs()) {
                 let same = |other: &&Observation| other.what == observation.what;
                 if let Some(other) = other.iter().find(same).filter(|other| !other.differs()) {
@@ -105,67 +106,72 @@ pub(super) fn observe(
             }
         }
     }
-    servers.extend(crowd.0.observations(&sides));
-    servers.extend(crowd.1.observations(&sides));
+    servers.extend(commands.observations(&comparison));
+    servers.extend(probes.observations(&comparison));
     Ok(servers)
 }
 
-/// Returns whether the failover at `turn` had to wait for the replica to acknowledge writes.
-fn waited_for_sync(recording: &[Line], members: &Members, turn: Time) -> bool {
-    let milestones = milestones::recorded(recording, members);
+/// Returns whether the failover at `role_change` had to wait for the replica to acknowledge writes.
+fn waited_for_sync(recording: &[RecordedLine], node_table: &NodeTable, role_change: Time) -> bool {
+    let milestones = milestones::recorded(recording, node_table);
     let mut after = milestones
         .iter()
-        .skip_while(|m| m.at + Duration::millis(2) < turn);
+        .skip_while(|m| m.at + Duration::millis(2) < role_change);
     let times = (after.next(), after.next());
     matches!(times, (Some(one), Some(next)) if next.at.since(one.at) > Duration::millis(20))
 }
 
-fn is_thinned(line: &Line) -> bool {
-    let Event::Dropped { lines } = &line.event else {
+fn has_dropped_commands(line: &RecordedLine) -> bool {
+    let LineEvent::Dropped { lines } = &line.event else {
         return false;
     };
     lines.get("op").is_some_and(|count| *count > 0)
 }
 
 /// Compares everything except the clients.
-fn of_servers(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
-    let mut observations = operator::observe(sides, run);
-    observations.extend(phases::observe(sides, run));
-    observations.extend(states::observe(sides, run));
-    observations.extend(handshakes::observe(sides, run));
-    observations.extend(final_state::observe(sides, run));
+fn compare_servers(comparison: &ReplayComparison<'_>, run: &AlignedPlayback) -> Vec<Observation> {
+    let mut observations = operator::compare_run(comparison, run);
+    observations.extend(phases::compare_run(comparison, run));
+    observations.extend(states::compare_run(comparison, run));
+    observations.extend(handshakes::compare_run(comparison, run));
+    observations.extend(final_state::compare_run(comparison, run));
     observations
 }
 
-fn plan(recording: &[Line], behaviour: &'static Behaviour) -> Result<Plan, RecordingError> {
-    let members = Members::of(recording)?;
-    let mut words = Words::new(members.addresses());
-    let mut script = Script::of(recording, &members, &mut words)?;
-    let clients = Clients::of(recording, &members, &mut words)?;
-    let turn = turn(recording, &script);
-    let evidence = Evidence::of(recording, &members, turn, &script.stops());
-    script.delay(&evidence.delays);
-    script.reject(&evidence.rejections);
-    script.ask_for_acknowledgements(&evidence.asked, &mut words);
-    if recording.iter().any(is_thinned) && waited_for_sync(recording, &members, turn) {
-        script.write_before(turn, &mut words);
+fn read_plan(
+    recording: &[RecordedLine],
+    behaviour: &'static Behaviour,
+) -> Result<ReplayPlan, RecordingError> {
+    let node_table = NodeTable::of(recording)?;
+    let mut words = Words::new(node_table.addresses());
+    let mut script = ReplayScript::of(recording, &node_table, &mut words)?;
+    let clients = ReplayClients::of(recording, &node_table, &mut words)?;
+    let role_change = first_role_change(recording, &script);
+    let calibration = Calibration::of(recording, &node_table, role_change, &script.stops());
+    script.delay(&calibration.delays);
+    script.reject(&calibration.rejections);
+    script.ask_for_acknowledgements(&calibration.asked, &mut words);
+    if recording.iter().any(has_dropped_commands)
+        && waited_for_sync(recording, &node_table, role_change)
+    {
+        script.write_before(role_change, &mut words);
     }
-    Ok(Plan {
-        members,
+    Ok(ReplayPlan {
+        node_table,
         words,
         script,
         clients,
-        evidence,
+        calibration,
         behaviour,
     })
 }
 
 /// Returns the time of the first successful `FAILOVER` or `REPLICAOF` after the initial sync.
-fn turn(recording: &[Line], script: &Script) -> Time {
+fn first_role_change(recording: &[RecordedLine], script: &ReplayScript) -> Time {
     let begin = script.begin().map_or(0, |(_, index)| index);
     let mut steps = script.steps[begin..].iter();
     let moved = steps.find(|step| match step.act() {
-        Some(Act::Say { text, .. }) => {
+        Some(ScriptAction::Command { text, .. }) => {
             let moves = text.starts_with("FAILOVER") || text.starts_with("REPLICAOF");
             let reply = operator::reply_after(recording, step.line);
             moves && reply.is_some_and(|(_, reply)| reply == "+OK")
@@ -175,34 +181,44 @@ fn turn(recording: &[Line], script: &Script) -> Time {
     moved.map_or(Time::ZERO, |step| step.at)
 }
 
-fn run(plan: &Plan, milestones: &[Milestone], time_map: &TimeMap, shift: Shift) -> Run {
-    let mut played = play(plan, time_map, shift);
+fn play_aligned(
+    plan: &ReplayPlan,
+    milestones: &[FailoverMilestone],
+    time_map: &TimeMap,
+    shift: ClientShift,
+) -> AlignedPlayback {
+    let mut playback = play(plan, time_map, shift);
     // The setup before the script starts is not compared.
-    let begin = plan.script.begin().map(|(_, index)| played.steps[index]);
-    played
+    let begin = plan.script.begin().map(|(_, index)| playback.steps[index]);
+    playback
         .milestones
         .retain(|milestone| begin.is_none_or(|begin| milestone.at >= begin));
     // Only actions anchor the time map, because polling saw the awaited conditions late.
-    let steps = plan.script.steps.iter().zip(&played.steps);
+    let steps = plan.script.steps.iter().zip(&playback.steps);
     let done = steps.filter(|(step, _)| step.act().is_some());
     let mut knots: Vec<(Time, Time)> = done.map(|(step, at)| (step.at, *at)).collect();
-    let pairs = milestones::pairs(milestones, &played.milestones);
+    let pairs = milestones::pairs(milestones, &playback.milestones);
     knots.extend(
         pairs
             .iter()
             .map(|(recorded, model)| (recorded.at, model.at)),
     );
-    Run {
-        time_map: TimeMap::joining(knots),
-        played,
+    AlignedPlayback {
+        time_map: TimeMap::through(knots),
+        playback,
     }
 }
 
 /// Returns the client shifts to try after the baseline.
-fn shifts(lag: Duration) -> impl Iterator<Item = Shift> {
-    let fits = move |tenths: &i64| tenths.unsigned_abs() * 100_000 <= lag.0.max(LEAST_LAG.0) * 2;
+fn shifts(lag: Duration) -> impl Iterator<Item = ClientShift> {
+    let fits = move |tenths: &i64| tenths.unsigned_abs() * 100_000 <= lag.0.max(MIN_LAG.0) * 2;
     let moved = SHIFTS.into_iter().filter(fits).flat_map(|tenths| {
-        [Pace::AsRecorded, Pace::AtOnce, Pace::Late].map(|pace| Shift {
+        [
+            RedirectPace::AsRecorded,
+            RedirectPace::AtOnce,
+            RedirectPace::Late,
+        ]
+        .map(|pace| ClientShift {
             by: tenths * 100_000,
             pace,
         })
@@ -210,23 +226,23 @@ fn shifts(lag: Duration) -> impl Iterator<Item = Shift> {
     moved.skip(1)
 }
 
-impl Sides<'_> {
-    /// Returns the recorder's largest lag, but at least [`LEAST_LAG`].
+impl ReplayComparison<'_> {
+    /// Returns the recorder's largest lag, but at least [`MIN_LAG`].
     fn lag(&self) -> Duration {
-        self.plan.script.lag.max(LEAST_LAG)
+        self.plan.script.lag.max(MIN_LAG)
     }
 }
 
 /// An [`Observation`] under construction.
-struct Tally {
+struct ObservationBuilder {
     what: String,
     compared: u32,
     differences: Vec<Difference>,
 }
 
-impl Tally {
-    fn of(what: impl Into<String>) -> Tally {
-        Tally {
+impl ObservationBuilder {
+    fn new(what: impl Into<String>) -> ObservationBuilder {
+        ObservationBuilder {
             what: what.into(),
             compared: 0,
             differences: Vec::new(),
@@ -234,7 +250,7 @@ impl Tally {
     }
 
     /// Counts one fact, and records a difference if the texts are not equal.
-    fn same(&mut self, at: Time, about: &str, recorded: &str, model: &str) {
+    fn compare_texts(&mut self, at: Time, about: &str, recorded: &str, model: &str) {
         self.compared += 1;
         if recorded != model {
             self.differ(at, format!("{about}{recorded}"), format!("{about}{model}"));
@@ -249,7 +265,7 @@ impl Tally {
         });
     }
 
-    fn observation(self) -> Observation {
+    fn finish(self) -> Observation {
         observation(self.what, self.compared as usize, self.differences)
     }
 }

@@ -6,22 +6,22 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverState, Role};
 
-use super::{Run, Sides, Tally};
+use super::{AlignedPlayback, ObservationBuilder, ReplayComparison};
 use crate::agreement::Observation;
-use crate::recording::{Event, Line, instant};
+use crate::recording::{LineEvent, RecordedLine, instant};
 use crate::replay::replies::NodeState;
 
 /// A poll every 5 ms cannot miss a state that lasts longer than this plus the recorder's lag.
-const SEEN: Duration = Duration::millis(40);
+const VISIBLE_DURATION: Duration = Duration::millis(40);
 
 /// Returns the recorded states of a server, each with its start time.
-pub(super) fn recorded(recording: &[Line], name: &str) -> Vec<(Time, NodeState)> {
+pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, NodeState)> {
     let mut role = Role::Primary;
     let mut failover = FailoverState::NoFailover;
     let mut linked = false;
     let mut states: Vec<(Time, NodeState)> = Vec::new();
     for line in recording.iter().filter(|line| line.who == name) {
-        let Event::Info { d } = &line.event else {
+        let LineEvent::Info { d } = &line.event else {
             continue;
         };
         let field = |name: &str| d.get(name).map(|value| value.as_str().unwrap_or(""));
@@ -51,13 +51,17 @@ pub(super) fn recorded(recording: &[Line], name: &str) -> Vec<(Time, NodeState)>
     states
 }
 
-pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
-    let nodes = sides.plan.members.nodes();
+pub(super) fn compare_run(
+    comparison: &ReplayComparison<'_>,
+    run: &AlignedPlayback,
+) -> Vec<Observation> {
+    let nodes = comparison.plan.node_table.nodes();
     nodes
         .map(|(node, member)| {
-            let mut tally = Tally::of(format!("{}: role, failover state and link", member.name));
-            let recorded = recorded(sides.recording, &member.name);
-            let all = &run.played.states[usize::from(node.0)];
+            let mut builder =
+                ObservationBuilder::new(format!("{}: role, failover state and link", member.name));
+            let recorded = recorded(comparison.recording, &member.name);
+            let all = &run.playback.states[usize::from(node.0)];
             // The recorder starts polling only after the initial sync.
             let begin = recorded.first().map_or(Time::ZERO, |(at, _)| *at);
             let begin = run.time_map.modelled(begin);
@@ -66,30 +70,30 @@ pub(super) fn observe(sides: &Sides<'_>, run: &Run) -> Vec<Observation> {
             if let Some((at, _)) = seen.first_mut() {
                 *at = begin.max(*at);
             }
-            compare(sides, run, &recorded, &seen, &mut tally);
-            tally.observation()
+            compare_states(comparison, run, &recorded, &seen, &mut builder);
+            builder.finish()
         })
         .collect()
 }
 
-fn compare(
-    sides: &Sides<'_>,
-    run: &Run,
+fn compare_states(
+    comparison: &ReplayComparison<'_>,
+    run: &AlignedPlayback,
     recorded: &[(Time, NodeState)],
     model: &[(Time, NodeState)],
-    tally: &mut Tally,
+    builder: &mut ObservationBuilder,
 ) {
     let lasting = |place: usize| -> bool {
         let until = model.get(place + 1).map(|(at, _)| *at);
-        let until = until.or(run.played.steps.last().copied());
-        until.unwrap_or_default().since(model[place].0) > SEEN + sides.lag()
+        let until = until.or(run.playback.steps.last().copied());
+        until.unwrap_or_default().since(model[place].0) > VISIBLE_DURATION + comparison.lag()
     };
     let matched = align(recorded, model, &lasting);
     for (at, state) in recorded.iter().zip(&matched).filter_map(|(r, m)| match m {
         None => Some(r),
         Some(_) => None,
     }) {
-        tally.differ(*at, state.to_string(), "never, at this place".to_owned());
+        builder.differ(*at, state.to_string(), "never, at this place".to_owned());
     }
     for (place, (at, state)) in model.iter().enumerate() {
         let seen = matched.contains(&Some(place)) || {
@@ -102,10 +106,10 @@ fn compare(
         };
         if lasting(place) && !seen {
             let recorded = "never, at this place".to_owned();
-            tally.differ(*at, recorded, state.to_string());
+            builder.differ(*at, recorded, state.to_string());
         }
     }
-    tally.compared += recorded.len() as u32;
+    builder.compared += recorded.len() as u32;
 }
 
 /// Returns each recorded state's index in `model`, by a longest common subsequence in which the

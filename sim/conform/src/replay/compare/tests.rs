@@ -3,8 +3,8 @@
 use rebound_sim::valkey::{Command, FailoverEnd, Message, NodeId, Request};
 
 use super::*;
-use crate::harness::{Passed, WireEvent};
-use crate::replay::milestones::Mark;
+use crate::harness::{WireEvent, WireRecord};
+use crate::replay::milestones::FailoverMark;
 
 const A: NodeId = NodeId(0);
 const B: NodeId = NodeId(1);
@@ -38,11 +38,11 @@ fn lines(parts: &[&str]) -> Vec<Line> {
         .collect()
 }
 
-fn played(parts: &[&str]) -> (Plan, Played) {
+fn playback(parts: &[&str]) -> (ReplayPlan, Playback) {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
     let plan = plan(&lines(parts), behaviour).expect("a script");
-    let run = run(&plan, &[], &TimeMap::default(), Shift::default());
-    (plan, run.played)
+    let run = run(&plan, &[], &TimeMap::default(), ClientShift::default());
+    (plan, run.playback)
 }
 
 fn end(at: u32) -> String {
@@ -50,13 +50,13 @@ fn end(at: u32) -> String {
 }
 
 /// What passed on connections that `from` has opened to `to`.
-fn wire(played: &Played, from: NodeId, to: NodeId) -> impl Iterator<Item = &Passed> {
-    let all = played.wire.iter();
+fn wire(playback: &Playback, from: NodeId, to: NodeId) -> impl Iterator<Item = &WireRecord> {
+    let all = playback.wire.iter();
     all.filter(move |passed| (passed.from, passed.to) == (from, to))
 }
 
-fn passes(played: &Played, node: NodeId, what: Mark) -> bool {
-    let mut milestones = played.milestones.iter();
+fn passes(playback: &Playback, node: NodeId, what: FailoverMark) -> bool {
+    let mut milestones = playback.milestones.iter();
     milestones.any(|milestone| milestone.node == node && milestone.what == what)
 }
 
@@ -66,24 +66,28 @@ fn connections_are_reset_until_one_is_accepted() {
 {"t":1601,"who":"PB","ev":"px_reject"}
 {"t":1701,"who":"PB","ev":"px_reject"}
 {"t":1801,"who":"PB","ev":"px_accept","link":1}"#;
-    let (_, played) = played(&[PAIR, FAILOVER, rejected, &end(3000)]);
-    let made: Vec<Time> = wire(&played, A, B)
+    let (_, playback) = playback(&[PAIR, FAILOVER, rejected, &end(3000)]);
+    let made: Vec<Time> = wire(&playback, A, B)
         .filter(|passed| passed.what == WireEvent::Made)
         .map(|passed| passed.at)
         .collect();
     assert!((3..=5).contains(&made.len()), "{made:?}");
-    let mut answered = wire(&played, A, B);
+    let mut answered = wire(&playback, A, B);
     let answered = answered.find(|passed| matches!(passed.what, WireEvent::Answered(_)));
     let answered = answered.expect("a hand-over at last").at;
     assert!(answered >= made[made.len() - 1], "{made:?}");
-    assert!(passes(&played, A, Mark::Over(FailoverEnd::Success)));
+    assert!(passes(
+        &playback,
+        A,
+        FailoverMark::Over(FailoverEnd::Success)
+    ));
 }
 
 /// The recorded word came half a second after the order, the model's comes at once.
 #[test]
 fn a_connection_is_cut_at_the_word_after_which_it_was() {
     let cut = |t, why| format!(r#"{{"t":{t},"who":"PB","ev":"px_cut","link":1,"why":"{why}"}}"#);
-    let (_, ping) = played(&[
+    let (_, ping) = playback(&[
         PAIR,
         FAILOVER,
         HANDSHAKE,
@@ -98,16 +102,16 @@ fn a_connection_is_cut_at_the_word_after_which_it_was() {
         ),
         "PING has no reply: {said:?}"
     );
-    assert!(passes(&ping, A, Mark::Over(FailoverEnd::Success)));
+    assert!(passes(&ping, A, FailoverMark::Over(FailoverEnd::Success)));
 
     // Long after the word has gone on in the model, and long before.
     for (t, why, promoted) in [(2003.0, "cutbefore", false), (2000.7, "cut", true)] {
-        let (_, psync) = played(&[PAIR, FAILOVER, HANDSHAKE, REST, &cut(t, why), &end(4000)]);
+        let (_, psync) = playback(&[PAIR, FAILOVER, HANDSHAKE, REST, &cut(t, why), &end(4000)]);
         assert!(
-            passes(&psync, A, Mark::Over(FailoverEnd::Rejected)),
+            passes(&psync, A, FailoverMark::Over(FailoverEnd::Rejected)),
             "{why}"
         );
-        assert_eq!(passes(&psync, B, Mark::Promoted), promoted, "{why}");
+        assert_eq!(passes(&psync, B, FailoverMark::Promoted), promoted, "{why}");
     }
 }
 
@@ -130,9 +134,9 @@ fn a_server_is_whose_replica_its_configuration_says_each_time() {
         (ordered, false),
         ("", false),
     ] {
-        let (_, played) = played(&[start, then, &end(3000)]);
-        assert_eq!(played.in_vain, [0; 0]);
-        let state = played.endings[1].state.expect("a process");
+        let (_, playback) = playback(&[start, then, &end(3000)]);
+        assert_eq!(playback.timed_out, [0; 0]);
+        let state = playback.final_states[1].state.expect("a process");
         assert_eq!(state.linked, linked, "{then}");
     }
 }
@@ -142,9 +146,9 @@ fn a_server_that_is_started_later_is_not_waited_for() {
     let later = r#"{"t":1000,"who":"lab","ev":"start","node":"C","port":7003}
 {"t":1020,"who":"admin","ev":"tx","node":"C","cmd":"REPLICAOF 127.0.0.1 7011"}
 {"t":1100,"who":"lab","ev":"reached","node":"C","what":"linked"}"#;
-    let (_, played) = played(&[PAIR, later, &end(2000)]);
-    assert_eq!(played.in_vain, [0; 0]);
-    assert!(played.endings[2].state.expect("a process").linked);
+    let (_, playback) = playback(&[PAIR, later, &end(2000)]);
+    assert_eq!(playback.timed_out, [0; 0]);
+    assert!(playback.final_states[2].state.expect("a process").linked);
 }
 
 #[test]
@@ -157,10 +161,10 @@ fn a_replica_is_waited_for_until_it_is_online() {
         let online = format!(
             r#"{{"t":60,"who":"lab","ev":"reached","node":"{node}","what":"replica online"}}"#
         );
-        let (plan, reached) = played(&[start, order, &online, &end(100)]);
-        assert_eq!((plan.script.unknown.len(), reached.in_vain.len()), (0, 0));
-        let (_, held) = played(&[start, hold, order, &online, &end(100)]);
-        assert_eq!(held.in_vain.len(), 1);
+        let (plan, reached) = playback(&[start, order, &online, &end(100)]);
+        assert_eq!((plan.script.unknown.len(), reached.timed_out.len()), (0, 0));
+        let (_, held) = playback(&[start, hold, order, &online, &end(100)]);
+        assert_eq!(held.timed_out.len(), 1);
     }
 }
 
@@ -173,8 +177,8 @@ fn a_cron_keeps_the_period_that_its_acknowledgements_have() {
     };
     let accepted = r#"{"t":25,"who":"PA","ev":"px_accept","link":1}"#;
     let lines: Vec<String> = (0..8).map(acknowledged).collect();
-    let (_, played) = played(&[PAIR, accepted, &lines.join("\n"), &end(8000)]);
-    let acknowledges = |passed: &&Passed| {
+    let (_, playback) = playback(&[PAIR, accepted, &lines.join("\n"), &end(8000)]);
+    let acknowledges = |passed: &&WireRecord| {
         matches!(
             passed.what,
             WireEvent::Sent(Message::Request(Request {
@@ -183,7 +187,7 @@ fn a_cron_keeps_the_period_that_its_acknowledgements_have() {
             }))
         )
     };
-    let times: Vec<u64> = wire(&played, B, A)
+    let times: Vec<u64> = wire(&playback, B, A)
         .filter(acknowledges)
         .map(|passed| passed.at.0 / 1_000_000)
         .collect();
@@ -201,9 +205,9 @@ fn of_several_connections_one_is_cut() {
 {"t":1020,"who":"admin","ev":"tx","node":"C","cmd":"REPLICAOF 127.0.0.1 7011"}
 {"t":1021,"who":"PA","ev":"px_accept","link":2,"from":"C"}
 {"t":1500,"who":"PA","ev":"px_cut","link":2,"why":"cut"}"#;
-    let (_, played) = played(&[PAIR, cut, &end(2000)]);
+    let (_, playback) = playback(&[PAIR, cut, &end(2000)]);
     let made = |from| {
-        let made = wire(&played, from, A).filter(|passed| passed.what == WireEvent::Made);
+        let made = wire(&playback, from, A).filter(|passed| passed.what == WireEvent::Made);
         made.count()
     };
     assert_eq!((made(B), made(NodeId(2))), (1, 2));
@@ -221,7 +225,7 @@ fn what_a_recording_does_not_have_is_no_difference() {
 {"t":502,"who":"admin","ev":"tx","node":"B","cmd":"ROLE"}
 {"t":503,"who":"admin","ev":"rx","node":"B","reply":["$slave","$127.0.0.1",":7011","$connected",":70"]}"#;
     let behaviour = Behaviour::named("8.0.1").expect("a version");
-    let observed = observe(&lines(&[PAIR, rest, &end(1000)]), behaviour).expect("a script");
+    let observed = compare_run(&lines(&[PAIR, rest, &end(1000)]), behaviour).expect("a script");
     assert!(!observed.iter().any(Observation::differs), "{observed:#?}");
     let compared: u32 = observed.iter().map(|one| one.compared).sum();
     assert!(compared > 5, "{observed:#?}");

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{CommandKind, NodeId, Reply};
 
-use super::{Pace, Plan, Shift};
-use crate::harness::{Bench, Client};
-use crate::replay::clients::Redirect;
+use super::{ClientShift, RedirectPace, ReplayPlan};
+use crate::harness::{ClientHandle, Harness};
+use crate::replay::clients::RedirectReply;
 use crate::replay::replies;
 use crate::replay::time_map::TimeMap;
 
@@ -15,19 +15,19 @@ use crate::replay::time_map::TimeMap;
 const AFTER_FAILURE: Duration = Duration::millis(20);
 
 /// The turnaround of a client that follows a redirect immediately.
-const AT_ONCE: Duration = Duration::micros(300);
+const IMMEDIATE_TURNAROUND: Duration = Duration::micros(300);
 
 /// Limit on a command's redirects in the model, in addition to four times the recorded number. By
 /// then the two sides differ anyway, and a redirect loop would never end.
-const MOST_REDIRECTS: u32 = 1_000;
+const MAX_REDIRECTS: u32 = 1_000;
 /// More redirects than any recorded command had. A larger count means that the recording is
 /// damaged.
-const BELIEVED: u32 = 10_000;
+const MAX_PLAUSIBLE_REDIRECTS: u32 = 10_000;
 
 /// The replies to one command in the model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct OpReplies {
-    pub redirects: Vec<Redirect>,
+pub struct CommandReplies {
+    pub redirects: Vec<RedirectReply>,
     /// The number of failed attempts.
     pub failures: u32,
     /// The time of the last attempt.
@@ -40,85 +40,91 @@ pub struct OpReplies {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProbeReplies {
     /// The time and text of each item, and whether it is a reply and not a Pub/Sub message.
-    pub heard: Vec<(Time, String, bool)>,
+    pub received: Vec<(Time, String, bool)>,
     /// The time at which the server closed the connection.
     pub closed: Option<Time>,
 }
 
 /// A scheduled client action. The first field is the index of the command or probe.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Task {
+enum ClientTask {
     /// Sends a command to this node.
     Issue(usize, u16),
     /// Opens a probe's connection.
     Connect(usize),
     /// Sends a probe's next command.
-    Speak(usize),
+    SendNext(usize),
     /// Closes a probe's connection.
     Leave(usize),
 }
 
 /// The command or probe that a connection belongs to.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Owner {
+enum ConnectionOwner {
     /// A command's index, and the number of replies to setup commands that are still due.
     Op(usize, usize),
     Probe(usize),
 }
 
 #[derive(Clone, Default)]
-struct Line {
-    client: Option<Client>,
-    spoken: usize,
+struct ProbeState {
+    client: Option<ClientHandle>,
+    sent_count: usize,
     answers: usize,
 }
 
-pub(super) struct Crowd<'a> {
-    plan: &'a Plan,
+pub(super) struct ClientDriver<'a> {
+    plan: &'a ReplayPlan,
     time_map: &'a TimeMap,
-    shift: Shift,
-    tasks: BTreeSet<(Time, Task)>,
-    owners: BTreeMap<Client, (Owner, NodeId)>,
-    lines: Vec<Line>,
+    shift: ClientShift,
+    tasks: BTreeSet<(Time, ClientTask)>,
+    owners: BTreeMap<ClientHandle, (ConnectionOwner, NodeId)>,
+    probe_states: Vec<ProbeState>,
     /// Clients whose connection the server closed after replying. Recorded clients reuse their
     /// connection for the next command.
     lost: BTreeMap<&'a str, NodeId>,
-    pub(super) ops: Vec<OpReplies>,
+    pub(super) ops: Vec<CommandReplies>,
     pub(super) probes: Vec<ProbeReplies>,
 }
 
-impl<'a> Crowd<'a> {
-    pub(super) fn new(plan: &'a Plan, time_map: &'a TimeMap, shift: Shift) -> Crowd<'a> {
-        let mut crowd = Crowd {
+impl<'a> ClientDriver<'a> {
+    pub(super) fn new(
+        plan: &'a ReplayPlan,
+        time_map: &'a TimeMap,
+        shift: ClientShift,
+    ) -> ClientDriver<'a> {
+        let mut clients = ClientDriver {
             plan,
             time_map,
             shift,
             tasks: BTreeSet::new(),
             owners: BTreeMap::new(),
-            lines: vec![Line::default(); plan.clients.probes.len()],
+            probe_states: vec![ProbeState::default(); plan.clients.probes.len()],
             lost: BTreeMap::new(),
-            ops: vec![OpReplies::default(); plan.clients.ops.len()],
+            ops: vec![CommandReplies::default(); plan.clients.ops.len()],
             probes: vec![ProbeReplies::default(); plan.clients.probes.len()],
         };
         for (place, op) in plan.clients.ops.iter().enumerate() {
             if op.command.is_ok() {
                 let issued = match shift.pace {
-                    Pace::AsRecorded | Pace::AtOnce => op.issued,
-                    Pace::Late => op.issued_late(),
+                    RedirectPace::AsRecorded | RedirectPace::AtOnce => op.issued,
+                    RedirectPace::Late => op.issued_late(),
                 };
-                let at = crowd.at(issued);
-                crowd.tasks.insert((at, Task::Issue(place, op.start.0)));
+                let at = clients.at(issued);
+                clients
+                    .tasks
+                    .insert((at, ClientTask::Issue(place, op.start.0)));
             }
         }
         for (place, probe) in plan.clients.probes.iter().enumerate() {
-            let at = crowd.at(probe.made);
-            crowd.tasks.insert((at, Task::Connect(place)));
+            let at = clients.at(probe.opened_at);
+            clients.tasks.insert((at, ClientTask::Connect(place)));
             if let Some(left) = probe.left {
-                let at = crowd.at(left).max(at);
-                crowd.tasks.insert((at, Task::Leave(place)));
+                let at = clients.at(left).max(at);
+                clients.tasks.insert((at, ClientTask::Leave(place)));
             }
         }
-        crowd
+        clients
     }
 
     /// Converts a recorded time to the model's, with the shift applied.
@@ -132,28 +138,28 @@ impl<'a> Crowd<'a> {
     }
 
     /// Runs the tasks that are due.
-    pub(super) fn proceed(&mut self, bench: &mut Bench) {
+    pub(super) fn proceed(&mut self, harness: &mut Harness) {
         while let Some((at, task)) = self.tasks.first().copied() {
-            if at > bench.now {
+            if at > harness.now {
                 return;
             }
             self.tasks.remove(&(at, task));
             match task {
-                Task::Issue(op, node) => self.issue(op, NodeId(node), bench),
-                Task::Connect(probe) => {
+                ClientTask::Issue(op, node) => self.issue(op, NodeId(node), harness),
+                ClientTask::Connect(probe) => {
                     let planned = &self.plan.clients.probes[probe];
-                    let client = bench.try_connect(planned.node);
+                    let client = harness.try_connect(planned.node);
                     if let Some(client) = client {
-                        let owner = (Owner::Probe(probe), planned.node);
+                        let owner = (ConnectionOwner::Probe(probe), planned.node);
                         self.owners.insert(client, owner);
                     }
-                    self.lines[probe].client = client;
-                    self.plan_to_speak(probe, bench.now);
+                    self.probe_states[probe].client = client;
+                    self.schedule_next(probe, harness.now);
                 }
-                Task::Speak(probe) => self.speak(probe, bench),
-                Task::Leave(probe) => {
-                    if let Some(client) = self.lines[probe].client.take() {
-                        bench.hang_up(client);
+                ClientTask::SendNext(probe) => self.send_next(probe, harness),
+                ClientTask::Leave(probe) => {
+                    if let Some(client) = self.probe_states[probe].client.take() {
+                        harness.hang_up(client);
                         self.owners.remove(&client);
                     }
                 }
@@ -161,78 +167,80 @@ impl<'a> Crowd<'a> {
         }
     }
 
-    fn issue(&mut self, place: usize, node: NodeId, bench: &mut Bench) {
+    fn issue(&mut self, place: usize, node: NodeId, harness: &mut Harness) {
         let op = &self.plan.clients.ops[place];
         let Ok(command) = op.command else { return };
-        self.ops[place].sent = bench.now;
+        self.ops[place].sent = harness.now;
         let op_who = op.who.as_str();
         if self.lost.get(op_who) == Some(&node) {
             // The client notices the closed connection only by using it.
             self.lost.remove(op_who);
-            self.failed(place, node, bench.now);
+            self.retry_elsewhere(place, node, harness.now);
             return;
         }
-        let Some(client) = bench.try_connect(node) else {
-            self.failed(place, node, bench.now);
+        let Some(client) = harness.try_connect(node) else {
+            self.retry_elsewhere(place, node, harness.now);
             return;
         };
         let preamble = op.kind.preamble();
         for said in preamble {
-            bench.submit(client, *said);
+            harness.submit(client, *said);
         }
-        bench.submit(client, command);
-        let owner = (Owner::Op(place, preamble.len()), node);
+        harness.submit(client, command);
+        let owner = (ConnectionOwner::Op(place, preamble.len()), node);
         self.owners.insert(client, owner);
     }
 
-    fn failed(&mut self, place: usize, node: NodeId, now: Time) {
+    fn retry_elsewhere(&mut self, place: usize, node: NodeId, now: Time) {
         self.ops[place].failures += 1;
-        let to = self.plan.members.after(node);
+        let to = self.plan.node_table.next_node(node);
         self.tasks
-            .insert((now + AFTER_FAILURE, Task::Issue(place, to.0)));
+            .insert((now + AFTER_FAILURE, ClientTask::Issue(place, to.0)));
     }
 
     /// Schedules a probe's next command, once it has as many replies as it had at that point of the
     /// recording.
-    fn plan_to_speak(&mut self, place: usize, now: Time) {
-        let line = &self.lines[place];
-        let next = self.plan.clients.probes[place].sends.get(line.spoken);
-        if let Some(send) = next.filter(|send| send.after <= line.answers) {
+    fn schedule_next(&mut self, place: usize, now: Time) {
+        let state = &self.probe_states[place];
+        let next = self.plan.clients.probes[place]
+            .requests
+            .get(state.sent_count);
+        if let Some(send) = next.filter(|send| send.after <= state.answers) {
             let at = self.at(send.at).max(now);
-            self.tasks.insert((at, Task::Speak(place)));
+            self.tasks.insert((at, ClientTask::SendNext(place)));
         }
     }
 
-    fn speak(&mut self, place: usize, bench: &mut Bench) {
-        let line = &mut self.lines[place];
-        let send = &self.plan.clients.probes[place].sends[line.spoken];
-        line.spoken += 1;
-        if let (Some(client), Ok(command)) = (line.client, &send.command) {
-            bench.submit(client, *command);
+    fn send_next(&mut self, place: usize, harness: &mut Harness) {
+        let state = &mut self.probe_states[place];
+        let send = &self.plan.clients.probes[place].requests[state.sent_count];
+        state.sent_count += 1;
+        if let (Some(client), Ok(command)) = (state.client, &send.command) {
+            harness.submit(client, *command);
         }
-        self.plan_to_speak(place, bench.now);
+        self.schedule_next(place, harness.now);
     }
 
     /// Handles the replies and closes on these connections.
-    pub(super) fn hear(&mut self, bench: &mut Bench, news: &[Client]) {
-        for client in news {
+    pub(super) fn receive(&mut self, harness: &mut Harness, readable: &[ClientHandle]) {
+        for client in readable {
             let Some((owner, node)) = self.owners.get(client).copied() else {
                 continue;
             };
-            let replies = bench.replies(*client);
-            let open = bench.is_open(*client);
+            let replies = harness.replies(*client);
+            let open = harness.is_open(*client);
             match owner {
-                Owner::Op(place, before) => {
-                    self.op_hears(place, before, node, *client, &replies, bench);
+                ConnectionOwner::Op(place, before) => {
+                    self.handle_command_replies(place, before, node, *client, &replies, harness);
                     if !open && self.owners.remove(client).is_some() {
-                        self.failed(place, node, bench.now);
+                        self.retry_elsewhere(place, node, harness.now);
                     }
                 }
-                Owner::Probe(place) => {
-                    self.probe_hears(place, &replies, bench.now);
+                ConnectionOwner::Probe(place) => {
+                    self.handle_probe_replies(place, &replies, harness.now);
                     if !open {
-                        self.probes[place].closed = Some(bench.now);
-                        self.lines[place].client = None;
+                        self.probes[place].closed = Some(harness.now);
+                        self.probe_states[place].client = None;
                         self.owners.remove(client);
                     }
                 }
@@ -240,70 +248,73 @@ impl<'a> Crowd<'a> {
         }
     }
 
-    fn op_hears(
+    fn handle_command_replies(
         &mut self,
         place: usize,
         mut before: usize,
         node: NodeId,
-        client: Client,
+        client: ClientHandle,
         replies: &[Reply],
-        bench: &mut Bench,
+        harness: &mut Harness,
     ) {
         for reply in replies {
             if before > 0 {
                 before -= 1;
-                self.owners.insert(client, (Owner::Op(place, before), node));
+                self.owners
+                    .insert(client, (ConnectionOwner::Op(place, before), node));
                 continue;
             }
             self.owners.remove(&client);
-            if !bench.is_open(client) {
+            if !harness.is_open(client) {
                 let who = &self.plan.clients.ops[place].who;
                 self.lost.insert(who, node);
             }
-            bench.hang_up(client);
-            let text = replies::modelled(reply, &self.plan.words, &self.plan.members);
-            let heard = &mut self.ops[place];
-            match replies::target(&text, &self.plan.members) {
+            harness.hang_up(client);
+            let text = replies::modelled(reply, &self.plan.words, &self.plan.node_table);
+            let received = &mut self.ops[place];
+            match replies::target(&text, &self.plan.node_table) {
                 Some(to) => {
                     let op = &self.plan.clients.ops[place];
                     let pace = match self.shift.pace {
-                        Pace::AtOnce => AT_ONCE,
-                        Pace::AsRecorded => op.pace(heard.redirects.len()),
-                        Pace::Late => op.late(heard.redirects.len()),
+                        RedirectPace::AtOnce => IMMEDIATE_TURNAROUND,
+                        RedirectPace::AsRecorded => op.pace(received.redirects.len()),
+                        RedirectPace::Late => op.late(received.redirects.len()),
                     };
-                    heard.redirects.push(Redirect {
-                        at: bench.now,
+                    received.redirects.push(RedirectReply {
+                        at: harness.now,
                         by: node,
                         text,
                     });
-                    let most = MOST_REDIRECTS + 4 * op.count.min(BELIEVED);
-                    if heard.redirects.len() < most as usize {
+                    let most = MAX_REDIRECTS + 4 * op.count.min(MAX_PLAUSIBLE_REDIRECTS);
+                    if received.redirects.len() < most as usize {
                         self.tasks
-                            .insert((bench.now + pace, Task::Issue(place, to.0)));
+                            .insert((harness.now + pace, ClientTask::Issue(place, to.0)));
                     }
                 }
-                None => heard.answer = Some((node, bench.now, text)),
+                None => received.answer = Some((node, harness.now, text)),
             }
             return;
         }
     }
 
-    fn probe_hears(&mut self, place: usize, replies: &[Reply], now: Time) {
+    fn handle_probe_replies(&mut self, place: usize, replies: &[Reply], now: Time) {
         for reply in replies {
             let answers = !matches!(reply, Reply::Published(_));
-            let sends = &self.plan.clients.probes[place].sends;
-            let asked = sends.get(self.lines[place].answers);
+            let requests = &self.plan.clients.probes[place].requests;
+            let asked = requests.get(self.probe_states[place].answers);
             let kind = asked.and_then(|send| send.command.as_ref().ok());
             let kind = kind.map_or(CommandKind::Ping, |command| command.kind());
-            let text = replies::answer(reply, kind, &self.plan.words, &self.plan.members);
-            self.probes[place].heard.push((now, text, answers));
+            let text = replies::answer(reply, kind, &self.plan.words, &self.plan.node_table);
+            self.probes[place].received.push((now, text, answers));
             if answers {
-                let line = &mut self.lines[place];
-                line.answers += 1;
-                let next = self.plan.clients.probes[place].sends.get(line.spoken);
+                let state = &mut self.probe_states[place];
+                state.answers += 1;
+                let next = self.plan.clients.probes[place]
+                    .requests
+                    .get(state.sent_count);
                 // A command that did not wait for this reply is scheduled already.
-                if next.is_some_and(|send| send.after == line.answers) {
-                    self.plan_to_speak(place, now);
+                if next.is_some_and(|send| send.after == state.answers) {
+                    self.schedule_next(place, now);
                 }
             }
         }

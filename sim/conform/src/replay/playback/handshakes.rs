@@ -4,23 +4,23 @@ use std::collections::BTreeMap;
 
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
-use crate::harness::{Passed, WireEvent};
+use crate::harness::{WireEvent, WireRecord};
 
 /// The progress of the latest handshake between each pair of servers.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Talks {
+pub(super) struct HandshakeProgress {
     /// The numbers of requests and replies, by (opener, accepter).
     latest: BTreeMap<(NodeId, NodeId), (usize, usize)>,
     /// The number of wire records processed so far.
-    heard: usize,
+    processed: usize,
     /// True once any server has sent `PSYNC … FAILOVER`.
     pub(super) asked_failover: bool,
 }
 
-impl Talks {
+impl HandshakeProgress {
     /// Processes the wire records that were added since the last call.
-    pub(super) fn hear(&mut self, wire: &[Passed]) {
-        for passed in &wire[self.heard..] {
+    pub(super) fn receive(&mut self, wire: &[WireRecord]) {
+        for passed in &wire[self.processed..] {
             let ends = (passed.from, passed.to);
             match passed.what {
                 WireEvent::Made => {
@@ -42,7 +42,7 @@ impl Talks {
                 WireEvent::Refused | WireEvent::Sent(_) | WireEvent::Answered(_) => {}
             }
         }
-        self.heard = wire.len();
+        self.processed = wire.len();
     }
 
     /// Returns the numbers of requests and replies on the latest connection from `from` to `to`, or

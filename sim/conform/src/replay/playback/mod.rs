@@ -9,28 +9,28 @@ use rebound_sim::valkey::{
     AddressBook, Behaviour, Config, LinkState, NodeId, Note, ReplId, Role, SnapshotReader,
 };
 
-use super::calibration::Evidence;
-use super::clients::Clients;
+use super::calibration::Calibration;
+use super::clients::ReplayClients;
 use super::command_parser::Words;
-use super::milestones::{Milestone, Passing};
+use super::milestones::{FailoverMilestone, MilestoneTracker};
 use super::replies::NodeState;
-use super::script::{Script, Wait};
+use super::script::{ReplayScript, ScriptCondition};
 use super::time_map::TimeMap;
-use crate::harness::{Bench, Passed};
-use crate::recording::node_table::Members;
-use clients::Crowd;
-use handshakes::Talks;
-use script::Stage;
+use crate::harness::{Harness, WireRecord};
+use crate::recording::node_table::NodeTable;
+use clients::ClientDriver;
+use handshakes::HandshakeProgress;
+use script::ScriptDriver;
 
-pub use clients::{OpReplies, ProbeReplies};
+pub use clients::{CommandReplies, ProbeReplies};
 
 /// Everything from a recording that its playback needs.
-pub struct Plan {
-    pub members: Members,
+pub struct ReplayPlan {
+    pub node_table: NodeTable,
     pub words: Words,
-    pub script: Script,
-    pub clients: Clients,
-    pub evidence: Evidence,
+    pub script: ReplayScript,
+    pub clients: ReplayClients,
+    pub calibration: Calibration,
     pub behaviour: &'static Behaviour,
 }
 
@@ -39,16 +39,16 @@ pub struct Plan {
 /// A recorded time is the client's own, and the server read the command later by up to the
 /// recorder's lag. Near a phase boundary that changes the result.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct Shift {
+pub struct ClientShift {
     /// Nanoseconds later, or earlier if negative.
     pub by: i64,
-    pub pace: Pace,
+    pub pace: RedirectPace,
 }
 
 /// The rule for when a client resends a command after a redirect. The recording has only the times
 /// of the redirect and of the next reply.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub enum Pace {
+pub enum RedirectPace {
     /// Reproduces each short recorded gap between replies, and makes the last attempt promptly.
     #[default]
     AsRecorded,
@@ -60,7 +60,7 @@ pub enum Pace {
 
 /// A server's state at the end of a playback.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Ending {
+pub struct FinalServerState {
     /// `None` if the process is dead.
     pub state: Option<NodeState>,
     /// `master_replid` and `master_replid2`.
@@ -69,109 +69,109 @@ pub struct Ending {
 }
 
 /// The result of one playback.
-pub struct Played {
+pub struct Playback {
     /// The time of each step of the script.
     pub steps: Vec<Time>,
     /// Indices of the steps whose wait timed out.
-    pub in_vain: Vec<usize>,
+    pub timed_out: Vec<usize>,
     /// For each step, the operator's reply and its time.
     pub operator: Vec<Option<(Time, String)>>,
     /// For each operator command, the replication offset of its target.
     pub offsets: Vec<Option<u64>>,
-    pub milestones: Vec<Milestone>,
+    pub milestones: Vec<FailoverMilestone>,
     /// Each server's states, with their start times.
     pub states: Vec<Vec<(Time, NodeState)>>,
-    pub wire: Vec<Passed>,
-    pub ops: Vec<OpReplies>,
+    pub wire: Vec<WireRecord>,
+    pub ops: Vec<CommandReplies>,
     pub probes: Vec<ProbeReplies>,
     /// The first server's replication ID at the start of the script.
     pub first_replid: ReplId,
-    pub endings: Vec<Ending>,
+    pub final_states: Vec<FinalServerState>,
 }
 
 /// The recorders' polling interval. Each poll makes a real server run its event loop.
 const POLL: Duration = Duration::millis(5);
 
 /// Plays a recording back. `time_map` converts the clients' recorded times to the model's.
-pub fn play(plan: &Plan, time_map: &TimeMap, shift: Shift) -> Played {
+pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playback {
     let config = Config {
-        repl_diskless_sync_delay: plan.evidence.sync_delay,
+        repl_diskless_sync_delay: plan.calibration.sync_delay,
         snapshot_load: Duration::micros(200),
         ..Config::default()
     };
-    let mut bench = Bench::empty(plan.behaviour, config, plan.words.addresses.clone());
-    for (to, _) in plan.members.nodes() {
+    let mut harness = Harness::empty(plan.behaviour, config, plan.words.addresses.clone());
+    for (to, _) in plan.node_table.nodes() {
         // A full resync from this node takes the recorded time, nearly all of it before the load.
-        let others = plan.members.nodes().filter(|(from, _)| *from != to);
-        let load = others.map(|(from, _)| plan.evidence.clocks[usize::from(from.0)].load);
+        let others = plan.node_table.nodes().filter(|(from, _)| *from != to);
+        let load = others.map(|(from, _)| plan.calibration.clocks[usize::from(from.0)].load);
         let load = match plan.behaviour.snapshot_reader {
             SnapshotReader::EventLoop => load.max().unwrap_or_default(),
             // Nearly all of the time is the wait for `replicationCron`, which the model has
             // already.
             SnapshotReader::Thread => Duration::millis(1),
         };
-        let persistence = plan.evidence.clocks[usize::from(to.0)].persistence;
-        bench.tune(to, |config| {
+        let persistence = plan.calibration.clocks[usize::from(to.0)].persistence;
+        harness.tune(to, |config| {
             config.snapshot_save = load;
             config.persistence = persistence;
         });
-        let path = &plan.evidence.paths[usize::from(to.0)];
-        for (from, _) in plan.members.nodes().filter(|(from, _)| *from != to) {
+        let path = &plan.calibration.paths[usize::from(to.0)];
+        for (from, _) in plan.node_table.nodes().filter(|(from, _)| *from != to) {
             for forward in [true, false] {
-                bench.delay(from, to, forward, path.latency);
+                harness.delay(from, to, forward, path.latency);
             }
             if path.early {
-                bench.acknowledge_early(from, to);
+                harness.acknowledge_early(from, to);
             }
         }
     }
-    let mut stage = Stage::new(plan);
-    let mut crowd = Crowd::new(plan, time_map, shift);
-    let mut watch = Watch::new(plan);
-    let mut nudge = Time::ZERO;
-    while !stage.is_over() {
-        let next = bench.next_instant().min(nudge);
-        let next = next.min(stage.next_due()).min(crowd.next_due());
-        bench.go_to(next);
-        if nudge <= bench.now {
-            bench.nudge();
-            nudge = bench.now + POLL;
+    let mut script = ScriptDriver::new(plan);
+    let mut clients = ClientDriver::new(plan, time_map, shift);
+    let mut tracker = PlaybackTracker::new(plan);
+    let mut next_poll = Time::ZERO;
+    while !script.is_over() {
+        let next = harness.next_instant().min(next_poll);
+        let next = next.min(script.next_due()).min(clients.next_due());
+        harness.go_to(next);
+        if next_poll <= harness.now {
+            harness.run_idle_turns();
+            next_poll = harness.now + POLL;
         }
-        watch.look(&mut bench);
-        while stage.proceed(&mut bench) {
-            watch.look(&mut bench);
+        tracker.sample(&mut harness);
+        while script.proceed(&mut harness) {
+            tracker.sample(&mut harness);
         }
-        crowd.proceed(&mut bench);
-        bench.settle();
-        watch.look(&mut bench);
-        let news = bench.news();
-        stage.hear(&mut bench, &news);
-        crowd.hear(&mut bench, &news);
+        clients.proceed(&mut harness);
+        harness.settle();
+        tracker.sample(&mut harness);
+        let readable = harness.take_readable();
+        script.receive(&mut harness, &readable);
+        clients.receive(&mut harness, &readable);
     }
-    let endings = plan.members.nodes().map(|(node, _)| Ending {
-        state: state(&bench, node),
-        replids: bench.server(node).replids(),
-        offset: bench.server(node).offset(),
+    let final_states = plan.node_table.nodes().map(|(node, _)| FinalServerState {
+        state: state(&harness, node),
+        replids: harness.server(node).replids(),
+        offset: harness.server(node).offset(),
     });
-    Played {
-        endings: endings.collect(),
-        first_replid: stage.first_replid,
-        steps: stage.taken,
-        in_vain: stage.in_vain,
-        operator: stage.answers,
-        offsets: stage.offsets,
-        milestones: watch.passing.passed,
-        states: watch.states,
-        wire: std::mem::take(&mut bench.wire),
-        ops: crowd.ops,
-        probes: crowd.probes,
+    Playback {
+        final_states: final_states.collect(),
+        first_replid: script.first_replid,
+        steps: script.taken,
+        timed_out: script.timed_out,
+        operator: script.answers,
+        offsets: script.offsets,
+        milestones: tracker.passing.passed,
+        states: tracker.states,
+        wire: std::mem::take(&mut harness.wire),
+        ops: clients.ops,
+        probes: clients.probes,
     }
 }
 
 /// Returns the state that `INFO` would report, or `None` for a dead process.
-fn state(bench: &Bench, node: NodeId) -> Option<NodeState> {
-    let belief = bench.server(node).belief();
-    bench.is_running(node).then_some(NodeState {
+fn state(harness: &Harness, node: NodeId) -> Option<NodeState> {
+    let belief = harness.server(node).belief();
+    harness.is_running(node).then_some(NodeState {
         role: belief.role,
         failover: belief.failover,
         linked: belief.link == LinkState::Up,
@@ -179,22 +179,22 @@ fn state(bench: &Bench, node: NodeId) -> Option<NodeState> {
 }
 
 /// Collects the servers' milestones and states during a playback.
-struct Watch {
-    passing: Passing,
+struct PlaybackTracker {
+    passing: MilestoneTracker,
     states: Vec<Vec<(Time, NodeState)>>,
 }
 
-impl Watch {
-    fn new(plan: &Plan) -> Watch {
-        Watch {
-            passing: Passing::default(),
-            states: plan.members.nodes().map(|_| Vec::new()).collect(),
+impl PlaybackTracker {
+    fn new(plan: &ReplayPlan) -> PlaybackTracker {
+        PlaybackTracker {
+            passing: MilestoneTracker::default(),
+            states: plan.node_table.nodes().map(|_| Vec::new()).collect(),
         }
     }
 
-    fn look(&mut self, bench: &mut Bench) {
-        for (node, note) in std::mem::take(&mut bench.events) {
-            self.passing.note(bench.now, node, &note);
+    fn sample(&mut self, harness: &mut Harness) {
+        for (node, note) in std::mem::take(&mut harness.events) {
+            self.passing.note(harness.now, node, &note);
             // One event loop iteration may pass through a state, and a poll in it would show that.
             if let Note::Failover { state, .. } = note
                 && let Some((_, last)) = self.states[usize::from(node.0)].last().copied()
@@ -204,14 +204,14 @@ impl Watch {
                     failover: state,
                     ..last
                 };
-                self.states[usize::from(node.0)].push((bench.now, passing));
+                self.states[usize::from(node.0)].push((harness.now, passing));
             }
         }
         for (index, states) in self.states.iter_mut().enumerate() {
             let node = NodeId(index as u16);
-            match state(bench, node) {
+            match state(harness, node) {
                 Some(state) if states.last().is_none_or(|(_, last)| *last != state) => {
-                    states.push((bench.now, state));
+                    states.push((harness.now, state));
                 }
                 Some(_) => {}
                 None => self.passing.forget(node),
@@ -221,36 +221,40 @@ impl Watch {
 }
 
 /// Returns whether the condition that the script waits for holds.
-fn is_met(wait: Wait, bench: &Bench, talks: &Talks) -> bool {
-    let linked = |node| bench.server(node).belief().link == LinkState::Up;
+fn is_met(wait: ScriptCondition, harness: &Harness, handshakes: &HandshakeProgress) -> bool {
+    let linked = |node| harness.server(node).belief().link == LinkState::Up;
     let online = |node| {
-        let primary = bench.primary_of(node).map(|primary| bench.server(primary));
+        let primary = harness
+            .primary_of(node)
+            .map(|primary| harness.server(primary));
         primary.is_some_and(|primary| primary.has_online(AddressBook::of(node)))
     };
-    let replicas: Vec<(NodeId, NodeId)> = (0..bench.len())
+    let replicas: Vec<(NodeId, NodeId)> = (0..harness.len())
         .map(NodeId)
-        .filter_map(|node| Some((node, bench.primary_of(node)?)))
+        .filter_map(|node| Some((node, harness.primary_of(node)?)))
         .collect();
     match wait {
-        Wait::Paired => !replicas.is_empty() && replicas.iter().all(|(node, _)| linked(*node)),
-        Wait::Failover(node, state) => bench.state(node) == state,
-        Wait::Role(node, Role::Primary) => bench.is_primary(node),
-        Wait::Role(node, Role::Replica) => !bench.is_primary(node),
-        Wait::Linked(node) => linked(node),
-        Wait::Online(node) => {
+        ScriptCondition::Paired => {
+            !replicas.is_empty() && replicas.iter().all(|(node, _)| linked(*node))
+        }
+        ScriptCondition::Failover(node, state) => harness.state(node) == state,
+        ScriptCondition::Role(node, Role::Primary) => harness.is_primary(node),
+        ScriptCondition::Role(node, Role::Replica) => !harness.is_primary(node),
+        ScriptCondition::Linked(node) => linked(node),
+        ScriptCondition::Online(node) => {
             let of = |(one, primary): &&(NodeId, NodeId)| *one == node || *primary == node;
             let mut meant = replicas.iter().filter(of).peekable();
             meant.peek().is_some() && meant.all(|(one, _)| online(*one))
         }
-        Wait::Said {
+        ScriptCondition::Handshake {
             from,
             to,
             asked,
             answered,
         } => {
-            let (said, heard) = talks.of(from, to);
+            let (said, heard) = handshakes.of(from, to);
             said >= asked && heard >= answered
         }
-        Wait::PsyncFailover => talks.asked_failover,
+        ScriptCondition::PsyncFailover => handshakes.asked_failover,
     }
 }

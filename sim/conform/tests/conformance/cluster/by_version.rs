@@ -8,28 +8,31 @@ use super::*;
 /// Lets time pass, a millisecond at a time, until a node has seen something. Returns how long that
 /// was; panics if it is longer than `patience`.
 pub(super) fn until_seen(
-    bench: &mut Bench,
+    harness: &mut Harness,
     patience: Duration,
     seen: impl Fn(NodeId, ClusterEvent) -> bool,
 ) -> Duration {
-    let begin = bench.now;
-    while !bench.cluster_events().any(|(node, what)| seen(node, what)) {
-        assert!(bench.now.since(begin) < patience, "it never happens");
-        bench.advance(Duration::millis(1));
+    let begin = harness.now;
+    while !harness
+        .cluster_events()
+        .any(|(node, what)| seen(node, what))
+    {
+        assert!(harness.now.since(begin) < patience, "it never happens");
+        harness.advance(Duration::millis(1));
     }
-    bench.now.since(begin)
+    harness.now.since(begin)
 }
 
 /// Forgets what has been seen.
-pub(super) fn forget(bench: &mut Bench) {
-    bench
+pub(super) fn forget(harness: &mut Harness) {
+    harness
         .events
         .retain(|(_, note)| !matches!(note, Note::Cluster(_)));
 }
 
 /// The elections that a node has planned: delay in milliseconds, rank, rank of its primary.
-pub(super) fn planned(bench: &Bench, node: NodeId) -> Vec<(u64, u64, u64)> {
-    let events = bench.cluster_events().filter(|(who, _)| *who == node);
+pub(super) fn planned(harness: &Harness, node: NodeId) -> Vec<(u64, u64, u64)> {
+    let events = harness.cluster_events().filter(|(who, _)| *who == node);
     let plans = events.filter_map(|(_, what)| {
         let ClusterEvent::ElectionPlanned {
             delay,
@@ -45,21 +48,21 @@ pub(super) fn planned(bench: &Bench, node: NodeId) -> Vec<(u64, u64, u64)> {
 }
 
 /// A, C, D and two more, B, a replica of A, and E, one of C.
-fn five_primaries(version: &str) -> Bench {
+fn five_primaries(version: &str) -> Harness {
     let roles = [None, Some(A), None, None, Some(C), None, None];
-    let mut bench = Bench::cluster(version, &roles, |config| {
+    let mut harness = Harness::cluster(version, &roles, |config| {
         config.cluster_node_timeout = TIMEOUT;
     });
-    write(&mut bench, A);
-    write(&mut bench, C);
-    bench
+    write(&mut harness, A);
+    write(&mut harness, C);
+    harness
 }
 
-pub(super) fn write(bench: &mut Bench, node: NodeId) {
-    let key = bench.key_of(node);
-    let set = bench.set_key(key);
-    assert_eq!(asked(bench, node, set), Some(Reply::Ok));
-    bench.advance(Duration::secs(1));
+pub(super) fn write(harness: &mut Harness, node: NodeId) {
+    let key = harness.key_of(node);
+    let set = harness.set_key(key);
+    assert_eq!(asked(harness, node, set), Some(Reply::Ok));
+    harness.advance(Duration::secs(1));
 }
 
 /// Measured with a node time-out of 2 s: 8.x 512 to 991 ms, 9.0.0 66 to 124 ms, 9.1.2 none.
@@ -74,16 +77,16 @@ fn the_delay_of_an_election_is_that_of_the_version() {
         ("9.1", 0, 0),
         ("9.2", 0, 0),
     ] {
-        let mut bench = cluster(version);
-        write(&mut bench, A);
-        bench.kill(A);
-        bench.advance(TIMEOUT.times(3));
-        let plans = planned(&bench, B);
+        let mut harness = cluster(version);
+        write(&mut harness, A);
+        harness.kill(A);
+        harness.advance(TIMEOUT.times(3));
+        let plans = planned(&harness, B);
         let [(delay, 0, 0)] = plans[..] else {
             panic!("{version}: {plans:?}")
         };
         assert!((least..=most).contains(&delay), "{version}: {delay}");
-        assert!(bench.is_primary(B), "{version}");
+        assert!(harness.is_primary(B), "{version}");
     }
 }
 
@@ -98,12 +101,12 @@ fn an_election_is_planned_by_the_cron_or_when_the_fail_arrives() {
         ("9.0", true),
         ("9.1", true),
     ] {
-        let mut bench = cluster(version);
-        bench.kill(A);
+        let mut harness = cluster(version);
+        harness.kill(A);
         let failed = |node, what| node == B && what == ClusterEvent::Failed { peer: A };
-        until_seen(&mut bench, TIMEOUT.times(3), failed);
+        until_seen(&mut harness, TIMEOUT.times(3), failed);
         let plans = |node, what| node == B && matches!(what, ClusterEvent::ElectionPlanned { .. });
-        let after = until_seen(&mut bench, TIMEOUT, plans);
+        let after = until_seen(&mut harness, TIMEOUT, plans);
         assert_eq!(after == Duration::ZERO, at_once, "{version}: {after}");
         assert!(after <= Duration::millis(100), "{version}: {after}");
     }
@@ -113,12 +116,12 @@ fn an_election_is_planned_by_the_cron_or_when_the_fail_arrives() {
 #[test]
 fn of_replicas_with_as_much_data_the_smaller_id_goes_first() {
     for version in CLUSTERS {
-        let mut bench = two_replicas(version);
-        write(&mut bench, A);
-        bench.kill(A);
-        bench.advance(TIMEOUT.times(4));
-        assert!(bench.is_primary(B) && !bench.is_primary(E), "{version}");
-        let ranks = |node| planned(&bench, node).first().map(|plan| plan.1);
+        let mut harness = two_replicas(version);
+        write(&mut harness, A);
+        harness.kill(A);
+        harness.advance(TIMEOUT.times(4));
+        assert!(harness.is_primary(B) && !harness.is_primary(E), "{version}");
+        let ranks = |node| planned(&harness, node).first().map(|plan| plan.1);
         assert_eq!((ranks(B), ranks(E)), (Some(0), Some(1)), "{version}");
     }
 }
@@ -133,16 +136,16 @@ fn a_replica_without_data_waits_longer_from_9_0_on() {
         ("9.1", 566, 631),
         ("9.2", 566, 631),
     ] {
-        let mut bench = Bench::cluster(version, &[None, Some(A), None, None], |config| {
+        let mut harness = Harness::cluster(version, &[None, Some(A), None, None], |config| {
             config.cluster_node_timeout = TIMEOUT;
             config.cluster_replica_validity_factor = 0;
             config.persistence = Persistence::None;
         });
-        bench.kill(A);
-        bench.kill(B);
-        bench.start(B);
-        bench.advance(TIMEOUT.times(3));
-        let plans = planned(&bench, B);
+        harness.kill(A);
+        harness.kill(B);
+        harness.start(B);
+        harness.advance(TIMEOUT.times(3));
+        let plans = planned(&harness, B);
         let delay = plans.first().expect("a plan").0;
         assert!((least..=most).contains(&delay), "{version}: {delay}");
     }
@@ -159,21 +162,21 @@ fn replicas_of_several_failed_primaries_take_turns_from_8_1_on() {
         ("9.0", 1, 132, 197),
         ("9.1", 1, 132, 197),
     ] {
-        let mut bench = five_primaries(version);
+        let mut harness = five_primaries(version);
         for other in [C, D, E, NodeId(5), NodeId(6)] {
-            bench.part(B, other);
+            harness.partition_bus(B, other);
         }
-        bench.kill(A);
-        bench.advance(TIMEOUT.times(2));
-        bench.kill(C);
-        bench.advance(TIMEOUT.times(3));
-        let plans = planned(&bench, E);
+        harness.kill(A);
+        harness.advance(TIMEOUT.times(2));
+        harness.kill(C);
+        harness.advance(TIMEOUT.times(3));
+        let plans = planned(&harness, E);
         let (delay, 0, primaries) = plans[0] else {
             panic!("{version}: {plans:?}")
         };
         assert_eq!(primaries, first, "{version}");
         assert!((least..=most).contains(&delay), "{version}: {delay}");
-        assert!(bench.is_primary(E), "{version}");
+        assert!(harness.is_primary(E), "{version}");
     }
 }
 
@@ -184,12 +187,12 @@ fn who_waits_for_another_shard_goes_on_when_that_has_a_primary() {
     for (version, moves) in [("8.0.9", false), ("8.1", true)] {
         let mut moved = 0;
         for moment in 0..10 {
-            let mut bench = five_primaries(version);
-            bench.advance(Duration::millis(97 * moment));
-            bench.kill(A);
-            bench.kill(C);
-            bench.advance(TIMEOUT.times(3));
-            moved += saw(&bench, E, |what| {
+            let mut harness = five_primaries(version);
+            harness.advance(Duration::millis(97 * moment));
+            harness.kill(A);
+            harness.kill(C);
+            harness.advance(TIMEOUT.times(3));
+            moved += saw(&harness, E, |what| {
                 matches!(what, ClusterEvent::ElectionMoved { .. })
             });
         }
@@ -202,25 +205,29 @@ fn who_waits_for_another_shard_goes_on_when_that_has_a_primary() {
 #[test]
 fn the_best_replica_stands_when_all_know_from_9_1_on() {
     for (version, at_once) in [("8.1", false), ("9.0", false), ("9.1", true), ("9.2", true)] {
-        let mut bench = two_replicas(version);
-        write(&mut bench, A);
-        bench.delay_bus(Duration::millis(5));
-        bench.kill(A);
+        let mut harness = two_replicas(version);
+        write(&mut harness, A);
+        harness.delay_bus(Duration::millis(5));
+        harness.kill(A);
         let failed = |node, what| node == B && what == ClusterEvent::Failed { peer: A };
-        until_seen(&mut bench, TIMEOUT.times(3), failed);
+        until_seen(&mut harness, TIMEOUT.times(3), failed);
         let starts = |node, what| node == B && matches!(what, ClusterEvent::ElectionStarted { .. });
-        let after = until_seen(&mut bench, TIMEOUT.times(2), starts);
+        let after = until_seen(&mut harness, TIMEOUT.times(2), starts);
         let hurries = |what| {
             let delay = Duration::ZERO;
             what == ClusterEvent::ElectionMoved { delay }
         };
-        assert_eq!(saw(&bench, B, hurries) == 1, at_once, "{version}: {after}");
+        assert_eq!(
+            saw(&harness, B, hurries) == 1,
+            at_once,
+            "{version}: {after}"
+        );
         assert!(
             !at_once || after <= Duration::millis(101),
             "{version}: {after}"
         );
-        bench.advance(TIMEOUT);
-        assert!(bench.is_primary(B), "{version}");
+        harness.advance(TIMEOUT);
+        assert!(harness.is_primary(B), "{version}");
     }
 }
 
@@ -230,25 +237,25 @@ fn the_best_replica_stands_when_all_know_from_9_1_on() {
 fn in_9_1_a_replica_that_has_moved_makes_the_next_election_hasty() {
     for (version, hasty) in [("9.1", true), ("9.2", false)] {
         let nodes = [None, Some(A), None, None, Some(A)];
-        let mut bench = Bench::cluster(version, &nodes, |config| {
+        let mut harness = Harness::cluster(version, &nodes, |config| {
             config.cluster_node_timeout = TIMEOUT;
             // C has no replica, and A would be sent there.
             config.cluster_allow_replica_migration = false;
         });
-        write(&mut bench, A);
-        bench.kill(A);
-        bench.advance(TIMEOUT.times(3));
-        assert!(bench.is_primary(B), "{version}");
-        bench.start(A);
-        bench.advance(TIMEOUT.times(4));
-        assert!(!bench.is_primary(A), "{version}");
-        write(&mut bench, B);
-        forget(&mut bench);
-        bench.delay_bus(Duration::millis(5));
-        bench.kill(B);
-        bench.advance(TIMEOUT.times(3));
-        assert!(bench.is_primary(A), "{version}");
-        let delay = planned(&bench, A).first().expect("a plan").0;
+        write(&mut harness, A);
+        harness.kill(A);
+        harness.advance(TIMEOUT.times(3));
+        assert!(harness.is_primary(B), "{version}");
+        harness.start(A);
+        harness.advance(TIMEOUT.times(4));
+        assert!(!harness.is_primary(A), "{version}");
+        write(&mut harness, B);
+        forget(&mut harness);
+        harness.delay_bus(Duration::millis(5));
+        harness.kill(B);
+        harness.advance(TIMEOUT.times(3));
+        assert!(harness.is_primary(A), "{version}");
+        let delay = planned(&harness, A).first().expect("a plan").0;
         assert_eq!(delay == 0, hasty, "{version}: {delay}");
     }
 }
@@ -263,22 +270,23 @@ fn an_election_whose_epoch_another_has_is_given_up_from_8_0_5_on() {
         ("9.0", 1),
         ("9.1", 1),
     ] {
-        let mut bench = Bench::cluster(version, &[None, Some(A), None, None, Some(C)], |config| {
-            config.cluster_node_timeout = TIMEOUT;
-        });
-        bench.kill(C);
+        let mut harness =
+            Harness::cluster(version, &[None, Some(A), None, None, Some(C)], |config| {
+                config.cluster_node_timeout = TIMEOUT;
+            });
+        harness.kill(C);
         let starts = |node, what| node == E && matches!(what, ClusterEvent::ElectionStarted { .. });
-        bench.advance(TIMEOUT);
-        bench.part(E, D);
-        until_seen(&mut bench, TIMEOUT.times(3), starts);
-        assert!(!bench.is_primary(E), "{version}");
-        fail_over(&mut bench, B, ClusterFailover::Takeover);
-        bench.advance(Duration::millis(50));
+        harness.advance(TIMEOUT);
+        harness.partition_bus(E, D);
+        until_seen(&mut harness, TIMEOUT.times(3), starts);
+        assert!(!harness.is_primary(E), "{version}");
+        fail_over(&mut harness, B, ClusterFailover::Takeover);
+        harness.advance(Duration::millis(50));
         let reset = |what| {
             let why = ElectionReset::EpochTaken;
             matches!(what, ClusterEvent::ElectionReset { why: w, .. } if w == why)
         };
-        assert_eq!(saw(&bench, E, reset), resets, "{version}");
+        assert_eq!(saw(&harness, E, reset), resets, "{version}");
     }
 }
 
@@ -286,12 +294,12 @@ fn an_election_whose_epoch_another_has_is_given_up_from_8_0_5_on() {
 #[test]
 fn a_node_timeout_below_30_ms_kills_9_0_in_a_failover() {
     for (version, survives) in [("8.1", true), ("9.0", false), ("9.1", true)] {
-        let mut bench = cluster(version);
-        bench.tune(B, |config| {
+        let mut harness = cluster(version);
+        harness.tune(B, |config| {
             config.cluster_node_timeout = Duration::millis(29)
         });
-        fail_over(&mut bench, B, ClusterFailover::Force);
-        bench.advance(Duration::millis(200));
-        assert_eq!(bench.is_running(B), survives, "{version}");
+        fail_over(&mut harness, B, ClusterFailover::Force);
+        harness.advance(Duration::millis(200));
+        assert_eq!(harness.is_running(B), survives, "{version}");
     }
 }

@@ -2,8 +2,8 @@
 
 use super::*;
 
-fn count(bench: &Bench, what: impl Fn(ClusterEvent) -> bool) -> usize {
-    saw(bench, B, what)
+fn count(harness: &Harness, what: impl Fn(ClusterEvent) -> bool) -> usize {
+    saw(harness, B, what)
 }
 
 /// PR 1274 and PR 1305. Measured, three runs each: the bus takes 10 ms, and another operator says
@@ -20,24 +20,24 @@ fn two_manual_failovers_in_a_row_may_promote_nobody() {
         ("9.1", 2, true),
         ("9.2", 2, true),
     ] {
-        let mut bench = cluster(version);
-        bench.delay_bus(Duration::millis(10));
-        let key = bench.key_of(A);
-        let writer = bench.connect(A);
-        fail_over(&mut bench, B, ClusterFailover::Agreed);
-        bench.advance(Duration::millis(30));
-        let set = bench.set_key(key);
-        assert_eq!(bench.ask(writer, set), None, "{version}: postponed");
-        fail_over(&mut bench, B, ClusterFailover::Force);
-        bench.advance(Duration::millis(4_500));
+        let mut harness = cluster(version);
+        harness.delay_bus(Duration::millis(10));
+        let key = harness.key_of(A);
+        let writer = harness.connect(A);
+        fail_over(&mut harness, B, ClusterFailover::Agreed);
+        harness.advance(Duration::millis(30));
+        let set = harness.set_key(key);
+        assert_eq!(harness.ask(writer, set), None, "{version}: postponed");
+        fail_over(&mut harness, B, ClusterFailover::Force);
+        harness.advance(Duration::millis(4_500));
         let started = |what| matches!(what, ClusterEvent::ElectionStarted { .. });
         let reset = |what| matches!(what, ClusterEvent::ElectionReset { .. });
-        assert_eq!(count(&bench, started), elections, "{version}");
-        assert_eq!(count(&bench, reset), elections - 1, "{version}");
-        assert_eq!(bench.is_primary(B), won, "{version}");
-        assert_eq!(bench.reply(writer).is_some(), won, "{version}");
-        bench.advance(Duration::secs(1));
-        assert!(won || bench.reply(writer) == Some(Reply::Ok), "{version}");
+        assert_eq!(count(&harness, started), elections, "{version}");
+        assert_eq!(count(&harness, reset), elections - 1, "{version}");
+        assert_eq!(harness.is_primary(B), won, "{version}");
+        assert_eq!(harness.reply(writer).is_some(), won, "{version}");
+        harness.advance(Duration::secs(1));
+        assert!(won || harness.reply(writer) == Some(Reply::Ok), "{version}");
     }
 }
 
@@ -45,20 +45,20 @@ fn two_manual_failovers_in_a_row_may_promote_nobody() {
 #[test]
 fn up_to_6_2_7_paused_writes_wait_for_ten_seconds() {
     for (version, waits) in [("6.2.7", true), ("6.2", false), ("7.2.7", false)] {
-        let mut bench = cluster(version);
-        bench.delay_bus(Duration::millis(10));
-        let key = bench.key_of(A);
-        let writer = bench.connect(A);
-        fail_over(&mut bench, B, ClusterFailover::Agreed);
-        bench.advance(Duration::millis(30));
-        let set = bench.set_key(key);
-        assert_eq!(bench.ask(writer, set), None, "{version}: postponed");
-        bench.advance(Duration::secs(2));
-        assert!(bench.is_primary(B) && !bench.is_primary(A), "{version}");
-        let early = bench.reply(writer);
+        let mut harness = cluster(version);
+        harness.delay_bus(Duration::millis(10));
+        let key = harness.key_of(A);
+        let writer = harness.connect(A);
+        fail_over(&mut harness, B, ClusterFailover::Agreed);
+        harness.advance(Duration::millis(30));
+        let set = harness.set_key(key);
+        assert_eq!(harness.ask(writer, set), None, "{version}: postponed");
+        harness.advance(Duration::secs(2));
+        assert!(harness.is_primary(B) && !harness.is_primary(A), "{version}");
+        let early = harness.reply(writer);
         assert_eq!(early.is_none(), waits, "{version}");
-        bench.advance(Duration::millis(8_500));
-        let reply = early.or_else(|| bench.reply(writer));
+        harness.advance(Duration::millis(8_500));
+        let reply = early.or_else(|| harness.reply(writer));
         assert!(moved(key, B, reply), "{version}");
     }
 }
@@ -74,13 +74,13 @@ fn force_elects_at_once_from_8_1_on() {
         ("9.0", 1, true),
         ("9.1", 1, true),
     ] {
-        let mut bench = cluster(version);
-        fail_over(&mut bench, B, ClusterFailover::Force);
+        let mut harness = cluster(version);
+        fail_over(&mut harness, B, ClusterFailover::Force);
         let plans = |what| matches!(what, ClusterEvent::ElectionPlanned { .. });
-        assert_eq!(count(&bench, plans), planned, "{version}");
-        assert_eq!(bench.is_primary(B), elected, "{version}");
-        bench.advance(Duration::millis(200));
-        assert!(bench.is_primary(B), "{version}");
+        assert_eq!(count(&harness, plans), planned, "{version}");
+        assert_eq!(harness.is_primary(B), elected, "{version}");
+        harness.advance(Duration::millis(200));
+        assert!(harness.is_primary(B), "{version}");
     }
 }
 
@@ -94,17 +94,17 @@ fn a_manual_failover_is_given_up_when_the_version_says() {
         ("9.0", 1_000),
         ("9.1", 1_000),
     ] {
-        let mut bench = Bench::cluster(version, &[None, Some(A), None, None], |config| {
+        let mut harness = Harness::cluster(version, &[None, Some(A), None, None], |config| {
             config.cluster_manual_failover_timeout = Duration::secs(1);
         });
-        bench.part(B, C);
-        bench.part(B, D);
-        fail_over(&mut bench, B, ClusterFailover::Agreed);
+        harness.partition_bus(B, C);
+        harness.partition_bus(B, D);
+        fail_over(&mut harness, B, ClusterFailover::Agreed);
         let ended = |what| matches!(what, ClusterEvent::ManualFailoverEnded { .. });
-        bench.advance(Duration::millis(after - 10));
-        assert_eq!(count(&bench, ended), 0, "{version}");
-        bench.advance(Duration::millis(120));
-        assert_eq!(count(&bench, ended), 1, "{version}");
+        harness.advance(Duration::millis(after - 10));
+        assert_eq!(count(&harness, ended), 0, "{version}");
+        harness.advance(Duration::millis(120));
+        assert_eq!(count(&harness, ended), 1, "{version}");
     }
 }
 
@@ -118,43 +118,43 @@ fn a_demotion_in_a_cluster_throws_out_sends_on_or_forgets_blocked_clients() {
         ("9.0", true),
         ("9.1", true),
     ] {
-        let mut bench = cluster(version);
-        let key = bench.key_of(A);
+        let mut harness = cluster(version);
+        let key = harness.key_of(A);
         let read = Command::XReadBlock { key, timeout_ms: 0 };
         let wait = Command::Wait {
             replicas: 2,
             timeout_ms: 0,
         };
-        let [popper, reader, quiet, waiter] = [(); 4].map(|()| bench.connect(A));
-        assert_eq!(bench.ask(quiet, Command::ReadOnly), Some(Reply::Ok));
+        let [popper, reader, quiet, waiter] = [(); 4].map(|()| harness.connect(A));
+        assert_eq!(harness.ask(quiet, Command::ReadOnly), Some(Reply::Ok));
         for (client, command) in [
             (popper, pop(key)),
             (reader, read),
             (quiet, read),
             (waiter, wait),
         ] {
-            assert_eq!(bench.ask(client, command), None, "{version}");
+            assert_eq!(harness.ask(client, command), None, "{version}");
         }
-        fail_over(&mut bench, B, ClusterFailover::Agreed);
-        bench.advance(Duration::secs(30));
-        assert!(bench.is_primary(B), "{version}");
+        fail_over(&mut harness, B, ClusterFailover::Agreed);
+        harness.advance(Duration::secs(30));
+        assert!(harness.is_primary(B), "{version}");
         let clients = [popper, reader, quiet, waiter];
         if forgets {
-            assert!(moved(key, B, bench.reply(popper)), "{version}");
-            assert!(moved(key, B, bench.reply(reader)), "{version}");
+            assert!(moved(key, B, harness.reply(popper)), "{version}");
+            assert!(moved(key, B, harness.reply(reader)), "{version}");
             assert_eq!(
-                [quiet, waiter].map(|client| bench.reply(client)),
+                [quiet, waiter].map(|client| harness.reply(client)),
                 [None, None]
             );
             assert!(
-                clients.iter().all(|client| bench.is_open(*client)),
+                clients.iter().all(|client| harness.is_open(*client)),
                 "{version}"
             );
         } else {
             for client in clients {
                 let unblocked = Some(Reply::Error(ErrorKind::Unblocked));
-                assert_eq!(bench.reply(client), unblocked, "{version}");
-                assert!(!bench.is_open(client), "{version}");
+                assert_eq!(harness.reply(client), unblocked, "{version}");
+                assert!(!harness.is_open(client), "{version}");
             }
         }
     }

@@ -8,12 +8,12 @@ use rebound_sim::valkey::CannotFailOver;
 /// Longer than it takes until everybody has been pinged.
 const PINGED: Duration = Duration::secs(2);
 
-fn met(bench: &Bench, node: NodeId, peer: NodeId) -> usize {
-    saw(bench, node, |what| what == ClusterEvent::NodeMet { peer })
+fn met(harness: &Harness, node: NodeId, peer: NodeId) -> usize {
+    saw(harness, node, |what| what == ClusterEvent::NodeMet { peer })
 }
 
-fn forgotten(bench: &Bench, node: NodeId, peer: NodeId) -> usize {
-    saw(bench, node, |what| {
+fn forgotten(harness: &Harness, node: NodeId, peer: NodeId) -> usize {
+    saw(harness, node, |what| {
         what == ClusterEvent::NodeForgotten { peer }
     })
 }
@@ -29,25 +29,25 @@ fn others_forget_with_a_node_and_a_live_one_comes_back() {
         ("8.1.1", true, true),
         ("9.1", true, true),
     ] {
-        let mut bench = cluster(version);
-        bench.advance(PINGED);
-        let reply = asked(&mut bench, A, Command::ClusterPeer(Relation::Forget, D));
+        let mut harness = cluster(version);
+        harness.advance(PINGED);
+        let reply = asked(&mut harness, A, Command::ClusterPeer(Relation::Forget, D));
         assert_eq!(reply, Some(Reply::Ok), "{version}");
-        bench.advance(PINGED);
-        assert_eq!(forgotten(&bench, C, D) > 0, all, "{version}");
-        bench.advance(Duration::secs(10));
-        assert_eq!(met(&bench, A, D) > 2, again, "{version}");
+        harness.advance(PINGED);
+        assert_eq!(forgotten(&harness, C, D) > 0, all, "{version}");
+        harness.advance(Duration::secs(10));
+        assert_eq!(met(&harness, A, D) > 2, again, "{version}");
         // In the next minute nobody brings it back for long, and then it stays.
-        bench.advance(Duration::secs(60));
-        let slot = HashSlot::of_key(bench.key_of(D), 1);
-        let owner = bench.server(A).slot_owner(slot);
+        harness.advance(Duration::secs(60));
+        let slot = HashSlot::of_key(harness.key_of(D), 1);
+        let owner = harness.server(A).slot_owner(slot);
         assert_eq!(owner, (again || !all).then_some(D), "{version}");
     }
 }
 
 #[test]
 fn who_cannot_be_forgotten_or_followed() {
-    let mut bench = cluster("8.0.1");
+    let mut harness = cluster("8.0.1");
     for (node, command, error) in [
         (
             A,
@@ -75,21 +75,25 @@ fn who_cannot_be_forgotten_or_followed() {
             ErrorKind::ReplicateNotEmpty,
         ),
     ] {
-        let reply = asked(&mut bench, node, command);
+        let reply = asked(&mut harness, node, command);
         assert_eq!(reply, Some(Reply::Error(error)), "{command:?}");
     }
     assert_eq!(
-        asked(&mut bench, A, Command::ClusterPeer(Relation::Forget, D)),
+        asked(&mut harness, A, Command::ClusterPeer(Relation::Forget, D)),
         Some(Reply::Ok)
     );
     let unknown = Some(Reply::Error(ErrorKind::UnknownNode));
     assert_eq!(
-        asked(&mut bench, A, Command::ClusterPeer(Relation::Replicate, D)),
+        asked(
+            &mut harness,
+            A,
+            Command::ClusterPeer(Relation::Replicate, D)
+        ),
         unknown
     );
     // Somebody else may have forgotten it first.
     assert_eq!(
-        asked(&mut bench, A, Command::ClusterPeer(Relation::Forget, D)),
+        asked(&mut harness, A, Command::ClusterPeer(Relation::Forget, D)),
         Some(Reply::Ok)
     );
     let mut old = cluster("6.2");
@@ -103,52 +107,56 @@ fn who_cannot_be_forgotten_or_followed() {
 /// Whoever forgets a node frees its slots, and takes them for its own again when it has met it.
 #[test]
 fn a_forgotten_node_can_be_met_again() {
-    let mut bench = cluster("6.2");
-    bench.advance(PINGED);
+    let mut harness = cluster("6.2");
+    harness.advance(PINGED);
     for node in [A, B, C] {
-        asked(&mut bench, node, Command::ClusterPeer(Relation::Forget, D));
+        asked(
+            &mut harness,
+            node,
+            Command::ClusterPeer(Relation::Forget, D),
+        );
     }
-    bench.advance(PINGED);
-    let health = bench.server(A).cluster_health();
+    harness.advance(PINGED);
+    let health = harness.server(A).cluster_health();
     assert_eq!(health, Some(ClusterHealth::NotCovered));
-    asked(&mut bench, A, Command::ClusterPeer(Relation::Meet, D));
+    asked(&mut harness, A, Command::ClusterPeer(Relation::Meet, D));
     // The others' ban ends before they hear of it.
-    bench.advance(Duration::secs(65));
-    assert_agreed(&bench, 4);
-    assert_eq!(bench.server(C).cluster_health(), Some(ClusterHealth::Ok));
+    harness.advance(Duration::secs(65));
+    assert_agreed(&harness, 4);
+    assert_eq!(harness.server(C).cluster_health(), Some(ClusterHealth::Ok));
 }
 
 /// A with B, C with D and E, and one more primary.
-fn with_an_orphan(version: &str, tune: impl Fn(&mut rebound_sim::valkey::Config)) -> Bench {
+fn with_an_orphan(version: &str, tune: impl Fn(&mut rebound_sim::valkey::Config)) -> Harness {
     let nodes = [None, Some(A), None, Some(C), Some(C), None];
-    let mut bench = Bench::cluster(version, &nodes, |config| {
+    let mut harness = Harness::cluster(version, &nodes, |config| {
         config.cluster_node_timeout = TIMEOUT;
         tune(config);
     });
-    bench.advance(PINGED);
-    bench.kill(B);
-    bench
+    harness.advance(PINGED);
+    harness.kill(B);
+    harness
 }
 
-fn joined(bench: &Bench, node: NodeId) -> bool {
+fn joined(harness: &Harness, node: NodeId) -> bool {
     let joined = ClusterEvent::ShardJoined { formed_by: A };
-    saw(bench, node, |what| what == joined) > 0
+    saw(harness, node, |what| what == joined) > 0
 }
 
 /// Five seconds after the FAIL, and only the one with the smallest id.
 #[test]
 fn a_replica_moves_to_a_primary_that_has_lost_its_own() {
-    let mut bench = with_an_orphan("8.0.1", |_| {});
+    let mut harness = with_an_orphan("8.0.1", |_| {});
     let failed = |what| what == ClusterEvent::Failed { peer: B };
-    wait_until(&mut bench, Duration::millis(10), |bench| {
-        saw(bench, D, failed) > 0
+    wait_until(&mut harness, Duration::millis(10), |harness| {
+        saw(harness, D, failed) > 0
     });
-    bench.advance(Duration::millis(4_900));
-    assert!(!joined(&bench, D));
-    bench.advance(Duration::millis(400));
-    assert!(joined(&bench, D) && !joined(&bench, E));
-    bench.advance(Duration::secs(10));
-    assert!(!joined(&bench, E));
+    harness.advance(Duration::millis(4_900));
+    assert!(!joined(&harness, D));
+    harness.advance(Duration::millis(400));
+    assert!(joined(&harness, D) && !joined(&harness, E));
+    harness.advance(Duration::secs(10));
+    assert!(!joined(&harness, E));
 }
 
 #[test]
@@ -173,17 +181,19 @@ fn a_replica_without_its_shards_data_is_elected() {
         ("9.1", true),
         ("8.0.1+stands-when-synced", false),
     ] {
-        let mut bench = with_an_orphan(version, |config| {
+        let mut harness = with_an_orphan(version, |config| {
             config.repl_diskless_sync_delay = Duration::secs(60);
         });
-        wait_until(&mut bench, Duration::millis(100), |bench| joined(bench, D));
-        bench.kill(A);
-        bench.advance(Duration::secs(10));
-        assert_eq!(bench.is_primary(D), wins, "{version}");
+        wait_until(&mut harness, Duration::millis(100), |harness| {
+            joined(harness, D)
+        });
+        harness.kill(A);
+        harness.advance(Duration::secs(10));
+        assert_eq!(harness.is_primary(D), wins, "{version}");
         let too_old = ClusterEvent::CannotFailOver {
             why: CannotFailOver::DataTooOld,
         };
-        let refused = saw(&bench, D, |what| what == too_old) > 0;
+        let refused = saw(&harness, D, |what| what == too_old) > 0;
         assert_eq!(refused, !wins, "{version}");
     }
 }
@@ -193,14 +203,16 @@ fn a_replica_without_its_shards_data_is_elected() {
 #[test]
 fn a_replica_that_has_moved_ranks_last_from_8_0_1_on() {
     for (version, better) in [("7.2.7", 0), ("8.0.0-rc1", 0), ("8.0.1", 1), ("9.1", 1)] {
-        let mut bench = with_an_orphan(version, |config| {
+        let mut harness = with_an_orphan(version, |config| {
             config.repl_diskless_sync_delay = Duration::secs(60);
         });
-        write(&mut bench, C);
-        wait_until(&mut bench, Duration::millis(100), |bench| joined(bench, D));
-        bench.kill(A);
-        bench.advance(Duration::secs(10));
-        let (_, rank, _) = planned(&bench, D)[0];
+        write(&mut harness, C);
+        wait_until(&mut harness, Duration::millis(100), |harness| {
+            joined(harness, D)
+        });
+        harness.kill(A);
+        harness.advance(Duration::secs(10));
+        let (_, rank, _) = planned(&harness, D)[0];
         assert_eq!(rank, better, "{version}");
     }
 }
@@ -214,14 +226,14 @@ fn a_replica_that_was_started_again_takes_over_with_a_new_epoch() {
         ("7.2.7", true, 5),
         ("6.2", true, 4),
     ] {
-        let mut bench = cluster(version);
+        let mut harness = cluster(version);
         if again {
-            bench.kill(B);
-            bench.start(B);
-            bench.advance(PINGED);
+            harness.kill(B);
+            harness.start(B);
+            harness.advance(PINGED);
         }
-        fail_over(&mut bench, B, ClusterFailover::Takeover);
-        let taken = bench.server(B).config_epoch(B);
+        fail_over(&mut harness, B, ClusterFailover::Takeover);
+        let taken = harness.server(B).config_epoch(B);
         assert_eq!(taken, Some(epoch), "{version}, {again}");
     }
 }

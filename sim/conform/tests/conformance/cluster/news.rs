@@ -4,11 +4,11 @@ use super::by_version::until_seen;
 use super::*;
 
 /// Whether a node names another among the replicas of a slot's owner.
-fn knows_replica(bench: &mut Bench, node: NodeId, replica: NodeId) -> bool {
-    let Some(Reply::Topology(id)) = asked(bench, node, Command::ClusterSlots) else {
+fn knows_replica(harness: &mut Harness, node: NodeId, replica: NodeId) -> bool {
+    let Some(Reply::Topology(id)) = asked(harness, node, Command::ClusterSlots) else {
         panic!("a table");
     };
-    let ranges = bench.topologies.get(id);
+    let ranges = harness.topologies.get(id);
     let address = AddressBook::of(replica);
     ranges.iter().any(|range| range.replicas.contains(&address))
 }
@@ -24,35 +24,35 @@ fn others_learn_at_once_that_a_primary_is_a_replica_from_8_1_on() {
         ("9.0", true),
         ("9.1", true),
     ] {
-        let mut bench = cluster(version);
-        fail_over(&mut bench, B, ClusterFailover::Agreed);
+        let mut harness = cluster(version);
+        fail_over(&mut harness, B, ClusterFailover::Agreed);
         let won = |node, what| node == B && matches!(what, ClusterEvent::ElectionWon { .. });
-        until_seen(&mut bench, Duration::secs(1), won);
+        until_seen(&mut harness, Duration::secs(1), won);
         // An idle winner tells of it with its next cron.
         let hears = |node, what| node == A && matches!(what, ClusterEvent::SlotsMoved { .. });
-        until_seen(&mut bench, Duration::millis(110), hears);
-        let known = [C, D].map(|node| knows_replica(&mut bench, node, A));
+        until_seen(&mut harness, Duration::millis(110), hears);
+        let known = [C, D].map(|node| knows_replica(&mut harness, node, A));
         assert_eq!(known == [true, true], at_once, "{version}: {known:?}");
-        bench.advance(TIMEOUT);
-        assert!(knows_replica(&mut bench, C, A), "{version}");
+        harness.advance(TIMEOUT);
+        assert!(knows_replica(&mut harness, C, A), "{version}");
     }
 }
 
 /// `CLUSTER BUMPEPOCH` (`clusterBumpConfigEpochWithoutConsensus`).
 #[test]
 fn a_node_takes_a_new_epoch_unless_it_has_the_greatest() {
-    let mut bench = cluster("8.1");
-    let bump = |bench: &mut Bench, node| match asked(bench, node, Command::ClusterBumpEpoch) {
+    let mut harness = cluster("8.1");
+    let bump = |harness: &mut Harness, node| match asked(harness, node, Command::ClusterBumpEpoch) {
         Some(Reply::ConfigEpoch { bumped, epoch }) => (bumped, u64::from(epoch)),
         reply => panic!("{reply:?}"),
     };
-    let (_, first) = bump(&mut bench, C);
-    assert_eq!(bump(&mut bench, C), (false, first));
-    bench.advance(TIMEOUT);
-    assert_eq!(bump(&mut bench, A), (true, first + 1));
-    bench.advance(TIMEOUT);
+    let (_, first) = bump(&mut harness, C);
+    assert_eq!(bump(&mut harness, C), (false, first));
+    harness.advance(TIMEOUT);
+    assert_eq!(bump(&mut harness, A), (true, first + 1));
+    harness.advance(TIMEOUT);
     for node in [B, C, D] {
-        assert_eq!(bench.server(node).config_epoch(A), Some(first + 1));
+        assert_eq!(harness.server(node).config_epoch(A), Some(first + 1));
     }
 }
 
@@ -60,16 +60,16 @@ fn a_node_takes_a_new_epoch_unless_it_has_the_greatest() {
 #[test]
 fn an_old_primarys_word_moves_its_slots_from_9_0_on() {
     for (version, owner) in [("8.0.1", A), ("8.1", A), ("9.0", B), ("9.1", B)] {
-        let mut bench = cluster(version);
-        let slot = HashSlot::of_key(bench.key_of(A), 1);
-        bench.part(B, C);
-        fail_over(&mut bench, B, ClusterFailover::Agreed);
-        bench.advance(TIMEOUT);
-        assert!(bench.is_primary(B) && !bench.is_primary(A), "{version}");
-        assert_eq!(bench.server(C).slot_owner(slot), Some(owner), "{version}");
-        bench.join();
-        bench.advance(TIMEOUT);
-        assert_eq!(bench.server(C).slot_owner(slot), Some(B), "{version}");
+        let mut harness = cluster(version);
+        let slot = HashSlot::of_key(harness.key_of(A), 1);
+        harness.partition_bus(B, C);
+        fail_over(&mut harness, B, ClusterFailover::Agreed);
+        harness.advance(TIMEOUT);
+        assert!(harness.is_primary(B) && !harness.is_primary(A), "{version}");
+        assert_eq!(harness.server(C).slot_owner(slot), Some(owner), "{version}");
+        harness.heal_bus();
+        harness.advance(TIMEOUT);
+        assert_eq!(harness.server(C).slot_owner(slot), Some(B), "{version}");
     }
 }
 
@@ -78,18 +78,18 @@ fn an_old_primarys_word_moves_its_slots_from_9_0_on() {
 #[test]
 fn up_to_7_2_the_slots_of_a_demoted_primary_are_nobodys() {
     for (version, bound) in [("6.2", false), ("7.2.7", false), ("8.0.1", true)] {
-        let mut bench = cluster(version);
-        let slot = HashSlot::of_key(bench.key_of(A), 1);
-        bench.part(B, C);
-        fail_over(&mut bench, B, ClusterFailover::Agreed);
-        bench.advance(TIMEOUT);
-        let owner = bench.server(C).slot_owner(slot);
+        let mut harness = cluster(version);
+        let slot = HashSlot::of_key(harness.key_of(A), 1);
+        harness.partition_bus(B, C);
+        fail_over(&mut harness, B, ClusterFailover::Agreed);
+        harness.advance(TIMEOUT);
+        let owner = harness.server(C).slot_owner(slot);
         assert_eq!(owner, bound.then_some(A), "{version}");
-        let down = bench.server(C).cluster_health() != Some(ClusterHealth::Ok);
+        let down = harness.server(C).cluster_health() != Some(ClusterHealth::Ok);
         assert_eq!(down, !bound, "{version}");
-        bench.join();
-        bench.advance(TIMEOUT);
-        assert_eq!(bench.server(C).slot_owner(slot), Some(B), "{version}");
+        harness.heal_bus();
+        harness.advance(TIMEOUT);
+        assert_eq!(harness.server(C).slot_owner(slot), Some(B), "{version}");
     }
 }
 
@@ -107,21 +107,21 @@ fn a_voter_counts_reports_when_it_notices_a_failure_from_8_1_on() {
         for moment in 0..10 {
             // When both have noticed, and whether A is then failed. C and D may be parted before.
             let run = |parted_after: Option<Duration>| {
-                let mut bench = cluster(version);
-                bench.advance(Duration::millis(97 * moment));
-                bench.kill(A);
+                let mut harness = cluster(version);
+                harness.advance(Duration::millis(97 * moment));
+                harness.kill(A);
                 if let Some(after) = parted_after {
-                    bench.advance(after);
-                    bench.part(C, D);
+                    harness.advance(after);
+                    harness.partition_bus(C, D);
                 }
                 let noticed = [C, D].map(|voter| {
                     let lost = |node, what| {
                         node == voter && what == ClusterEvent::PossiblyFailing { peer: A }
                     };
-                    until_seen(&mut bench, TIMEOUT.times(2), lost)
+                    until_seen(&mut harness, TIMEOUT.times(2), lost)
                 });
                 let failed = |what| what == ClusterEvent::Failed { peer: A };
-                let is_failed = bench.cluster_events().any(|(_, what)| failed(what));
+                let is_failed = harness.cluster_events().any(|(_, what)| failed(what));
                 (noticed[0] + noticed[1], is_failed)
             };
             let (noticed, _) = run(None);
@@ -142,14 +142,14 @@ fn a_replica_redirects_commands_without_keys_from_9_2_on() {
         ("9.1", false),
         ("9.2", true),
     ] {
-        let mut bench = cluster(version);
-        let client = bench.capa(B);
+        let mut harness = cluster(version);
+        let client = harness.capa(B);
         let flush = Command::FlushAll(WriteId(99));
         for (command, otherwise) in [
             (Command::DbSize, Reply::Int(0)),
             (flush, Reply::Error(ErrorKind::ReadOnly)),
         ] {
-            let reply = bench.ask(client, command);
+            let reply = harness.ask(client, command);
             let to_primary = matches!(
                 reply,
                 Some(Reply::Redirect(Redirect { kind: RedirectKind::Redirect, to, .. }))
@@ -161,9 +161,9 @@ fn a_replica_redirects_commands_without_keys_from_9_2_on() {
                 "{version}: {reply:?}"
             );
         }
-        assert_eq!(bench.ask(client, Command::Ping), Some(Reply::Pong));
-        assert_eq!(bench.ask(client, Command::ReadOnly), Some(Reply::Ok));
-        assert_eq!(bench.ask(client, Command::DbSize), Some(Reply::Int(0)));
+        assert_eq!(harness.ask(client, Command::Ping), Some(Reply::Pong));
+        assert_eq!(harness.ask(client, Command::ReadOnly), Some(Reply::Ok));
+        assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(0)));
     }
 }
 
@@ -178,13 +178,13 @@ fn a_script_that_writes_on_a_replica_has_no_such_key_from_9_1_on() {
         ("9.1", true, ErrorKind::ScriptNonLocalUnnamed),
         ("9.1", false, ErrorKind::ScriptNonLocalUnnamed),
     ] {
-        let mut bench = cluster(version);
-        bench.tune(B, |config| config.replica_read_only = read_only);
-        let key = bench.key_of(A);
-        let client = bench.capa(B);
-        assert_eq!(bench.ask(client, Command::ReadOnly), Some(Reply::Ok));
+        let mut harness = cluster(version);
+        harness.tune(B, |config| config.replica_read_only = read_only);
+        let key = harness.key_of(A);
+        let client = harness.capa(B);
+        assert_eq!(harness.ask(client, Command::ReadOnly), Some(Reply::Ok));
         let writes = Command::Script(Script::Set(WriteId(99)), key);
         let refused = Some(Reply::Error(expected));
-        assert_eq!(bench.ask(client, writes), refused, "{version}");
+        assert_eq!(harness.ask(client, writes), refused, "{version}");
     }
 }

@@ -19,13 +19,13 @@ fn a_primary_votes_again_at_once_from_8_1_on() {
         ("9.1", true),
         ("9.2", true),
     ] {
-        let mut bench = cluster(version);
+        let mut harness = cluster(version);
         for node in [B, A, B] {
-            fail_over(&mut bench, node, ClusterFailover::Agreed);
-            bench.advance(Duration::millis(1_200));
+            fail_over(&mut harness, node, ClusterFailover::Agreed);
+            harness.advance(Duration::millis(1_200));
         }
-        assert_eq!(bench.is_primary(B), votes, "{version}");
-        let lately = saw(&bench, C, refused(VoteRefusal::VotedLately));
+        assert_eq!(harness.is_primary(B), votes, "{version}");
+        let lately = saw(&harness, C, refused(VoteRefusal::VotedLately));
         assert_eq!(lately == 0, votes, "{version}");
     }
 }
@@ -39,62 +39,69 @@ fn a_primary_that_has_just_started_does_not_vote_from_9_1_on() {
         ("9.1", false),
         ("9.2", false),
     ] {
-        let mut bench = cluster(version);
-        bench.kill(C);
-        bench.start(C);
-        bench.advance(Duration::millis(500));
-        fail_over(&mut bench, B, ClusterFailover::Force);
-        bench.advance(Duration::millis(300));
-        assert!(bench.is_primary(B), "{version}: A and D are a majority");
-        let voted = saw(&bench, C, |what| matches!(what, ClusterEvent::Voted { .. }));
-        let joined = saw(&bench, C, refused(VoteRefusal::JustStarted));
+        let mut harness = cluster(version);
+        harness.kill(C);
+        harness.start(C);
+        harness.advance(Duration::millis(500));
+        fail_over(&mut harness, B, ClusterFailover::Force);
+        harness.advance(Duration::millis(300));
+        assert!(harness.is_primary(B), "{version}: A and D are a majority");
+        let voted = saw(&harness, C, |what| {
+            matches!(what, ClusterEvent::Voted { .. })
+        });
+        let joined = saw(&harness, C, refused(VoteRefusal::JustStarted));
         assert_eq!(
             (voted, joined),
             (usize::from(votes), usize::from(!votes)),
             "{version}"
         );
         // Two seconds after its start it votes as all do.
-        bench.advance(Duration::secs(3));
-        forget(&mut bench);
-        fail_over(&mut bench, A, ClusterFailover::Force);
-        bench.advance(Duration::millis(300));
-        assert!(saw(&bench, C, |what| matches!(what, ClusterEvent::Voted { .. })) > 0);
+        harness.advance(Duration::secs(3));
+        forget(&mut harness);
+        fail_over(&mut harness, A, ClusterFailover::Force);
+        harness.advance(Duration::millis(300));
+        assert!(
+            saw(&harness, C, |what| matches!(
+                what,
+                ClusterEvent::Voted { .. }
+            )) > 0
+        );
     }
 }
 
 /// A cluster in which E, the only replica of B, does not know that B has taken a later epoch: B and
 /// F took over with the same one, and while they settled that E did not hear B.
-fn with_an_unknown_epoch(version: &str) -> Bench {
+fn with_an_unknown_epoch(version: &str) -> Harness {
     const F: NodeId = NodeId(5);
     const G: NodeId = NodeId(6);
     let roles = [None, Some(A), None, None, Some(A), Some(D), Some(D)];
-    let mut bench = Bench::cluster(version, &roles, |config| {
+    let mut harness = Harness::cluster(version, &roles, |config| {
         config.cluster_node_timeout = TIMEOUT;
     });
-    bench.kill(A);
+    harness.kill(A);
     for other in [A, B, C, D, E, G] {
-        bench.part(F, other);
+        harness.partition_bus(F, other);
     }
     for other in [C, D, G] {
-        bench.part(B, other);
-        bench.part(E, other);
+        harness.partition_bus(B, other);
+        harness.partition_bus(E, other);
     }
-    fail_over(&mut bench, B, ClusterFailover::Takeover);
-    fail_over(&mut bench, F, ClusterFailover::Takeover);
-    let epochs = [B, F].map(|node| bench.server(node).config_epoch(node));
+    fail_over(&mut harness, B, ClusterFailover::Takeover);
+    fail_over(&mut harness, F, ClusterFailover::Takeover);
+    let epochs = [B, F].map(|node| harness.server(node).config_epoch(node));
     assert_eq!(epochs[0], epochs[1]);
-    bench.settle();
-    bench.delay_bus(Duration::millis(2));
-    bench.join();
-    bench.part(B, E);
+    harness.settle();
+    harness.delay_bus(Duration::millis(2));
+    harness.heal_bus();
+    harness.partition_bus(B, E);
     let taken = |node, what| node == B && matches!(what, ClusterEvent::EpochTaken { .. });
-    forget(&mut bench);
-    until_seen(&mut bench, TIMEOUT.times(2), taken);
-    bench.advance(TIMEOUT);
-    let known = |node| bench.server(node).config_epoch(B);
+    forget(&mut harness);
+    until_seen(&mut harness, TIMEOUT.times(2), taken);
+    harness.advance(TIMEOUT);
+    let known = |node| harness.server(node).config_epoch(B);
     assert!(known(E) < known(C), "{:?}, {:?}", known(E), known(C));
     assert_eq!(known(C), known(F));
-    bench
+    harness
 }
 
 /// PR 2178, and NACK in 9.2. Measured with a node time-out of 2 s: 8.0.1 is refused for ever, all
@@ -110,22 +117,22 @@ fn a_replica_with_an_old_epoch_is_told_or_refused_for_ever() {
         ("9.1", Some(7_000..10_000)),
         ("9.2", Some(0..1_000)),
     ] {
-        let mut bench = with_an_unknown_epoch(version);
-        bench.kill(B);
+        let mut harness = with_an_unknown_epoch(version);
+        harness.kill(B);
         let starts = |node, what| node == E && matches!(what, ClusterEvent::ElectionStarted { .. });
-        until_seen(&mut bench, TIMEOUT.times(3), starts);
-        let first = bench.now;
-        while !bench.is_primary(E) && bench.now.since(first) < Duration::secs(20) {
-            bench.advance(Duration::millis(10));
+        until_seen(&mut harness, TIMEOUT.times(3), starts);
+        let first = harness.now;
+        while !harness.is_primary(E) && harness.now.since(first) < Duration::secs(20) {
+            harness.advance(Duration::millis(10));
         }
-        let after = bench.now.since(first).0 / 1_000_000;
-        assert_eq!(bench.is_primary(E), won_after.is_some(), "{version}");
+        let after = harness.now.since(first).0 / 1_000_000;
+        assert_eq!(harness.is_primary(E), won_after.is_some(), "{version}");
         assert!(
             won_after.is_none_or(|range| range.contains(&after)),
             "{version}: {after}"
         );
         assert!(
-            saw(&bench, C, refused(VoteRefusal::OldSlots)) > 0,
+            saw(&harness, C, refused(VoteRefusal::OldSlots)) > 0,
             "{version}"
         );
     }

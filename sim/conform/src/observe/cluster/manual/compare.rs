@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::valkey::ClusterFailover;
 
-use super::run::{Op, Run};
+use super::run::{ManualFailoverRun, RoutedCommand};
 use crate::agreement::{Observation, difference, not_compared, observation};
 use crate::observe::statistics::{Millis, range};
 
 /// The share of real behaviour that a set of recorded runs is assumed to cover.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Known {
+pub enum SampleCoverage {
     /// A single run. Anything missing from it may be missing by chance.
     OneRun,
     /// The runs show the latest time of each event, but not the earliest.
@@ -20,11 +20,14 @@ pub enum Known {
 }
 
 /// The values observed for each named fact.
-pub type Sets = BTreeMap<String, BTreeSet<String>>;
+pub type FactSets = BTreeMap<String, BTreeSet<String>>;
 
 /// Collects the values that `of` yields for each fact over all runs.
-pub fn sets(runs: &[Run], of: impl Fn(&Run) -> Vec<(String, String)>) -> Sets {
-    let mut sets = Sets::new();
+pub fn fact_sets(
+    runs: &[ManualFailoverRun],
+    of: impl Fn(&ManualFailoverRun) -> Vec<(String, String)>,
+) -> FactSets {
+    let mut sets = FactSets::new();
     for (key, value) in runs.iter().flat_map(of) {
         sets.entry(key).or_default().insert(value);
     }
@@ -32,7 +35,7 @@ pub fn sets(runs: &[Run], of: impl Fn(&Run) -> Vec<(String, String)>) -> Sets {
 }
 
 /// Returns the facts that do not depend on timing: reply texts, offsets and epochs.
-pub fn facts(run: &Run) -> Vec<(String, String)> {
+pub fn facts(run: &ManualFailoverRun) -> Vec<(String, String)> {
     let fact = |what: &str, is: String| (what.to_owned(), is);
     let epochs: BTreeSet<u64> = ["b election", "b epoch", "a voted", "c voted", "d voted"]
         .iter()
@@ -62,8 +65,8 @@ pub fn facts(run: &Run) -> Vec<(String, String)> {
 }
 
 /// Returns the route of each write that the old primary held.
-fn ways(run: &Run) -> Vec<(String, String)> {
-    let way = |op: &Op| ("the ways of held writes".to_owned(), op.path());
+fn held_routes(run: &ManualFailoverRun) -> Vec<(String, String)> {
+    let way = |op: &RoutedCommand| ("the ways of held writes".to_owned(), op.path());
     run.held().map(way).collect()
 }
 
@@ -95,75 +98,85 @@ const CAUSES: [&str; 11] = [
 const PER_PACKET: Millis = 2.0;
 
 /// Extra time that a real packet may take because its sender first saves `nodes.conf`.
-const SAVING: Millis = 45.0;
+const NODES_CONF_WRITE: Millis = 45.0;
 
 /// The clients' think time, by which the first command may trail the start of the pause.
-const THINKING: Millis = 10.0;
+const THINK_TIME: Millis = 10.0;
 
 /// Compares recorded manual failovers with runs of the model.
-pub fn observations(recorded: &[Run], model: &[Run], known: Known) -> Vec<Observation> {
-    let both = |of: fn(&Run) -> Vec<(String, String)>| [sets(recorded, of), sets(model, of)];
-    let one = known == Known::OneRun;
+pub fn compare_manual_failovers(
+    recorded: &[ManualFailoverRun],
+    model: &[ManualFailoverRun],
+    coverage: SampleCoverage,
+) -> Vec<Observation> {
+    let both = |of: fn(&ManualFailoverRun) -> Vec<(String, String)>| {
+        [fact_sets(recorded, of), fact_sets(model, of)]
+    };
+    let one = coverage == SampleCoverage::OneRun;
     let when = recorded.first().map_or(0.0, |run| run.start);
-    let mut told = Vec::new();
+    let mut rows = Vec::new();
     let [seen, modelled] = both(facts);
-    let differ = side_by_side(&seen, &modelled, Match::Equal);
-    told.push(row("facts of the failover", seen.len(), differ, when));
-    let [seen, modelled] = both(ways);
-    let matching = if one { Match::Within } else { Match::Equal };
-    let differ = side_by_side(&seen, &modelled, matching);
-    told.push(row(
+    let differ = compare_sets(&seen, &modelled, SetMatch::Equal);
+    rows.push(row("facts of the failover", seen.len(), differ, when));
+    let [seen, modelled] = both(held_routes);
+    let matching = if one {
+        SetMatch::Within
+    } else {
+        SetMatch::Equal
+    };
+    let differ = compare_sets(&seen, &modelled, matching);
+    rows.push(row(
         "ways of writes that A held",
         count(&seen),
         differ,
         when,
     ));
-    let [seen, modelled] = both(Run::answers);
-    let matching = match known {
+    let [seen, modelled] = both(ManualFailoverRun::answers);
+    let matching = match coverage {
         // Few requests reach a given node during a given phase.
-        Known::OneRun | Known::UpperBounds => Match::WithinWhereAsked,
-        Known::All => Match::Equal,
+        SampleCoverage::OneRun | SampleCoverage::UpperBounds => SetMatch::WithinWhereAsked,
+        SampleCoverage::All => SetMatch::Equal,
     };
-    let differ = side_by_side(&seen, &modelled, matching);
-    told.push(row("answers in each phase", count(&seen), differ, when));
-    told.push(longest_chain(recorded, model, known, when));
-    told.push(order(recorded, model, known, when));
+    let differ = compare_sets(&seen, &modelled, matching);
+    rows.push(row("answers in each phase", count(&seen), differ, when));
+    rows.push(compare_chains(recorded, model, coverage, when));
+    rows.push(compare_order(recorded, model, coverage, when));
     for (from, to, packets) in STEPS {
         let packets = Millis::from(packets);
         let slack = PER_PACKET * packets;
-        let bounds = match known {
-            Known::OneRun => Bounds::Within(slack + SAVING * packets),
-            Known::UpperBounds => Bounds::NotLater(slack),
-            Known::All => Bounds::Same(slack),
+        let tolerance = match coverage {
+            SampleCoverage::OneRun => Tolerance::Within(slack + NODES_CONF_WRITE * packets),
+            SampleCoverage::UpperBounds => Tolerance::NotLater(slack),
+            SampleCoverage::All => Tolerance::Same(slack),
         };
-        let of = |run: &Run| run.between(from, to);
-        told.push(bound(
+        let of = |run: &ManualFailoverRun| run.between(from, to);
+        rows.push(compare_durations(
             &format!("from `{from}` to `{to}`"),
             recorded,
             model,
             of,
-            bounds,
+            tolerance,
             when,
         ));
     }
-    let bounds = match known {
-        Known::OneRun => Bounds::Within(THINKING + 4.0 * SAVING),
-        Known::UpperBounds => Bounds::NotLater(THINKING),
-        Known::All => Bounds::Same(THINKING),
+    let tolerance = match coverage {
+        SampleCoverage::OneRun => Tolerance::Within(THINK_TIME + 4.0 * NODES_CONF_WRITE),
+        SampleCoverage::UpperBounds => Tolerance::NotLater(THINK_TIME),
+        SampleCoverage::All => Tolerance::Same(THINK_TIME),
     };
-    let of = |run: &Run| Some(run.longest_hold());
-    told.push(bound(
+    let of = |run: &ManualFailoverRun| Some(run.longest_hold());
+    rows.push(compare_durations(
         "the longest that a write is held",
         recorded,
         model,
         of,
-        bounds,
+        tolerance,
         when,
     ));
-    told
+    rows
 }
 
-fn count(sets: &Sets) -> usize {
+fn count(sets: &FactSets) -> usize {
     sets.values().map(BTreeSet::len).sum()
 }
 
@@ -179,7 +192,7 @@ fn row(what: &str, compared: usize, differ: Vec<(String, String)>, at_ms: Millis
 
 /// The rule by which a recorded set of values matches the model's.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum Match {
+enum SetMatch {
     /// The recorded values are a subset of the model's.
     Within,
     /// Like `Within`, but an empty set in the model also matches. The model does not wait for a
@@ -188,49 +201,58 @@ enum Match {
     Equal,
 }
 
-fn side_by_side(recorded: &Sets, model: &Sets, matching: Match) -> Vec<(String, String)> {
+fn compare_sets(
+    recorded: &FactSets,
+    model: &FactSets,
+    matching: SetMatch,
+) -> Vec<(String, String)> {
     let nothing = BTreeSet::new();
     let mut differ = Vec::new();
     for (key, seen) in recorded {
         let modelled = model.get(key).unwrap_or(&nothing);
         let same = match matching {
-            Match::Within => seen.is_subset(modelled),
-            Match::WithinWhereAsked => modelled.is_empty() || seen.is_subset(modelled),
-            Match::Equal => seen == modelled,
+            SetMatch::Within => seen.is_subset(modelled),
+            SetMatch::WithinWhereAsked => modelled.is_empty() || seen.is_subset(modelled),
+            SetMatch::Equal => seen == modelled,
         };
         if !same {
-            let told = |set: &BTreeSet<String>| {
+            let describe = |set: &BTreeSet<String>| {
                 if set.is_empty() {
                     "nothing".to_owned()
                 } else {
                     Vec::from_iter(set.iter().map(String::as_str)).join(" | ")
                 }
             };
-            differ.push((format!("{key}: {}", told(seen)), told(modelled)));
+            differ.push((format!("{key}: {}", describe(seen)), describe(modelled)));
         }
     }
     differ
 }
 
 /// Returns the longest redirect chain of any command, capped at three.
-fn longest(run: &Run) -> usize {
+fn longest_chain(run: &ManualFailoverRun) -> usize {
     let met = run.redirects.iter().rposition(|commands| *commands > 0);
     met.unwrap_or(0)
 }
 
-fn longest_chain(recorded: &[Run], model: &[Run], known: Known, when: Millis) -> Observation {
-    let most = |runs: &[Run]| runs.iter().map(longest).max().unwrap_or(0);
+fn compare_chains(
+    recorded: &[ManualFailoverRun],
+    model: &[ManualFailoverRun],
+    coverage: SampleCoverage,
+    when: Millis,
+) -> Observation {
+    let most = |runs: &[ManualFailoverRun]| runs.iter().map(longest_chain).max().unwrap_or(0);
     let (seen, modelled) = (most(recorded), most(model));
     // Few commands can meet the longest chain, so a single run may miss it.
-    let same = match known {
-        Known::OneRun => (seen..=seen.max(2)).contains(&modelled),
-        Known::UpperBounds | Known::All => seen == modelled,
+    let same = match coverage {
+        SampleCoverage::OneRun => (seen..=seen.max(2)).contains(&modelled),
+        SampleCoverage::UpperBounds | SampleCoverage::All => seen == modelled,
     };
-    let told = |most: usize| match most {
+    let describe = |most: usize| match most {
         3 => "three redirects or more in a row".to_owned(),
         _ => format!("{most} redirects in a row at most"),
     };
-    let differ = (!same).then(|| (told(seen), told(modelled)));
+    let differ = (!same).then(|| (describe(seen), describe(modelled)));
     row(
         "redirects in a row",
         recorded.len(),
@@ -241,28 +263,34 @@ fn longest_chain(recorded: &[Run], model: &[Run], known: Known, when: Millis) ->
 
 /// Returns the pairs of events that have the same order in every run, by more than the timestamp
 /// error. For a single run only the causal chain counts, because any other order may be accidental.
-fn ordered(recorded: &[Run], known: Known) -> Vec<(&str, &str)> {
+fn ordered(recorded: &[ManualFailoverRun], coverage: SampleCoverage) -> Vec<(&str, &str)> {
     let mut kinds: BTreeSet<&str> = BTreeSet::new();
     if let Some(run) = recorded.first() {
         kinds.extend(run.marks.iter().map(|mark| &*mark.what));
     }
     kinds.retain(|kind| recorded.iter().all(|run| run.at(kind).is_some()));
-    if known == Known::OneRun {
+    if coverage == SampleCoverage::OneRun {
         kinds.retain(|kind| CAUSES.contains(kind));
     }
     let pairs = kinds
         .iter()
         .flat_map(|a| kinds.iter().map(move |b| (*a, *b)));
-    let apart = |a, b| move |run: &Run| run.between(a, b).is_some_and(|d| d > run.clock);
+    let apart =
+        |a, b| move |run: &ManualFailoverRun| run.between(a, b).is_some_and(|d| d > run.clock);
     pairs
         .filter(|(a, b)| recorded.iter().all(apart(a, b)))
         .collect()
 }
 
-fn order(recorded: &[Run], model: &[Run], known: Known, when: Millis) -> Observation {
+fn compare_order(
+    recorded: &[ManualFailoverRun],
+    model: &[ManualFailoverRun],
+    coverage: SampleCoverage,
+    when: Millis,
+) -> Observation {
     let mut compared = 0;
     let mut differ = Vec::new();
-    for (first, then) in ordered(recorded, known) {
+    for (first, then) in ordered(recorded, coverage) {
         let mut both = model.iter().filter_map(|run| {
             let apart = run.between(first, then)?;
             compared += 1;
@@ -280,7 +308,7 @@ fn order(recorded: &[Run], model: &[Run], known: Known, when: Millis) -> Observa
 
 /// The tolerance between recorded and modelled durations, in milliseconds.
 #[derive(Copy, Clone)]
-enum Bounds {
+enum Tolerance {
     /// A recorded duration may exceed the model's by this much, and may not be shorter.
     Within(Millis),
     /// The model's longest duration may exceed the recorded longest by this much.
@@ -289,29 +317,29 @@ enum Bounds {
     Same(Millis),
 }
 
-fn bound(
+fn compare_durations(
     what: &str,
-    recorded: &[Run],
-    model: &[Run],
-    of: impl Fn(&Run) -> Option<Millis>,
-    bounds: Bounds,
+    recorded: &[ManualFailoverRun],
+    model: &[ManualFailoverRun],
+    of: impl Fn(&ManualFailoverRun) -> Option<Millis>,
+    tolerance: Tolerance,
     when: Millis,
 ) -> Observation {
     let [seen, modelled] = [recorded, model].map(|runs| range(runs.iter().filter_map(&of)));
-    let told = |spread: Option<(Millis, Millis)>| match spread {
+    let describe = |spread: Option<(Millis, Millis)>| match spread {
         Some((low, high)) => format!("{low:.1} to {high:.1} ms"),
         None => "never".to_owned(),
     };
     let same = match (seen, modelled) {
-        (Some((least, most)), Some((low, high))) => match bounds {
-            Bounds::Within(slower) => low <= least + PER_PACKET && most <= high + slower,
-            Bounds::NotLater(slack) => high <= most + slack,
-            Bounds::Same(slack) => high <= most + slack && low >= least - slack,
+        (Some((least, most)), Some((low, high))) => match tolerance {
+            Tolerance::Within(slower) => low <= least + PER_PACKET && most <= high + slower,
+            Tolerance::NotLater(slack) => high <= most + slack,
+            Tolerance::Same(slack) => high <= most + slack && low >= least - slack,
         },
         (None, _) => true,
         (Some(_), None) => false,
     };
-    let differ = (!same).then(|| (told(seen), told(modelled)));
+    let differ = (!same).then(|| (describe(seen), describe(modelled)));
     let compared = recorded.iter().filter_map(&of).count();
     row(what, compared, Vec::from_iter(differ), when)
 }

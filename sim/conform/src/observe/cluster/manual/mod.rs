@@ -12,12 +12,12 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::agreement::Observation;
 use crate::observe::statistics::Millis;
-use crate::recording::Line;
+use crate::recording::RecordedLine;
 use crate::recording::error::RecordingError;
-use compare::{Known, observations};
+use compare::{SampleCoverage, compare_manual_failovers};
 use model::model_runs;
-use recorded::read;
-use run::Run;
+use recorded::read_manual_failover;
+use run::ManualFailoverRun;
 
 /// The seeds with which the model runs a recorded manual failover.
 pub const SEEDS: Range<u64> = 0..20;
@@ -35,7 +35,7 @@ const SLOW_MS: Millis = 50.0;
 
 /// Returns the `network.paths` entries that reproduce the recorded bus latency. The recording does
 /// not state the latency, so it is estimated from the fastest packet and rounded to 10 ms.
-pub fn paths_of(run: &Run) -> String {
+pub fn bus_paths(run: &ManualFailoverRun) -> String {
     let took = PACKETS
         .iter()
         .filter_map(|(from, to)| run.between(from, to));
@@ -51,13 +51,17 @@ pub fn paths_of(run: &Run) -> String {
 ///
 /// # Errors
 /// Fails if the recording has another script, or its logs do not mention the failover.
-pub fn observe(
-    recording: &[Line],
+pub fn compare_manual_recording(
+    recording: &[RecordedLine],
     behaviour: &'static Behaviour,
 ) -> Result<Vec<Observation>, RecordingError> {
-    let run = read(recording)?;
-    let model = model_runs(behaviour, run.how, &paths_of(&run), SEEDS);
+    let run = read_manual_failover(recording)?;
+    let model = model_runs(behaviour, run.how, &bus_paths(&run), SEEDS);
     let wrong = |error| RecordingError::whole(format!("{error}"), "a bus that can be modelled");
     let model = model.map_err(wrong)?;
-    Ok(observations(&[run], &model, Known::OneRun))
+    Ok(compare_manual_failovers(
+        &[run],
+        &model,
+        SampleCoverage::OneRun,
+    ))
 }

@@ -12,8 +12,8 @@ use rebound_sim::valkey::{
 };
 use rebound_sim::{Runner, scenario};
 
-use super::run::{Mark, Op, Run, Step};
-use crate::observe::live_plan::on_one_machine;
+use super::run::{ManualFailoverMark, ManualFailoverRun, RoutedCommand, RoutedReply};
+use crate::observe::live_plan::use_loopback_tcp;
 
 /// The time of `CLUSTER FAILOVER`, in milliseconds.
 const START: f64 = 1_000.0;
@@ -61,14 +61,14 @@ pub fn model_runs(
     how: ClusterFailover,
     paths: &str,
     seeds: std::ops::Range<u64>,
-) -> Result<Vec<Run>, scenario::ScenarioError> {
+) -> Result<Vec<ManualFailoverRun>, scenario::ScenarioError> {
     let mut plan = scenario::parse(&script(how, paths), "the recorded cluster")?;
-    on_one_machine(&mut plan, !paths.is_empty());
+    use_loopback_tcp(&mut plan, !paths.is_empty());
     let mut runner = Runner::new(Arc::new(plan), behaviour);
     let run = |seed| {
         let mut trace: Vec<Record> = Vec::new();
         runner.run(seed, &mut trace);
-        told(format!("model, seed {seed}"), how, &trace)
+        read_trace(format!("model, seed {seed}"), how, &trace)
     };
     Ok(seeds.map(run).collect())
 }
@@ -89,7 +89,7 @@ fn node_at(addr: Addr) -> char {
 }
 
 /// Formats a redirect with `SLOT` in place of the slot number, because recordings use another key.
-fn words(via: RedirectKind) -> String {
+fn redirect_text(via: RedirectKind) -> String {
     if via == RedirectKind::Moved(HashSlot::of_key(0, 1)) {
         "MOVED SLOT".to_owned()
     } else {
@@ -129,8 +129,8 @@ fn marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Option<u64>)> {
 }
 
 /// Converts a trace to the form in which recordings are read.
-fn told(name: String, how: ClusterFailover, trace: &[Record]) -> Run {
-    let mut run = Run {
+fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFailoverRun {
+    let mut run = ManualFailoverRun {
         name,
         how,
         start: START,
@@ -147,7 +147,7 @@ fn told(name: String, how: ClusterFailover, trace: &[Record]) -> Run {
         let at = millis(record.at);
         let mut mark = |node, what: &str, number| {
             let what = format!("{} {what}", letter(node));
-            run.marks.push(Mark { at, what, number });
+            run.marks.push(ManualFailoverMark { at, what, number });
         };
         match record.event {
             Event::Node(node, NodeNote::Cluster(what)) => {
@@ -164,11 +164,12 @@ fn told(name: String, how: ClusterFailover, trace: &[Record]) -> Run {
                         mark(node, "takes-over-from", Some(offset + 1));
                     }
                     ('a', Role::Replica) if !run.marks.iter().any(|m| m.what == "a demoted") => {
-                        run.marks.extend(["demoted", "asks-from"].map(|what| Mark {
-                            at,
-                            what: format!("a {what}"),
-                            number: (what == "asks-from").then_some(offset + 1),
-                        }));
+                        run.marks
+                            .extend(["demoted", "asks-from"].map(|what| ManualFailoverMark {
+                                at,
+                                what: format!("a {what}"),
+                                number: (what == "asks-from").then_some(offset + 1),
+                            }));
                     }
                     _ => {}
                 }
@@ -181,7 +182,7 @@ fn told(name: String, how: ClusterFailover, trace: &[Record]) -> Run {
                 };
             }
             Event::Client(client, ClientNote::Issued { command, kind, .. }) => {
-                let op = Op {
+                let op = RoutedCommand {
                     command: if kind == CommandKind::Set {
                         "SET"
                     } else {
@@ -202,9 +203,9 @@ fn told(name: String, how: ClusterFailover, trace: &[Record]) -> Run {
                     ..
                 },
             ) => {
-                run.redirect = words(via);
+                run.redirect = redirect_text(via);
                 if let Some(op) = open.get_mut(&(client, command)) {
-                    op.steps.push(Step {
+                    op.steps.push(RoutedReply {
                         node: letter(from),
                         answer: format!("moved {}", node_at(to)),
                         at,
@@ -229,7 +230,7 @@ fn told(name: String, how: ClusterFailover, trace: &[Record]) -> Run {
                         (other, _) => other.code().unwrap_or("served").to_owned(),
                     };
                     let node = node_at(from);
-                    op.steps.push(Step { node, answer, at });
+                    op.steps.push(RoutedReply { node, answer, at });
                     run.ops.push(op);
                 }
             }

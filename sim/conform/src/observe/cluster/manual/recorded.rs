@@ -4,10 +4,10 @@ use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{ClusterFailover, HashSlot};
 use serde_json::Value;
 
-use super::run::{Mark, Op, Run, Step};
+use super::run::{ManualFailoverMark, ManualFailoverRun, RoutedCommand, RoutedReply};
 use crate::observe::statistics::Millis;
 use crate::recording::error::RecordingError;
-use crate::recording::{Event, Line, run_name};
+use crate::recording::{LineEvent, RecordedLine, run_name};
 
 /// Log lines as (prefix, text before the number, mark). The texts are from `cluster_legacy.c` and
 /// `replication.c`, 8.0 to 9.1.
@@ -43,7 +43,7 @@ const LOG: [(&str, &str, &str); 16] = [
 ];
 
 /// Returns the marks without which a recording cannot be compared.
-fn needed(how: ClusterFailover) -> &'static [&'static str] {
+fn required_marks(how: ClusterFailover) -> &'static [&'static str] {
     match how {
         ClusterFailover::Agreed => &["a paused", "b won", "a demoted"],
         ClusterFailover::Force | ClusterFailover::Takeover => &["b won", "a demoted"],
@@ -51,14 +51,14 @@ fn needed(how: ClusterFailover) -> &'static [&'static str] {
 }
 
 /// Returns whether the operator sends `CLUSTER FAILOVER` in the recording.
-pub(crate) fn is_cluster(recording: &[Line]) -> bool {
+pub(crate) fn is_cluster(recording: &[RecordedLine]) -> bool {
     failover(recording).is_some()
 }
 
 /// Returns the time, target and mode of the operator's `CLUSTER FAILOVER`.
-fn failover(recording: &[Line]) -> Option<(Millis, &str, ClusterFailover)> {
+fn failover(recording: &[RecordedLine]) -> Option<(Millis, &str, ClusterFailover)> {
     recording.iter().find_map(|line| {
-        let Event::Tx { node, cmd } = &line.event else {
+        let LineEvent::Tx { node, cmd } = &line.event else {
             return None;
         };
         let how = match cmd.strip_prefix("CLUSTER FAILOVER")?.trim_start() {
@@ -76,7 +76,9 @@ fn failover(recording: &[Line]) -> Option<(Millis, &str, ClusterFailover)> {
 /// # Errors
 /// Fails unless the recording has primaries A, C and D and a replica B of A that receives `CLUSTER
 /// FAILOVER`, and its logs mention the failover.
-pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
+pub fn read_manual_failover(
+    recording: &[RecordedLine],
+) -> Result<ManualFailoverRun, RecordingError> {
     let Some((start, target, how)) = failover(recording) else {
         let expected = "the operator's CLUSTER FAILOVER";
         return Err(RecordingError::whole("no such command", expected));
@@ -90,7 +92,7 @@ pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
         let expected = "primaries A, C and D, and B, a replica of A, that takes over";
         return Err(RecordingError::whole(found, expected));
     }
-    let mut run = Run {
+    let mut run = ManualFailoverRun {
         name: run_name(recording),
         how,
         start,
@@ -105,12 +107,12 @@ pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
     let end = end(recording);
     for (index, line) in recording.iter().enumerate() {
         let at = line.t - start;
-        if let Event::Log { line: text } = &line.event
-            && at > -BEFORE
+        if let LineEvent::Log { line: text } = &line.event
+            && at > -CLOCK_SKEW
         {
             run.marks.extend(mark(at, &line.who, text));
         }
-        if let Event::Rx { node, reply } = &line.event
+        if let LineEvent::Rx { node, reply } = &line.event
             && line.who == "admin"
             && node == target
             && at >= 0.0
@@ -119,11 +121,11 @@ pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
         }
         if !is_cut_short(line, end) {
             let expected = "SET or GET of one key, at four nodes";
-            command(&mut run, &ports, &line.event)
+            add_command(&mut run, &ports, &line.event)
                 .map_err(|found| RecordingError::at(index, found, expected))?;
         }
     }
-    for what in needed(how) {
+    for what in required_marks(how) {
         if run.at(what).is_none() {
             let found = format!("no line in a log that says `{what}`");
             let expected = "logs that mention the failover";
@@ -134,39 +136,39 @@ pub fn read(recording: &[Line]) -> Result<Run, RecordingError> {
 }
 
 /// Time by which a log timestamp may precede the command that caused the line.
-const BEFORE: Millis = 10.0;
+const CLOCK_SKEW: Millis = 10.0;
 
 /// The recorder stops its clients at most this long before the end.
 const STOPPING: Millis = 100.0;
 
-fn end(recording: &[Line]) -> Millis {
-    let end = (recording.iter()).find(|line| matches!(line.event, Event::End { .. }));
+fn end(recording: &[RecordedLine]) -> Millis {
+    let end = (recording.iter()).find(|line| matches!(line.event, LineEvent::End { .. }));
     end.map_or(Millis::INFINITY, |line| line.t)
 }
 
 /// Returns whether a command has no reply only because its client was stopped.
-fn is_cut_short(line: &Line, end: Millis) -> bool {
-    let Event::Op { last, lat, .. } = &line.event else {
+fn is_cut_short(line: &RecordedLine, end: Millis) -> bool {
+    let LineEvent::Op { last, lat, .. } = &line.event else {
         return false;
     };
     last.is_null() && line.t > end - STOPPING && *lat < STOPPING
 }
 
 /// Returns each node with the port on which clients reach it.
-fn ports(recording: &[Line]) -> Vec<(&str, u16)> {
-    let told = recording.iter().filter_map(|line| {
-        let Event::Start { node, port, .. } = &line.event else {
+fn ports(recording: &[RecordedLine]) -> Vec<(&str, u16)> {
+    let started = recording.iter().filter_map(|line| {
+        let LineEvent::Start { node, port, .. } = &line.event else {
             return None;
         };
         Some((node.as_str(), *port))
     });
-    told.collect()
+    started.collect()
 }
 
-fn mark(at: Millis, who: &str, text: &str) -> Option<Mark> {
+fn mark(at: Millis, who: &str, text: &str) -> Option<ManualFailoverMark> {
     let (_, before, what) = LOG.iter().find(|(start, _, _)| text.starts_with(start))?;
     let node = who.to_lowercase();
-    Some(Mark {
+    Some(ManualFailoverMark {
         at,
         what: format!("{node} {what}"),
         number: number(text, before),
@@ -184,8 +186,12 @@ fn number(text: &str, before: &str) -> Option<u64> {
 }
 
 /// Adds the command of an `op` line. The error describes the part that is not supported.
-fn command(run: &mut Run, ports: &[(&str, u16)], event: &Event) -> Result<(), String> {
-    let Event::Op {
+fn add_command(
+    run: &mut ManualFailoverRun,
+    ports: &[(&str, u16)],
+    event: &LineEvent,
+) -> Result<(), String> {
+    let LineEvent::Op {
         cmd,
         t0,
         node,
@@ -215,20 +221,20 @@ fn command(run: &mut Run, ports: &[(&str, u16)], event: &Event) -> Result<(), St
         };
         let redirect = redirect.trim_start_matches('-');
         run.redirect = redirect.replace(&format!("MOVED {}", slot.0), "MOVED SLOT");
-        steps.push(Step {
+        steps.push(RoutedReply {
             node: letter(&hop.0),
             answer: format!("moved {}", letter(to)),
             at: hop.1 - run.start,
         });
     }
     let sent = t0 - run.start;
-    steps.push(Step {
+    steps.push(RoutedReply {
         node: letter(node),
         answer: answer(command, last),
         at: sent + lat,
     });
     run.redirects[(*red).min(3) as usize] += 1;
-    run.ops.push(Op {
+    run.ops.push(RoutedCommand {
         command,
         sent,
         steps,

@@ -7,7 +7,7 @@ use crate::observe::statistics::Millis;
 /// One run of a manual cluster failover. Times count from `CLUSTER FAILOVER` unless stated
 /// otherwise.
 #[derive(Clone, Debug)]
-pub struct Run {
+pub struct ManualFailoverRun {
     /// The name of the run in reports.
     pub name: String,
     /// The mode of `CLUSTER FAILOVER`.
@@ -21,9 +21,9 @@ pub struct Run {
     /// The numbers of commands with zero, one, two, and three or more redirects.
     pub redirects: [u64; 4],
     /// The events at the servers.
-    pub marks: Vec<Mark>,
+    pub marks: Vec<ManualFailoverMark>,
     /// The client commands around the failover.
-    pub ops: Vec<Op>,
+    pub ops: Vec<RoutedCommand>,
     /// The smallest gap at which a mark and a request can be ordered.
     pub blur: Millis,
     /// The error of a server's timestamps.
@@ -32,7 +32,7 @@ pub struct Run {
 
 /// An event at a server during a manual failover.
 #[derive(Clone, Debug)]
-pub struct Mark {
+pub struct ManualFailoverMark {
     /// The time of the event.
     pub at: Millis,
     /// The node and the event, such as `b won`.
@@ -43,18 +43,18 @@ pub struct Mark {
 
 /// A client command with every reply on its route.
 #[derive(Clone, Debug)]
-pub struct Op {
+pub struct RoutedCommand {
     /// `SET` or `GET`.
     pub command: &'static str,
     /// The time at which it was first sent.
     pub sent: Millis,
     /// The replies in order, ending with the final one.
-    pub steps: Vec<Step>,
+    pub steps: Vec<RoutedReply>,
 }
 
 /// One reply on a command's route.
 #[derive(Clone, Debug)]
-pub struct Step {
+pub struct RoutedReply {
     /// The node that replied.
     pub node: char,
     /// `moved a`, `ok`, `value`, or an error's code.
@@ -63,7 +63,7 @@ pub struct Step {
     pub at: Millis,
 }
 
-impl Op {
+impl RoutedCommand {
     /// Returns the nodes that the command visited, such as `a>b`.
     pub fn path(&self) -> String {
         let nodes: Vec<String> = self.steps.iter().map(|s| s.node.to_string()).collect();
@@ -71,7 +71,7 @@ impl Op {
     }
 }
 
-impl Run {
+impl ManualFailoverRun {
     /// Returns the time of the first mark called `what`.
     pub fn at(&self, what: &str) -> Option<Millis> {
         let mark = self.marks.iter().find(|mark| mark.what == what);
@@ -121,7 +121,7 @@ impl Run {
                     && step.at >= demoted - blur
                 {
                     Some("held till the end of the pause")
-                } else if sent > demoted + NEWS {
+                } else if sent > demoted + PROPAGATION_DELAY {
                     Some("after")
                 } else {
                     None
@@ -137,21 +137,21 @@ impl Run {
     }
 
     /// Returns the writes that `a` held until it became a replica.
-    pub fn held(&self) -> impl Iterator<Item = &Op> {
+    pub fn held(&self) -> impl Iterator<Item = &RoutedCommand> {
         let demoted = self.at("a demoted").unwrap_or(Millis::INFINITY);
         self.ops.iter().filter(move |op| {
-            let late = |step: &Step| step.node == 'a' && step.at >= demoted - self.clock;
+            let late = |step: &RoutedReply| step.node == 'a' && step.at >= demoted - self.clock;
             op.command == "SET" && op.sent < demoted && op.steps.iter().any(late)
         })
     }
 
     /// Returns the longest latency of a held write.
     pub(crate) fn longest_hold(&self) -> Millis {
-        let took = |op: &Op| op.steps.last().map_or(0.0, |step| step.at) - op.sent;
+        let took = |op: &RoutedCommand| op.steps.last().map_or(0.0, |step| step.at) - op.sent;
         self.held().map(took).fold(0.0, f64::max)
     }
 }
 
 /// Time by which other nodes may learn of the new primary later than the old primary does. Linux
 /// may delay a bus packet until the previous one is acknowledged, which takes up to 40 ms.
-const NEWS: Millis = 50.0;
+const PROPAGATION_DELAY: Millis = 50.0;

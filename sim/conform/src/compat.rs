@@ -1,0 +1,123 @@
+//! The released names of renamed items. Each module here is glob-exported from the public module
+//! that it is named after.
+
+use rebound_engine::Time;
+use rebound_sim::valkey::NodeId;
+
+use crate::cluster::ClusterHistory;
+use crate::harness::{ClientHandle, Harness};
+use crate::sentinels::SentinelHistory;
+use crate::{Envelope, LiveFindings, Observation, ObservedRun};
+
+pub mod root {
+    pub use crate::{
+        LiveFindings as Judged, ObservationOutcome as Outcome, ObservedHandshake as Exchange,
+        ObservedRun as Seen, after_warm_up as at_peace, check_live_support as judged_live,
+        compare_recording as against_model, format_observations as rows, harness as bench,
+        run_checks as judge,
+    };
+}
+
+pub mod harness {
+    pub use crate::harness::{ClientHandle as Client, Harness as Bench, WireRecord as Passed};
+}
+
+pub mod recording {
+    pub use crate::recording::{
+        ClusterNodesEntry as NodeSeen, FailedAttempt as Failure, LineEvent as Event,
+        ProxyDirection as Way, RecordedHop as Hop, RecordedLine as Line,
+    };
+}
+
+pub mod cluster {
+    pub use crate::cluster::{
+        ClusterHistory as Story, ClusterMilestone as Milestone, ClusterTrace as Kept,
+        FactSets as Sets, ManualFailoverMark as Mark, ManualFailoverRun as Run,
+        MilestoneKind as What, RoutedCommand as Op, RoutedReply as Step, SampleCoverage as Known,
+        bus_paths as paths_of, compare_distributions as distributions,
+        compare_histories as against, compare_manual_failovers as observations,
+        compare_manual_recording as observe, compare_recordings as together, fact_sets as sets,
+        has_topology as describes_itself, histories as stories, live_history as driven,
+        read_manual_failover as read,
+    };
+}
+
+pub mod sentinels {
+    pub use crate::sentinels::{
+        ClientHistory as Client, SentinelHistory as Story, SentinelLogEntry as Said,
+        SentinelMilestone as TimeOf, SentinelScript as Script,
+        compare_distributions as distributions, compare_histories as against, histories as stories,
+        live_history as driven, model_histories as told,
+    };
+}
+
+pub mod distributions {
+    pub use crate::distributions::RunMeasurements as Measured;
+}
+
+pub mod live {
+    pub use crate::live::{
+        ServerBinary as Binary, plan_for_seed as fixed, trampoline as become_server,
+        verdict as judge,
+    };
+}
+
+pub mod trampoline {
+    pub use crate::live::trampoline::exec_if_requested as if_asked;
+}
+
+pub mod verdict {
+    pub use crate::live::verdict::{
+        FindingVerdict as FindingJudged, LiveVerdict as Verdict, aborted_run as no_end,
+        check_replies as sound, judge_findings as findings,
+    };
+}
+
+impl Harness {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `partition_bus`")]
+    pub fn part(&mut self, one: NodeId, other: NodeId) {
+        self.partition_bus(one, other);
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `heal_bus`")]
+    pub fn join(&mut self) {
+        self.heal_bus();
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `take_readable`")]
+    pub fn news(&mut self) -> Vec<ClientHandle> {
+        self.take_readable()
+    }
+}
+
+impl Envelope {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `compare`")]
+    pub fn hold(
+        &mut self,
+        live: &ObservedRun,
+        findings: &LiveFindings,
+        missed: &[usize],
+        cluster: Option<&ClusterHistory>,
+        sentinels: Option<&SentinelHistory>,
+    ) -> Vec<Observation> {
+        self.compare(live, findings, missed, cluster, sentinels)
+    }
+}
+
+impl ObservedRun {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `record_request`")]
+    pub fn asked(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: &str) {
+        self.record_request(at, ends, link, what);
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `record_reply`")]
+    pub fn answered(&mut self, at: Time, ends: (NodeId, NodeId), link: u64, what: String) {
+        self.record_reply(at, ends, link, what);
+    }
+}
