@@ -33,17 +33,17 @@ pub fn compare_recording(
     }) = meta
     else {
         return Err(RecordingError::whole(
-            "no \"meta\" line at its beginning",
-            "a recording, whose first line says what it records",
+            "no \"meta\" line at the start",
+            "a recording whose first line is \"meta\"",
         ));
     };
     if scenario == DRIVEN {
         return Err(RecordingError::whole(
             format!(
-                "a recording of the driven scenario {}, whose script is not in it",
+                "a recording of a live run of {}, which does not contain its script",
                 cut(variant, MAX_NAME_LENGTH)
             ),
-            "one of a script; `rebound conform --server` compares while it drives",
+            "a recording with a script; `rebound conform --server` compares a live run as it happens",
         ));
     }
     Ok(Agreement {
@@ -85,6 +85,6 @@ mod tests {
         };
         let behaviour = Behaviour::named("9.1").expect("a version");
         let error = compare_recording(&[line], behaviour).expect_err("no script");
-        assert!(error.to_string().contains("driven scenario clean-failover"));
+        assert!(error.to_string().contains("live run of clean-failover"));
     }
 }

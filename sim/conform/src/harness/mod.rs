@@ -336,7 +336,7 @@ impl Harness {
                 return;
             }
         }
-        panic!("the servers never come to rest");
+        panic!("the servers are still busy after 10,000 rounds at one instant");
     }
 
     /// Advances virtual time by `span`, running every timer and delivery on the way.

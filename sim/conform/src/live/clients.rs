@@ -281,7 +281,7 @@ impl LiveClients {
             Err(why) => {
                 let name = asked.command.kind().name();
                 self.context
-                    .fail(format!("a client says {name}: {}", why.reason()));
+                    .fail(format!("a client cannot send {name}: {}", why.reason()));
             }
         }
     }
@@ -345,7 +345,7 @@ impl LiveClients {
                 command: Command::Ping,
             },
             (None, false) => {
-                let what = format!("says {} unasked", reply.json());
+                let what = format!("received {} without a request", reply.json());
                 self.unknown(id, what);
                 return;
             }
@@ -368,7 +368,11 @@ impl LiveClients {
             Err(unknown) => {
                 self.unknown(
                     id,
-                    format!("{} is answered {}", asked.command.kind().name(), unknown.0),
+                    format!(
+                        "{} got the reply {}",
+                        asked.command.kind().name(),
+                        unknown.0
+                    ),
                 );
                 // The client needs some reply, or it would wait forever.
                 self.input(id, Input::Reply(slot, asked.tag, Reply::Nil), Some(reply));
@@ -498,7 +502,7 @@ fn read_reply(
             Ok(Some(reply)) => clients.reply(key, &reply),
             Ok(None) => return,
             Err(why) => {
-                context.fail(format!("a server answers a client: {why}"));
+                context.fail(format!("a server sent a client an invalid reply: {why}"));
                 return;
             }
         }

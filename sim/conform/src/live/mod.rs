@@ -5,7 +5,7 @@
 
 #![allow(
     clippy::disallowed_types,
-    reason = "real servers run by the machine's clock"
+    reason = "real servers run on the wall clock"
 )]
 
 mod clients;

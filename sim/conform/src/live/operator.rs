@@ -275,7 +275,7 @@ impl LiveOperator {
                 context.record(at, Event::Node(node, note));
             }
             Err(unknown) => {
-                let what = format!("{} is answered {}", kind.name(), unknown.0);
+                let what = format!("{} got the reply {}", kind.name(), unknown.0);
                 context.unknown.borrow_mut().push((at, what));
             }
         }

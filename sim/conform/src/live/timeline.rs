@@ -371,7 +371,8 @@ fn act_on_sentinel(timeline: &LiveTimeline, which: WhichSentinel, action: &Senti
         }
         SentinelAction::Restart => restart_sentinel(context, id),
         SentinelAction::HostDown(_) => {
-            context.fail("the timeline takes a Sentinel's machine down".to_owned());
+            context
+                .fail("taking a Sentinel's host down is not possible on real servers".to_owned());
         }
     }
 }

@@ -40,7 +40,7 @@ pub fn exec_if_requested(complain: impl Fn(&str)) -> Option<u8> {
         use rustix::process::{Signal, getppid, set_parent_process_death_signal};
         if let Err(error) = set_parent_process_death_signal(Some(Signal::KILL)) {
             complain(&format!(
-                "cannot make a server end with this program: {error}"
+                "cannot set the parent-death signal for a server: {error}"
             ));
         }
         // The parent may have died before the signal was set.

@@ -78,7 +78,7 @@ fn verdict(check: CheckId, live: &LiveFindings) -> (LiveVerdict, String) {
         // Later writes to the same keys can hide a lost write.
         None if check == CheckId::LostWrite => (
             LiveVerdict::CannotBeJudged,
-            "no key shows that its last write is lost".to_owned(),
+            "no key's final value proves a lost write".to_owned(),
         ),
         None => (LiveVerdict::Refuted, "no finding".to_owned()),
     }

@@ -47,7 +47,7 @@ impl RecordedLine {
     /// Returns every timestamp in the line, `t` first.
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "most lines name no other instant"
+        reason = "most lines have no other timestamp"
     )]
     pub(crate) fn timestamps(&mut self) -> Vec<&mut f64> {
         let mut instants = vec![&mut self.t];

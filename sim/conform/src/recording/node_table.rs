@@ -46,7 +46,8 @@ impl NodeTable {
             let announced = match announced {
                 Some(announced) => *announced,
                 None => port.checked_add(10).ok_or_else(|| {
-                    let expected = "one below 65526, since its proxy's is that and ten";
+                    let expected =
+                        "a port below 65526, because its proxy listens on that port plus ten";
                     RecordingError::at(index, format!("port {port}"), expected)
                 })?,
             };
@@ -61,7 +62,7 @@ impl NodeTable {
         if servers.len() < 2 {
             return Err(RecordingError::whole(
                 format!("{} \"start\" lines", servers.len()),
-                "two servers at least, each with a line \"start\"",
+                "at least two servers, each with a \"start\" line",
             ));
         }
         let mut servers = NodeTable {
@@ -215,7 +216,7 @@ mod tests {
         let error = NodeTable::of(&[start("A", 7001, None)]).expect_err("one server");
         assert_eq!(
             error.to_string(),
-            "found 1 \"start\" lines, expected two servers at least, each with a line \"start\""
+            "found 1 \"start\" lines, expected at least two servers, each with a \"start\" line"
         );
         let error = NodeTable::of(&[start("A", 65530, None)]).expect_err("no port for the proxy");
         assert!(

@@ -185,7 +185,7 @@ pub(crate) struct ProxyChunk<'a> {
 /// Returns the chunks that the proxy in front of `of` recorded.
 #[expect(
     clippy::wildcard_enum_match_arm,
-    reason = "of many kinds of lines a few say this"
+    reason = "only a few of the many variants matter here"
 )]
 pub(crate) fn proxy_chunks<'a>(
     recording: &'a [RecordedLine],

@@ -189,7 +189,7 @@ impl ReplayClients {
     /// Fails if a line names a server that was not started, or an unknown kind of client.
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "of many kinds of lines a few say this"
+        reason = "only a few of the many variants matter here"
     )]
     pub fn of(
         recording: &[RecordedLine],
@@ -263,7 +263,7 @@ fn read_command(
         ..
     } = &line.event
     else {
-        unreachable!("asked of lines of whole commands only");
+        unreachable!("the caller passes only `op` lines");
     };
     let redirect = |hop: &RecordedHop| {
         Ok(RedirectReply {
@@ -305,7 +305,7 @@ fn read_probe(
         ..
     } = &line.event
     else {
-        unreachable!("asked of lines of probes only");
+        unreachable!("the caller passes only `probe` lines");
     };
     let at = instant(*t0);
     probe.opened_at = at;
@@ -361,7 +361,7 @@ impl RecordedProbe {
 
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "of many kinds of lines a few say this"
+        reason = "only a few of the many variants matter here"
     )]
     fn read_line(
         &mut self,

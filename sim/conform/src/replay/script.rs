@@ -121,7 +121,7 @@ impl ReplayScript {
     /// Fails if a step cannot be played back.
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "of many kinds of lines a few say this"
+        reason = "only a few of the many variants matter here"
     )]
     pub fn of(
         recording: &[RecordedLine],
@@ -182,7 +182,7 @@ impl ReplayScript {
 
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "of many kinds of lines a few say this"
+        reason = "only a few of the many variants matter here"
     )]
     fn read_recorder_line(
         &mut self,
@@ -254,7 +254,7 @@ impl ReplayScript {
 
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "of many kinds of lines a few say this"
+        reason = "only a few of the many variants matter here"
     )]
     fn read_proxy_line(
         &mut self,

@@ -108,8 +108,8 @@ fn compare_events(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>])
         for (key, latest) in &always {
             let slack = run.history.late + POLL + DELAYED_ACK;
             if !run.at.contains_key(*key) && latest + slack < run.history.end {
-                let seen = format!("not that {key}");
-                differ.push(difference(*latest, seen, "always, by then"));
+                let seen = format!("missing: {key}");
+                differ.push(difference(*latest, seen, "in every run, by this time"));
             }
         }
     }
@@ -171,7 +171,7 @@ fn compare_order(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) 
                 if most.is_some_and(|most| most < 0.0) {
                     let seen = format!("{first}, then {then} {recorded:.0} ms later");
                     let always = format!(
-                        "the other way round, {:.1} ms at least",
+                        "in the opposite order, by at least {:.1} ms",
                         -most.unwrap_or(0.0)
                     );
                     differ.push(difference(later.at, seen, always));

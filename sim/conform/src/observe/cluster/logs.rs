@@ -187,7 +187,7 @@ impl ClusterHistory {
             };
             #[expect(
                 clippy::wildcard_enum_match_arm,
-                reason = "of many kinds of lines a few tell of the cluster"
+                reason = "only a few of the many variants matter here"
             )]
             match &line.event {
                 LineEvent::Log { line: text } if at > -CLOCK_SKEW => {

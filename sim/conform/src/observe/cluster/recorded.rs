@@ -90,7 +90,7 @@ fn model_histories(
     let run = |run| {
         let plan = scenario::parse(&script.scenario(run), "the recorded cluster");
         let mut plan = plan.map_err(|error| {
-            RecordingError::whole(format!("{error}"), "a cluster that the model can have")
+            RecordingError::whole(format!("{error}"), "a cluster that the model supports")
         })?;
         use_loopback_tcp(&mut plan, script.is_proxied());
         let plan = Arc::new(plan);

@@ -66,7 +66,7 @@ impl ClusterScript {
             .find(|line| line.t >= paired && is_action(line))
         else {
             return Err(RecordingError::whole(
-                "nothing that is done to the cluster",
+                "no action on the cluster",
                 "a signal to a server, or the operator's CLUSTER FAILOVER",
             ));
         };
@@ -97,7 +97,7 @@ impl ClusterScript {
 
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "of many kinds of lines a few belong to the script"
+        reason = "only a few of the many variants matter here"
     )]
     fn read(&mut self, recording: &[RecordedLine], place: usize, running: bool) {
         let line = &recording[place];

@@ -88,7 +88,7 @@ impl ClusterHistory {
             let at = (record.at.0 as f64 - since.0 as f64) / 1e6;
             #[expect(
                 clippy::wildcard_enum_match_arm,
-                reason = "of many kinds of records a few tell of the cluster"
+                reason = "only a few of the many variants matter here"
             )]
             match record.event {
                 Event::Node(node, note) => {
@@ -163,7 +163,7 @@ impl ClusterHistory {
     /// Handles a server's trace event, and returns the milestone if it is one of that server.
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "of many kinds of notes and replies a few tell of the cluster"
+        reason = "only a few of the many variants matter here"
     )]
     fn read_server_event(
         &mut self,

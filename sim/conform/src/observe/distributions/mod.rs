@@ -49,7 +49,7 @@ pub fn compare(
     real: &[RunMeasurements],
 ) -> Vec<Observation> {
     if real.len() < MIN_RUNS {
-        return not_compared(format!("{} runs of {MIN_RUNS} at least", real.len()));
+        return not_compared(format!("only {} of the {MIN_RUNS} runs needed", real.len()));
     }
     let (later, begins) = after_warm_up(plan);
     let later = Arc::new(later);

@@ -44,7 +44,11 @@ fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Obse
         *times == model.len() && !is_said && latest + SLACK + recorded.late < recorded.end
     });
     differ.extend(missing.map(|(key, (_, latest))| {
-        difference(*latest, format!("not \"{key}\""), "always, by then")
+        difference(
+            *latest,
+            format!("missing: {key}"),
+            "in every run, by this time",
+        )
     }));
     observation("Sentinel events".to_owned(), said.len(), differ)
 }

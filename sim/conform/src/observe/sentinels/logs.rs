@@ -16,7 +16,7 @@ impl SentinelHistory {
     /// Reads the history of a recording from the first action of its script on.
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "of many kinds of lines a few say this"
+        reason = "only a few of the many variants matter here"
     )]
     pub(super) fn recorded(recording: &[RecordedLine], script: &SentinelScript) -> SentinelHistory {
         let mut history = SentinelHistory {

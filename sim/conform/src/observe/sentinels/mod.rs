@@ -108,7 +108,7 @@ pub fn histories(
 fn plan_of(script: &SentinelScript) -> Result<Plan, RecordingError> {
     let plan = scenario::parse(&script.scenario().to_string(), "the recorded Sentinels");
     let mut plan = plan.map_err(|error| {
-        RecordingError::whole(format!("{error}"), "Sentinels that the model can have")
+        RecordingError::whole(format!("{error}"), "Sentinels that the model supports")
     })?;
     use_loopback_tcp(&mut plan, false);
     Ok(plan)

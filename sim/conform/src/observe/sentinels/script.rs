@@ -68,7 +68,7 @@ impl SentinelScript {
             .find(|line| matches!(line.event, LineEvent::Mark { .. }));
         let Some(mark) = mark else {
             return Err(RecordingError::whole(
-                "nothing that is done",
+                "no action",
                 "a \"mark\" line where the script begins",
             ));
         };
@@ -96,7 +96,7 @@ impl SentinelScript {
 
     #[expect(
         clippy::wildcard_enum_match_arm,
-        reason = "what is not part of the script is not asked for"
+        reason = "only a few of the many variants matter here"
     )]
     fn read(
         &mut self,

@@ -264,7 +264,7 @@ fn parse_line(index: usize, text: &str) -> Result<RecordedLine, RecordingError> 
         let why = phrase(&error.to_string());
         let column = error.column();
         wrong(
-            format!("what is not JSON (column {column}: {why})"),
+            format!("invalid JSON (column {column}: {why})"),
             "one JSON object per line".to_owned(),
         )
     })?;
@@ -297,7 +297,7 @@ fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
             let found = format!("\"ev\": {}", quoted(&other.to_string()));
             return (found, "the name of an event".to_owned());
         }
-        None => return ("no \"ev\"".to_owned(), "what the line says".to_owned()),
+        None => return ("no \"ev\"".to_owned(), "the name of an event".to_owned()),
     };
     if !EVENTS.contains(&named.as_str()) {
         let found = format!("\"ev\": {}", quoted(named));
@@ -331,7 +331,7 @@ fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
     {
         Some((found, "f64")) => (format!("{at}{found} in {here}"), "a number".to_owned()),
         Some((found, expected)) => (format!("{at}{found} in {here}"), expected.to_owned()),
-        None => (format!("{at}{said} in {here}"), "what it has".to_owned()),
+        None => (format!("{at}{said} in {here}"), "a valid value".to_owned()),
     }
 }
 

@@ -23,7 +23,7 @@ pub(super) fn compare_run(
     let proxied =
         |line: &RecordedLine| comparison.plan.node_table.behind_proxy(&line.who).is_some();
     if !comparison.recording.iter().any(proxied) {
-        let why = "the recording has no lines of a proxy between servers";
+        let why = "the recording has no proxy between the servers";
         return vec![not_compared("servers: handshakes", why)];
     }
     let mut observations = Vec::new();

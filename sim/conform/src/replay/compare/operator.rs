@@ -55,8 +55,8 @@ pub(super) fn compare_run(
             StepKind::Wait(wait) => {
                 waits.compared += 1;
                 if run.playback.timed_out.contains(&place) {
-                    let recorded = format!("{wait:?} at last");
-                    waits.differ(step.at, recorded, "waited in vain".to_owned());
+                    let recorded = format!("reached {wait:?}");
+                    waits.differ(step.at, recorded, "timed out waiting".to_owned());
                 }
             }
             StepKind::Do(_) => {}
@@ -64,7 +64,9 @@ pub(super) fn compare_run(
     }
     let unknown = plan.script.unknown.iter();
     others.extend(unknown.map(|what| {
-        let why = format!("\"{what}\" is not known: the script went on by the clock");
+        let why = format!(
+            "\"{what}\" is an unknown condition, so the replay continued at the recorded time"
+        );
         not_compared("script: what it waited for", why)
     }));
     let mut all = vec![replies.finish(), waits.finish()];

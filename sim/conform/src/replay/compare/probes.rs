@@ -140,7 +140,7 @@ fn describe_modelled(probe: &RecordedProbe, model: &ProbeReplies, fact: usize) -
         return format!("{} in all, {end} at the end", model.received.len());
     }
     match counterpart(probe, model, fact) {
-        Some((at, text, _)) => format!("{text} at {:.1} of its time", ms(*at)),
+        Some((at, text, _)) => format!("{text} at {:.1} ms of model time", ms(*at)),
         None => "nothing".to_owned(),
     }
 }

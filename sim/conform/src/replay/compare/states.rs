@@ -93,7 +93,11 @@ fn compare_states(
         None => Some(r),
         Some(_) => None,
     }) {
-        builder.differ(*at, state.to_string(), "never, at this place".to_owned());
+        builder.differ(
+            *at,
+            state.to_string(),
+            "not at this point in the sequence".to_owned(),
+        );
     }
     for (place, (at, state)) in model.iter().enumerate() {
         let seen = matched.contains(&Some(place)) || {
@@ -105,7 +109,7 @@ fn compare_states(
             before.as_ref().is_some_and(seen) || after.as_ref().is_some_and(seen)
         };
         if lasting(place) && !seen {
-            let recorded = "never, at this place".to_owned();
+            let recorded = "not at this point in the sequence".to_owned();
             builder.differ(*at, recorded, state.to_string());
         }
     }

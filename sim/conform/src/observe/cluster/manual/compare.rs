@@ -59,14 +59,17 @@ pub fn facts(run: &ManualFailoverRun) -> Vec<(String, String)> {
             "delay of the election",
             format!("{:?}", run.numbers("b planned")),
         ),
-        fact("a goes on where b took over", goes_on.to_string()),
+        fact(
+            "a resyncs from the offset at which b took over",
+            goes_on.to_string(),
+        ),
         fact("how commands end", format!("{ends:?}")),
     ]
 }
 
 /// Returns the route of each write that the old primary held.
 fn held_routes(run: &ManualFailoverRun) -> Vec<(String, String)> {
-    let way = |op: &RoutedCommand| ("the ways of held writes".to_owned(), op.path());
+    let way = |op: &RoutedCommand| ("routes of held writes".to_owned(), op.path());
     run.held().map(way).collect()
 }
 
@@ -182,7 +185,7 @@ fn count(sets: &FactSets) -> usize {
 
 fn row(what: &str, compared: usize, differ: Vec<(String, String)>, at_ms: Millis) -> Observation {
     if compared == 0 && differ.is_empty() {
-        return not_compared(what, "the recording has nothing of it");
+        return not_compared(what, "the recording has no data for it");
     }
     let differ = differ
         .into_iter()

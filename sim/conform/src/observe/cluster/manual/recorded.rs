@@ -127,7 +127,7 @@ pub fn read_manual_failover(
     }
     for what in required_marks(how) {
         if run.at(what).is_none() {
-            let found = format!("no line in a log that says `{what}`");
+            let found = format!("no log line for `{what}`");
             let expected = "logs that mention the failover";
             return Err(RecordingError::whole(found, expected));
         }
