@@ -1,8 +1,8 @@
-//! Makes compact copies of recordings of real servers, as the tests keep them.
+//! Writes compact copies of recordings, in the form that the tests keep.
 //!
-//! `cargo run --release -p rebound-conform --example compact-recording -- FROM… TO` reads recordings
-//! (`.jsonl`, `.jsonl.gz`, or folders of them) and writes each to
-//! `TO/LABEL/SCENARIO-VARIANT-N.jsonl`, as its first line says.
+//! `cargo run --release -p rebound-conform --example compact-recording -- FROM… TO` reads
+//! recordings (`.jsonl`, `.jsonl.gz`, or directories of them) and writes each to
+//! `TO/LABEL/SCENARIO-VARIANT-N.jsonl`, with the values from its `meta` line.
 
 use std::error::Error;
 use std::fs::{self, File};
@@ -39,7 +39,7 @@ fn main() -> ExitCode {
     ExitCode::from(if failed { 2 } else { 0 })
 }
 
-/// The path itself, or the recordings in a folder, in order of their names.
+/// Returns the recordings in a directory, sorted by name, or the path itself if it is a file.
 fn recordings(path: &Path) -> Vec<PathBuf> {
     let Ok(entries) = fs::read_dir(path) else {
         return vec![path.to_owned()];
@@ -61,7 +61,7 @@ fn recordings(path: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Writes the compact copy of a recording; the sizes of both.
+/// Writes the compact copy of a recording, and returns the sizes of both.
 fn copy(path: &Path, to: &Path) -> Result<(usize, usize), Box<dyn Error>> {
     let text = read(path)?;
     let short = compact(&parse(&text)?);
@@ -89,7 +89,7 @@ fn read(path: &Path) -> Result<String, Box<dyn Error>> {
     Ok(text)
 }
 
-/// Where the copy belongs.
+/// Returns the copy's relative path.
 fn place(recording: &[RecordedLine]) -> Result<PathBuf, Box<dyn Error>> {
     let Some(LineEvent::Meta {
         label,

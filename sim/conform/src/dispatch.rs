@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_driven_scenario_has_no_script_of_its_own() {
+    fn a_live_recording_cannot_be_replayed() {
         let meta = LineEvent::Meta {
             label: "9.1.2".to_owned(),
             version: "v=9.1.2".to_owned(),

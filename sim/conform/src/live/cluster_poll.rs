@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_log_says_for_whom_writes_are_held() {
+    fn the_log_names_the_replica_that_writes_are_paused_for() {
         let id = cluster_id(NodeId(16));
         let replica = NodeId(16);
         for end in [".", " ()."] {
@@ -227,7 +227,7 @@ mod tests {
 
     /// A poll may have come between a log timestamp and the end of its millisecond.
     #[test]
-    fn writes_are_held_until_the_log_can_have_said_otherwise() {
+    fn a_pause_ends_at_the_latest_time_that_its_log_line_allows() {
         let ago = Duration::from_micros(4_700);
         let replica = NodeId(1);
         let started = ClusterEvent::ManualFailoverStarted { replica };

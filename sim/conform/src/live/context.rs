@@ -433,7 +433,7 @@ mod tests {
 
     /// A poll's reply may be in flight while another source reports a newer state.
     #[test]
-    fn an_older_answer_is_no_news() {
+    fn a_stale_report_is_ignored() {
         let at = |ms| Time(rebound_engine::Duration::millis(ms).0);
         let mut known = LatestState::nothing(Time::ZERO);
         assert!(known.update_role(Role::Primary, at(1), at(2)));

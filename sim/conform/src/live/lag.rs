@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_task_that_takes_long_makes_the_others_late() {
+    async fn a_blocking_task_shows_as_lag() {
         let lag = LagMonitor::default();
         let busy = async {
             tokio::time::sleep(Duration::from_millis(1)).await;

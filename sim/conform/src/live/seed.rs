@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn snapshots_take_what_they_take_real_servers() {
+    fn snapshots_are_as_fast_as_on_real_servers() {
         let text = r#"{"name": "two", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}]}"#;
         let plan = rebound_sim::scenario::parse(text, "two.json").expect("a scenario");
         let (fixed, _) = plan_for_seed(&Arc::new(plan), 0);

@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_blocked_pops_are_let_go() {
+    fn only_blocked_pops_are_unblocked() {
         let clients = "id=3 addr=1:2 flags=b cmd=blpop user=default\n\
                        id=4 addr=1:3 flags=N cmd=blpop user=default\n\
                        id=5 addr=1:4 flags=b cmd=xread user=default\n";

@@ -239,7 +239,7 @@ mod tests {
 
     /// Over a slow path, connecting takes longer than the operator waits before `REPLICAOF NO ONE`.
     #[test]
-    fn whatever_happens_happens_to_nodes_that_are_connected() {
+    fn the_timeline_starts_after_replicas_have_connected() {
         let text = r#"{"name": "slow", "network": {"latency": "40ms"},
             "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"},
                 {"name": "c", "replica_of": "b"}],
@@ -308,7 +308,7 @@ mod tests {
 
     /// Two replicas acknowledge at the same instant, and a bare FAILOVER takes the first.
     #[test]
-    fn what_happens_at_once_comes_in_either_order() {
+    fn simultaneous_events_come_in_either_order() {
         let text = r#"{"name": "tie", "network": {"latency": "10ms"},
             "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
             "clients": [{"name": "app", "count": 1, "start": "a", "workload": {"pace": {"closed": {"workers": 1, "think": "1ms"}}}}],

@@ -402,7 +402,7 @@ mod tests {
 
     /// Without writes, the wait ends in the event loop iteration in which it starts.
     #[test]
-    fn a_wait_for_nothing_may_be_seen() {
+    fn an_instant_waiting_for_sync_is_observable() {
         let text = r#"{"name": "idle", "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
             "timeline": [{"at": "1s", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}]}"#;
         let plan = rebound_sim::scenario::parse(text, "idle.json").expect("a scenario");
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn what_clients_decide_is_compared_by_its_kind() {
+    fn replies_that_depend_on_clients_are_compared_by_type() {
         assert_eq!(incomparable_type(CommandKind::Get, Reply::Nil), None);
         assert_eq!(incomparable_type(CommandKind::Wait, Reply::Int(1)), None);
         let value = |write| incomparable_type(CommandKind::Get, Reply::Value(write));

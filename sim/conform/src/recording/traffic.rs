@@ -252,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn commands_are_read_as_far_as_they_are_whole() {
+    fn only_complete_commands_are_parsed() {
         let data = "*1\r\n$4\r\nPING\r\n*3\r\n$8\r\nREPLCONF\r\n$7\r\nversion\r\n$5\r\n8.0.1\r\n*2\r\n$4\r\nPSY";
         let found = scan_commands(data);
         assert_eq!(found[0], ["PING"]);

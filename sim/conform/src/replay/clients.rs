@@ -490,7 +490,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_model_has_no_command_for_is_left_out() {
+    fn unsupported_commands_are_skipped() {
         let lines = [
             r#"{"t":10,"who":"x","ev":"connect","node":"A","port":7001,"lport":5}"#,
             r#"{"t":11,"who":"x","ev":"tx","node":"A","cmd":"OBJECT FREQ a"}"#,
@@ -509,7 +509,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_that_is_said_twice_is_one() {
+    fn a_message_recorded_twice_counts_once() {
         let lines = [
             r#"{"t":10,"who":"x","ev":"connect","node":"A","port":7001,"lport":5}"#,
             r#"{"t":11,"who":"x","ev":"tx","node":"A","cmd":"SUBSCRIBE c"}"#,
@@ -528,7 +528,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_of_client_that_there_is_not_is_an_error() {
+    fn an_unknown_kind_of_client_is_an_error() {
         let line = r#"{"t":60,"who":"c0","ev":"op","kind":"smart","cmd":"SET k 0","t0":50,"start":"A","node":"B","final":"+OK","red":0,"back":0,"hops":[],"errs":[],"nerr":0,"lat":10}"#;
         let error = clients(&[line]).expect_err("no such kind");
         assert!(

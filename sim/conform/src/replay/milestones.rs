@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn logs_of_every_version_tell_milestones() {
+    fn milestones_are_parsed_from_logs_of_every_version() {
         let all = [
             (
                 "FAILOVER requested to any replica.",

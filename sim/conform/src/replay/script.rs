@@ -594,7 +594,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_carried_out_is_an_error() {
+    fn an_unsupported_step_is_an_error() {
         let error = script(&[
             START[0],
             START[1],

@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_straight_between_knots_and_of_slope_one_beyond() {
+    fn the_map_is_linear_between_knots_and_has_slope_one_beyond() {
         let time_map = TimeMap::through(vec![(Time(100), Time(200)), (Time(200), Time(250))]);
         let modelled = |at| time_map.modelled(Time(at)).0;
         assert_eq!(modelled(90), 190);
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn it_never_runs_back() {
+    fn the_map_is_monotonic() {
         let knots = vec![
             (Time(10), Time(50)),
             (Time(20), Time(40)),

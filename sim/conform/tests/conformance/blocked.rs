@@ -1,4 +1,4 @@
-//! Blocked clients around the change of roles.
+//! Blocked clients during a change of roles.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -24,8 +24,8 @@ const XREAD: Command = Command::XReadBlock {
 };
 const UNBLOCKED: Option<Reply> = Some(Reply::Error(ErrorKind::Unblocked));
 
-/// What blocks at A before a failover: in `BLPOP`, in `XREAD` and in `WAIT`, with the capability if
-/// the version knows it.
+/// Blocks three clients at A, in `BLPOP`, `XREAD` and `WAIT`. They declare the redirect capability
+/// if the version has it.
 fn block(harness: &mut Harness, version: &str) -> [ClientHandle; 3] {
     [BLPOP, XREAD, WAIT].map(|command| {
         let client = match version {
@@ -71,7 +71,7 @@ fn c22_blocked_clients_are_thrown_out_at_the_demotion_or_dealt_with_at_the_compl
     }
 }
 
-/// Also C22: what `READONLY` makes of it. `XREAD` only reads, so a replica may serve it.
+/// C22 with `READONLY`. `XREAD` only reads, so a replica may serve it.
 #[test]
 fn c22_a_reader_of_a_stream_that_said_readonly_waits_on_from_9_0() {
     for version in ["8.0.0-rc1", "8.0.1", "8.1", "9.0", "9.1"] {
@@ -94,7 +94,7 @@ fn c22_a_reader_of_a_stream_that_said_readonly_waits_on_from_9_0() {
     }
 }
 
-/// C66: who reads a stream at the target stays through its promotion.
+/// C66: a stream reader at the target stays blocked through the promotion.
 #[test]
 fn c66_a_reader_at_the_target_is_served_after_its_promotion() {
     for version in ALL {
@@ -140,7 +140,7 @@ fn a_pop_that_comes_while_waiting_for_sync_is_postponed_not_blocked() {
 }
 
 #[test]
-fn a_push_serves_who_waits_longest_and_is_replicated_as_a_pop() {
+fn a_push_serves_the_longest_waiting_client_and_is_replicated_as_a_pop() {
     let mut harness = Harness::new("8.0.1", 2);
     let (first, second, pusher) = (harness.connect(A), harness.connect(A), harness.connect(A));
     assert_eq!(harness.ask(first, BLPOP), None);
@@ -183,7 +183,7 @@ fn wait_is_answered_by_a_getack() {
     let replica = harness.connect(B);
     let error = Some(Reply::Error(ErrorKind::WaitOnReplica));
     assert_eq!(harness.ask(replica, wait), error);
-    // As 8.1.8, 9.0.0 and 9.1.2 say it, and Redis 7.0.15.
+    // The texts are those of 8.1.8, 9.0.0, 9.1.2 and Redis 7.0.15.
     for (version, note) in [
         (
             "7.2.7",

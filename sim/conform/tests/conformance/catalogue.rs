@@ -1,15 +1,15 @@
-//! Every conformance case has a test that begins with its number, and so has every surprise.
+//! A check that every conformance case and every surprise has a test named after its number.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-/// C01 to C71: what real servers do in and around a failover.
+/// C01 to C71: the behaviour of real servers in and around a failover.
 const CASES: u32 = 71;
-/// What was surprising in measurements of real servers.
+/// The surprising results of measurements on real servers.
 const SURPRISES: u32 = 11;
 
-/// The names of all tests here.
+/// Returns the names of all conformance tests.
 fn tests() -> Vec<String> {
     let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/conformance")];
     let mut names = Vec::new();
@@ -26,7 +26,7 @@ fn tests() -> Vec<String> {
     names
 }
 
-/// The names of the tests in a file.
+/// Returns the names of the tests in a source text.
 fn tests_in(text: &str) -> Vec<String> {
     let mut names = Vec::new();
     let lines: Vec<&str> = text.lines().collect();

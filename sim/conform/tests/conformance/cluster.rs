@@ -1,4 +1,4 @@
-//! Cluster mode: C69 to C71, slots and redirects, and failovers that an operator asks for.
+//! Cluster mode: C69 to C71, slots, redirects and manual failovers.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{
@@ -30,7 +30,7 @@ fn cluster(version: &str) -> Harness {
     })
 }
 
-/// The same, and E, another replica of A.
+/// Like [`cluster`], with a second replica E of A.
 fn two_replicas(version: &str) -> Harness {
     Harness::cluster(version, &[None, Some(A), None, None, Some(A)], |config| {
         config.cluster_node_timeout = TIMEOUT;
@@ -66,7 +66,7 @@ fn saw(harness: &Harness, node: NodeId, what: impl Fn(ClusterEvent) -> bool) -> 
         .count()
 }
 
-/// No slot is claimed by two nodes under one epoch, and all agree on every slot.
+/// Asserts that no two nodes claim a slot under one epoch, and that all agree on every slot.
 fn assert_agreed(harness: &Harness, nodes: u16) {
     for slot in (0..HASH_SLOTS).map(HashSlot) {
         let owner = harness.server(A).slot_owner(slot);
@@ -95,7 +95,7 @@ fn assert_agreed(harness: &Harness, nodes: u16) {
     );
 }
 
-/// A BLPOP of a list that is empty, without a time-out.
+/// Returns a `BLPOP` of an empty list, without a timeout.
 fn pop(key: u32) -> Command {
     Command::BlPop {
         key,
@@ -113,7 +113,7 @@ fn a_node_sends_a_client_to_the_owner_of_the_slot() {
         assert!(moved(key, C, asked(&mut harness, node, set)));
     }
     assert_eq!(asked(&mut harness, C, set), Some(Reply::Ok));
-    // Commands without keys are run anywhere.
+    // Commands without keys run on any node.
     assert_eq!(asked(&mut harness, B, Command::Ping), Some(Reply::Pong));
 }
 
@@ -137,7 +137,7 @@ fn a_replica_serves_reads_of_its_primarys_slots_after_readonly_in_every_version(
 }
 
 #[test]
-fn a_transaction_of_another_nodes_keys_is_spoilt() {
+fn a_transaction_with_another_nodes_keys_is_aborted() {
     let mut harness = cluster("8.0.0-rc1");
     let (own, foreign) = (harness.key_of(A), harness.key_of(C));
     let client = harness.connect(A);
@@ -240,7 +240,7 @@ fn c69_a_manual_failover_postpones_writes_and_then_moves_them() {
     }
 }
 
-/// C70: the replica reaches no other primary, so there are two votes too few.
+/// C70: the replica reaches no other primary, so it is two votes short.
 #[test]
 fn c70_without_a_quorum_writes_are_released_after_five_seconds() {
     for version in CLUSTERS {
@@ -337,7 +337,7 @@ fn force_needs_no_primary_and_does_not_pause_it() {
     assert_eq!(asked(&mut harness, A, set), Some(Reply::Ok), "A goes on");
     harness.advance(Duration::millis(250));
     assert!(harness.is_primary(B) && harness.is_primary(A));
-    // C or D, which know better, tell A as soon as it claims its slots.
+    // C or D, which know the new owner, correct A as soon as it claims its slots.
     harness.advance(TIMEOUT);
     assert!(!harness.is_primary(A));
     harness.heal_bus();
@@ -356,7 +356,7 @@ fn takeover_needs_nobody() {
         Some(Reply::Ok)
     );
     assert!(harness.is_primary(B));
-    // It has had the greatest epoch since the cluster was formed, so it takes no other.
+    // B has had the greatest epoch since the cluster was formed, so it keeps it.
     assert_eq!(harness.server(B).config_epoch(B), Some(4));
     harness.heal_bus();
     harness.advance(TIMEOUT.times(3));
@@ -403,7 +403,7 @@ fn a_slot_is_moved_without_keys() {
     let ok = Some(Reply::Ok);
     assert_eq!(asked(&mut harness, C, set_slot(SetSlot::Importing(A))), ok);
     assert_eq!(asked(&mut harness, A, set_slot(SetSlot::Migrating(C))), ok);
-    // What is there is served here, what is not is asked for there.
+    // A key that is still at the source is served there, and any other gets `-ASK`.
     assert!(matches!(
         asked(&mut harness, A, Command::Get(key)),
         Some(Reply::Value(_))
@@ -436,7 +436,7 @@ fn a_slot_is_moved_without_keys() {
     assert!(harness.is_primary(A), "one slot is not all");
 }
 
-/// Partitions and failovers in every order that the dice give: in the end all agree.
+/// After random partitions and failovers, all nodes agree in the end.
 #[test]
 fn whatever_happens_no_slot_is_claimed_twice_under_one_epoch() {
     for round in 0..24_u64 {

@@ -1,5 +1,4 @@
-//! What is said of connections: capabilities, RESET, CLIENT UNBLOCK, idle time, and what a
-//! redirect calls a primary.
+//! Connection state: capabilities, RESET, CLIENT UNBLOCK, idle time, and the address in a redirect.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -17,14 +16,14 @@ const BLPOP: Command = Command::BlPop {
     write: WriteId(900),
 };
 
-/// Versions in which `CLIENT UNBLOCK` may be said of a postponed client.
+/// The versions that accept `CLIENT UNBLOCK` for a postponed client.
 const PANICKING: [&str; 3] = ["7.2.7", "8.0.0-rc1", "8.0.1"];
 
 fn redirected(reply: Option<Reply>) -> bool {
     matches!(reply, Some(Reply::Redirect(Redirect { to, .. })) if to == AddressBook::of(A))
 }
 
-/// A client that is postponed at A in a failover, and its id.
+/// Returns a client that is postponed at A during a failover, and its ID.
 fn postponed(version: &str) -> (Harness, rebound_conform::harness::ClientHandle, u32) {
     let mut harness = Harness::waiting(version, None);
     let client = harness.connect(A);
@@ -104,7 +103,7 @@ fn client_unblock_ends_a_blocking_command() {
     }
 }
 
-/// C38: only who has nothing to wait for is idle.
+/// C38: a client is idle only if it is not waiting for anything.
 #[test]
 fn c38_a_postponed_client_is_not_idle() {
     for version in FIXED {
@@ -127,7 +126,7 @@ fn c38_a_postponed_client_is_not_idle() {
     }
 }
 
-/// Measured on 8.0.1, 9.0.3 and Redis 7.0.15: what was asked while the process was stopped is never
+/// Measured on 8.0.1, 9.0.3 and Redis 7.0.15: a request sent while the process was stopped is never
 /// read.
 #[test]
 fn a_process_that_goes_on_looks_at_its_timers_first() {
@@ -145,7 +144,7 @@ fn a_process_that_goes_on_looks_at_its_timers_first() {
     }
 }
 
-/// C55 and C56: a redirect calls the primary what REPLICAOF called it.
+/// C55 and C56: a redirect uses the address that REPLICAOF gave.
 #[test]
 fn c55_c56_a_redirect_names_the_primary_as_replicaof_did() {
     for version in CAPABLE {
@@ -168,7 +167,7 @@ fn c55_c56_a_redirect_names_the_primary_as_replicaof_did() {
 
 /// C57.
 #[test]
-fn c57_capabilities_that_nobody_knows_are_passed_over() {
+fn c57_unknown_capabilities_are_ignored() {
     let mut harness = Harness::new("7.2.7", 2);
     let client = harness.connect(A);
     let unknown = Some(Reply::Error(ErrorKind::UnknownCapa));

@@ -1,4 +1,4 @@
-//! What becomes of a failover when something breaks: the failure modes that need no network.
+//! The failure modes of a failover that need no network model.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -79,7 +79,7 @@ fn c41_a_target_that_comes_back_with_an_old_snapshot_is_promoted_and_data_is_los
     }
 }
 
-/// Lets A's handshake go on, a round at a time, until it has sent PSYNC FAILOVER.
+/// Advances A's handshake, one round trip at a time, until it has sent PSYNC FAILOVER.
 pub fn until_psync_is_sent(harness: &mut Harness, held_forward: bool) {
     for _ in 0..8 {
         if psync_failover_sent(harness) > 0 {
@@ -110,16 +110,16 @@ fn c42_c43_a_lost_reply_leaves_two_primaries() {
         });
         harness.cut(A, B);
         assert!(harness.is_primary(A) && harness.is_primary(B), "{version}");
-        // Postponing makes it worse: what waited is executed on A.
+        // Postponing makes this worse, because the postponed commands run on A.
         if let Some(client) = waiting {
             assert_eq!(harness.reply(client), Some(Reply::Ok));
         }
     }
 }
 
-/// A connection that is reset when PSYNC is written ends the failover as one that is reset before
-/// the reply does. (Afterwards real servers dial `(null)` once a second, which is their own
-/// machine; the model's have no primary to dial.)
+/// A reset while PSYNC is written ends the failover, like a reset before the reply. Real servers
+/// then connect to `(null)`, their own machine, once a second; the model's have no primary to
+/// connect to.
 #[test]
 fn c68_a_psync_that_is_lost_ends_the_failover_without_a_retry() {
     for version in VERSIONS {

@@ -1,4 +1,4 @@
-//! What is answered, by whom, in which state: the gates of `processCommand`.
+//! The gates of `processCommand`: each node's reply in each failover state.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -24,7 +24,7 @@ const ALL: [&str; 10] = [
     "merged",
 ];
 
-/// Versions and remedies that postpone at the old primary what they would redirect.
+/// The versions and remedies in which the old primary postpones commands instead of redirecting.
 const POSTPONE: [&str; 5] = ["8.0.1", "8.1", "9.0", "9.1", "merged"];
 
 fn redirect_to(reply: Option<Reply>) -> Option<Addr> {
@@ -105,7 +105,7 @@ fn c13_c14_in_progress_a_plain_client_is_answered_at_once_unless_the_pause_comes
     }
 }
 
-/// C15 and C16, and what each remedy makes of them: the heart of issue 821.
+/// C15 and C16 under each remedy. This is the core of issue 821.
 #[test]
 fn c15_c16_in_progress_a_capable_client_meets_what_the_behaviour_says() {
     for (version, write, read) in [
@@ -179,8 +179,8 @@ fn c20_c21_the_two_nodes_of_rc1_redirect_to_each_other() {
         assert_eq!(redirect_to(harness.ask(at_a, GET)), TO_B);
         assert_eq!(redirect_to(harness.ask(at_b, GET)), TO_A);
     }
-    // With the fix the target still redirects: it knows nothing of the hand-over. Who follows
-    // waits, and is redirected once more.
+    // With the fix the target still redirects, because it does not know of the hand-over. A client
+    // that follows is postponed, then redirected once more.
     for version in FIXED {
         let mut harness = Harness::in_progress(version);
         let (at_a, at_b) = (harness.capa(A), harness.capa(B));
@@ -234,7 +234,7 @@ fn c26_a_transaction_begun_in_progress() {
     assert_eq!(harness.ask(client, Command::Multi), Some(Reply::Ok));
     let set = harness.set();
     assert_eq!(redirect_to(harness.ask(client, set)), TO_B);
-    // An empty array: an apparent success.
+    // The empty array looks like a success.
     assert_eq!(harness.ask(client, Command::Exec), Some(Reply::Array(0)));
 
     for version in FIXED {
@@ -412,7 +412,7 @@ fn c49_a_chained_replica_is_two_redirects_away() {
         let (at_c, at_a) = (harness.capa(C), harness.capa(A));
         assert_eq!(redirect_to(harness.ask(at_c, GET)), TO_A);
         assert_eq!(redirect_to(harness.ask(at_a, GET)), TO_B);
-        // C follows on, through A.
+        // C keeps replicating, through A.
         let writer = harness.connect(B);
         let set = harness.set();
         assert_eq!(harness.ask(writer, set), Some(Reply::Ok));
@@ -435,7 +435,7 @@ fn c52_replicas_of_each_other_redirect_for_ever() {
         let (at_a, at_b) = (harness.capa(A), harness.capa(B));
         assert_eq!(redirect_to(harness.ask(at_a, GET)), TO_B);
         assert_eq!(redirect_to(harness.ask(at_b, GET)), TO_A);
-        // A stable ring: both links are up, so nothing that monitors them sees it.
+        // The ring is stable, and monitoring misses it because both links are up.
         for node in [A, B] {
             assert!(
                 harness

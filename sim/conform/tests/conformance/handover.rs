@@ -1,4 +1,4 @@
-//! Hand-overs that take time, need a password, or end in a resynchronization of another kind.
+//! Hand-overs that are slow, need a password, or end in another kind of resync.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{Command, FailoverState, Reply};
@@ -8,8 +8,8 @@ use rebound_conform::harness::{A, B, Harness};
 use crate::conformance::faults::{psync_failover_sent, until_psync_is_sent};
 use crate::conformance::versions::ALL;
 
-/// C44: the reply never comes; after `repl-timeout` the target is asked again, and refuses, for
-/// it is a primary.
+/// C44: the reply never arrives. After `repl-timeout` the target is asked again, and refuses
+/// because it is a primary.
 #[test]
 fn c44_a_reply_that_never_comes_is_a_refusal_after_the_timeout() {
     for version in ALL {
@@ -36,7 +36,7 @@ fn c44_a_reply_that_never_comes_is_a_refusal_after_the_timeout() {
     }
 }
 
-/// FAILOVER is aborted while PSYNC is on its way.
+/// Aborts FAILOVER while PSYNC is in flight.
 fn aborted_in_flight(version: &str, handover: Duration, replication: Duration) -> Harness {
     let mut harness = Harness::new(version, 2);
     for forward in [true, false] {
@@ -62,7 +62,7 @@ fn aborted_in_flight(version: &str, handover: Duration, replication: Duration) -
     harness
 }
 
-/// C45: what is on its way arrives.
+/// C45: a PSYNC in flight still arrives.
 #[test]
 fn c45_an_abort_does_not_call_psync_back() {
     for version in ALL {
@@ -71,7 +71,7 @@ fn c45_an_abort_does_not_call_psync_back() {
     }
 }
 
-/// C46: unless the target has learned of the new history first.
+/// C46: the target refuses that PSYNC if it has learned the new replication ID first.
 #[test]
 fn c46_a_target_that_has_heard_of_the_abort_refuses_psync() {
     for version in ALL {
@@ -81,8 +81,8 @@ fn c46_a_target_that_has_heard_of_the_abort_refuses_psync() {
     }
 }
 
-/// C48: as C47, but the target offers a resynchronization over two connections. Measured with
-/// 8.1.8, 9.0.0 and 9.1.2.
+/// C48: like C47, but the target offers a dual-channel resync. Measured with 8.1.8, 9.0.0 and
+/// 9.1.2.
 #[test]
 fn c48_a_dual_channel_resynchronization_is_taken_for_a_refusal_before_9_1() {
     for version in ALL {
@@ -97,7 +97,7 @@ fn c48_a_dual_channel_resynchronization_is_taken_for_a_refusal_before_9_1() {
         harness.advance(Duration::millis(250));
         assert!(harness.is_primary(B), "{version}");
         match version {
-            // It knows no such resynchronization: the old primary waits for the snapshot.
+            // This version has no dual-channel resync, so the old primary waits for the snapshot.
             "7.2.7" => assert_eq!(harness.state(A), FailoverState::InProgress),
             "9.1" => {
                 assert_eq!(harness.state(A), FailoverState::NoFailover);
@@ -159,7 +159,7 @@ fn c63_a_target_that_asks_for_a_password_ends_the_failover() {
     }
 }
 
-/// Who says AUTH where nobody asks for it is refused, and tries again for ever.
+/// A replica that sends AUTH to a server without a password is refused, and retries forever.
 #[test]
 fn a_password_that_nobody_asks_for_is_an_error() {
     let mut harness = Harness::new("8.0.1", 2);

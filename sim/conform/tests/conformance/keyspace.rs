@@ -1,4 +1,4 @@
-//! Keys that expire, keys that are watched, and commands about what there is.
+//! Key expiry, `WATCH` and keyspace queries.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{Command, Encoding, ErrorKind, FailoverState, Reply, WriteId};
@@ -9,7 +9,7 @@ use crate::conformance::versions::ALL;
 
 const GONE: u32 = 5;
 
-/// C08: a pause stops expiry, but a key whose time is up reads as absent.
+/// C08: a pause stops expiry, but an expired key reads as absent.
 #[test]
 fn c08_an_expired_key_reads_as_absent_and_is_counted_while_writes_are_paused() {
     for version in ALL {
@@ -55,7 +55,7 @@ fn a_replica_waits_to_be_told_that_a_key_has_expired() {
     assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(0)));
     harness.release(B, A, false);
     assert_eq!(harness.ask(reader, Command::DbSize), Some(Reply::Int(0)));
-    // What is written anew does not expire, and nor does a counter continue.
+    // A rewritten key has no expiry, and a counter starts from zero.
     harness.ask(client, Command::Incr(GONE, WriteId(301)));
     harness.ask(client, Command::PExpire(GONE, 50));
     harness.advance(Duration::millis(51));
@@ -82,7 +82,7 @@ fn a_transaction_does_not_run_if_what_it_watches_has_changed() {
     begin(&mut harness);
     harness.ask(other, Command::Set(1, WriteId(301)));
     assert_eq!(harness.ask(client, Command::Exec), Some(Reply::Nil));
-    // It was forgotten with the transaction, or by UNWATCH.
+    // The watch ends with the transaction, or with UNWATCH.
     harness.ask(client, Command::Multi);
     assert_eq!(harness.ask(client, Command::Exec), Some(Reply::Array(0)));
     harness.ask(client, Command::Watch(1));
@@ -90,7 +90,7 @@ fn a_transaction_does_not_run_if_what_it_watches_has_changed() {
     assert_eq!(harness.ask(client, Command::Unwatch), Some(Reply::Ok));
     harness.ask(client, Command::Multi);
     assert_eq!(harness.ask(client, Command::Exec), Some(Reply::Array(0)));
-    // What reaches a replica from its primary changes keys as well.
+    // Replicated writes also invalidate a watch.
     let reader = harness.connect(B);
     harness.ask(reader, Command::Watch(1));
     harness.ask(reader, Command::Multi);
@@ -128,7 +128,7 @@ fn watch_and_multi_inside_a_transaction_are_refused_in_the_versions_words() {
 }
 
 #[test]
-fn what_there_is() {
+fn keyspace_queries_report_the_keys() {
     let mut harness = Harness::new("8.0.1", 2);
     let client = harness.connect(A);
     assert_eq!(harness.ask(client, Command::DbSize), Some(Reply::Int(0)));

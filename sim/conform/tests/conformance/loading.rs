@@ -1,5 +1,5 @@
-//! Loading: what a server answers before its data are there (`server.loading`). Read in the sources
-//! of 7.2.7 and 8.0.1; a server that loads for seconds was not recorded.
+//! A server's replies while it loads its dataset (`server.loading`). Taken from the sources of
+//! 7.2.7 and 8.0.1; no recording has a server that loads for seconds.
 
 use rebound_conform::harness::{A, B, Harness};
 use rebound_engine::Duration;
@@ -72,8 +72,8 @@ fn a_primary_that_is_started_again_answers_loading_until_its_data_are_there() {
     }
 }
 
-/// `whileBlockedCron` counts the ticks that are left out, so that a replica's first
-/// `replicationCron` comes up to a second after it has loaded, and not at once.
+/// `whileBlockedCron` counts the skipped ticks, so a replica's first `replicationCron` runs up to a
+/// second after loading, not at once.
 #[test]
 fn a_replica_dials_when_its_ticks_are_a_whole_second() {
     for (takes, dials_after) in [(2_000, 0), (2_300, 700)] {
@@ -88,7 +88,7 @@ fn a_replica_dials_when_its_ticks_are_a_whole_second() {
 }
 
 #[test]
-fn who_has_no_data_or_little_loads_nothing() {
+fn a_server_with_little_or_no_data_skips_loading() {
     let none = |config: &mut Config| {
         config.dataset_load = Duration::secs(8);
         config.persistence = Persistence::None;
@@ -106,7 +106,7 @@ fn who_has_no_data_or_little_loads_nothing() {
     }
 }
 
-/// The event loop stands still: an acknowledgement each second is `serverCron`'s.
+/// The event loop is blocked, and the periodic ACK comes from `serverCron`.
 #[test]
 fn a_replica_that_loads_a_snapshot_has_no_cron() {
     let mut harness = Harness::with("8.0.1", 2, |config| {

@@ -1,5 +1,5 @@
-//! The conformance cases of real servers, as tests of the model: each was observed on real
-//! servers of the versions named, or read in their source.
+//! Conformance cases as tests of the model. Each was observed on real servers of the named
+//! versions, or taken from their source.
 
 mod blocked;
 mod catalogue;

@@ -1,5 +1,5 @@
-//! What Sentinel and administrators order: `CLIENT KILL`, `CONFIG REWRITE`, and the transactions
-//! that hold them (8.0.1, networking.c and config.c; 9.0.5, sentinel.c).
+//! Commands of Sentinel and administrators: `CLIENT KILL`, `CONFIG REWRITE`, and the transactions
+//! that contain them (8.0.1, networking.c and config.c; 9.0.5, sentinel.c).
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -11,7 +11,7 @@ use rebound_conform::harness::{A, B, ClientHandle, Harness};
 
 const GET: Command = Command::Get(1);
 
-/// Sends a transaction and says what EXEC replies.
+/// Sends a transaction and returns the reply to EXEC.
 fn transaction(harness: &mut Harness, admin: ClientHandle, commands: &[Command]) -> Option<Reply> {
     assert_eq!(harness.ask(admin, Command::Multi), Some(Reply::Ok));
     for command in commands {
@@ -60,8 +60,8 @@ fn client_kill_of_replicas_makes_them_connect_anew() {
     assert!(harness.server(B).data().has(write));
 }
 
-/// The end of a coordinated failover: who waits for the pause is disconnected before it is lifted,
-/// so that nothing of it runs.
+/// At the end of a coordinated failover, postponed clients are disconnected before the pause is
+/// lifted, so none of their commands run.
 #[test]
 fn what_is_postponed_on_a_killed_connection_never_runs() {
     let mut harness = Harness::new("8.0.1", 2);
@@ -86,7 +86,7 @@ fn what_is_postponed_on_a_killed_connection_never_runs() {
     assert!(!harness.is_open(client) && !harness.is_open(blocked));
     assert_eq!(harness.reply(client), None);
     assert!(!harness.server(A).data().has(set.write().expect("a write")));
-    // Nobody waits for the list any more.
+    // No client is blocked on the list any more.
     let push = Command::LPush(9, rebound_sim::valkey::WriteId(78));
     assert_eq!(harness.ask(admin, push), Some(Reply::Int(1)));
 }
@@ -107,7 +107,7 @@ fn the_file_decides_what_a_node_comes_back_as() {
     assert!(harness.is_primary(B));
 }
 
-/// Seen on 8.1.8 and 7.0.15, driven by a scenario: the next command meets the change.
+/// Seen in live runs on 8.1.8 and 7.0.15: the change applies to the next command.
 #[test]
 fn what_config_set_changes_counts_at_once_and_until_a_restart() {
     let mut harness = Harness::new("8.1", 2);
@@ -150,7 +150,7 @@ fn sentinels_classic_order_promotes_and_disconnects_at_once() {
     }
 }
 
-/// 9.0.5: `FAILOVER ABORT` in front, since REPLICAOF is refused in a failover.
+/// 9.0.5 sends `FAILOVER ABORT` first, because REPLICAOF is refused during a failover.
 #[test]
 fn a_stuck_failover_is_aborted_in_the_same_transaction() {
     let mut harness = Harness::in_progress("8.0.1");
@@ -170,7 +170,8 @@ fn a_stuck_failover_is_aborted_in_the_same_transaction() {
     assert!(!harness.is_open(waiting));
 }
 
-/// 9.0.5 `sentinelFailoverTo`: the pause outlasts the failover, and holds what it has postponed.
+/// 9.0.5 `sentinelFailoverTo`: the pause outlasts the failover, and keeps holding the postponed
+/// commands.
 #[test]
 fn a_coordinated_failover_leaves_its_pause_behind() {
     let mut harness = Harness::new("8.0.1", 2);

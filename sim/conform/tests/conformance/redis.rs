@@ -1,4 +1,4 @@
-//! What Redis 6.2 does otherwise. Seen on 6.2.14, if nothing else is said.
+//! The differences of Redis 6.2. Observed on 6.2.14 unless stated otherwise.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -17,14 +17,14 @@ fn put(harness: &mut Harness, client: ClientHandle, key: u32) -> Option<Reply> {
     harness.ask(client, set)
 }
 
-/// Full resynchronizations that somebody has asked for.
+/// Returns the number of full resyncs so far.
 fn full(harness: &Harness) -> usize {
     let full = |(_, note): &&(_, Note)| matches!(note, Note::Resync { how, .. } if *how != Resync::Partial);
     harness.events.iter().filter(full).count()
 }
 
-/// `replicationSetMaster` disconnects the replicas of who gets a primary, and they hear that it is
-/// failing over when they come back.
+/// `replicationSetMaster` disconnects the replicas of a node that gets a primary. When they
+/// reconnect, they are told that it is failing over.
 #[test]
 fn a_failover_begins_with_the_loss_of_all_replicas() {
     for version in BOTH {
@@ -48,7 +48,7 @@ fn a_failover_begins_with_the_loss_of_all_replicas() {
     }
 }
 
-/// There is one pause, so `CLIENT UNPAUSE` lifts a failover's.
+/// There is only one pause, so `CLIENT UNPAUSE` also lifts a failover's.
 #[test]
 fn an_unpause_lets_writes_into_a_failover() {
     for version in BOTH {
@@ -62,7 +62,7 @@ fn an_unpause_lets_writes_into_a_failover() {
     }
 }
 
-/// A pause of everything that comes during a failover ends with that, and not before.
+/// `CLIENT PAUSE ALL` during a failover lasts until the failover ends.
 #[test]
 fn a_short_pause_of_everything_holds_reads_until_the_failover_ends() {
     for version in BOTH {
@@ -77,9 +77,9 @@ fn a_short_pause_of_everything_holds_reads_until_the_failover_ends() {
     }
 }
 
-/// `loadDataFromDisk` reads the history of replicas only.
+/// `loadDataFromDisk` restores the replication ID only on replicas.
 #[test]
-fn replicas_of_a_restarted_primary_need_everything() {
+fn replicas_of_a_restarted_primary_need_a_full_resync() {
     for version in BOTH {
         let mut harness = Harness::with(version, 2, |config: &mut Config| {
             config.persistence = Persistence::Everything;
@@ -93,7 +93,7 @@ fn replicas_of_a_restarted_primary_need_everything() {
     }
 }
 
-/// `repl-diskless-sync` is off by default, so that no other replica is waited for.
+/// `repl-diskless-sync` is off by default, so the primary does not wait for more replicas.
 #[test]
 fn a_full_resynchronization_waits_for_nobody() {
     for version in BOTH {
@@ -110,7 +110,8 @@ fn a_full_resynchronization_waits_for_nobody() {
     }
 }
 
-/// `syncWithMaster` forgets the old history as soon as the new one is announced (read in the source).
+/// `syncWithMaster` discards the old replication ID as soon as the new one is announced (from the
+/// source).
 #[test]
 fn a_transfer_that_breaks_off_begins_anew() {
     for version in BOTH {
@@ -118,7 +119,7 @@ fn a_transfer_that_breaks_off_begins_anew() {
             config.snapshot_save = Duration::secs(2);
             config.repl_diskless_sync_delay = Duration::ZERO;
         });
-        // C has a history of its own, and then follows A again.
+        // C gets its own replication ID, then replicates A again.
         let admin = harness.connect(C);
         let alone = Command::ReplicaOf(None);
         assert_eq!(harness.ask(admin, alone), Some(Reply::Ok));
@@ -145,8 +146,8 @@ fn a_transfer_that_breaks_off_begins_anew() {
     }
 }
 
-/// Nobody is waited for, and there are no words but `SAVE` and `NOSAVE`. A transaction may end the
-/// process.
+/// `SHUTDOWN` does not wait for replicas, has only the options `SAVE` and `NOSAVE`, and is allowed
+/// in a transaction.
 #[test]
 fn a_shutdown_waits_for_nobody() {
     let told = |now| {
@@ -171,7 +172,7 @@ fn a_shutdown_waits_for_nobody() {
     assert!(harness.events.contains(&(A, ends)));
 }
 
-/// An error inside a script begins with `ERR`, so that no library takes it for `READONLY`.
+/// An error inside a script starts with `ERR`, so no library recognises it as `READONLY`.
 #[test]
 fn an_error_in_a_script_loses_its_first_word() {
     let mut harness = Harness::new("6.2", 2);
@@ -201,8 +202,7 @@ fn an_error_in_a_script_loses_its_first_word() {
     );
 }
 
-/// Of a slot that is on the move, a command gets `-ASK` as soon as one of its keys is gone (read in
-/// the source).
+/// In a migrating slot, a command gets `-ASK` as soon as one of its keys is gone (from the source).
 #[test]
 fn a_command_whose_keys_are_half_moved_is_sent_on() {
     for version in BOTH {
@@ -230,8 +230,8 @@ fn a_node_of_a_cluster_does_not_know_shards() {
     assert_eq!(harness.ask(client, Command::ClusterShards), unknown);
 }
 
-/// The command table of 6.2 lets a `PING` through where stale data is not served, and no
-/// `READONLY` while data are loaded.
+/// The command table of 6.2 allows `PING` when stale data is not served, and forbids `READONLY`
+/// while loading.
 #[test]
 fn flags_of_commands_have_changed() {
     for version in BOTH {

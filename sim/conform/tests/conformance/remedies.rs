@@ -1,5 +1,5 @@
-//! What each remedy changes, and that it changes nothing else. No server has been seen to do any
-//! of this: these are the rules as they are proposed.
+//! The effect of each remedy, and the absence of side effects. These are proposed rules that no
+//! real server has been seen to follow.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -26,7 +26,7 @@ fn redirected_to(reply: Option<Reply>) -> rebound_sim::valkey::NodeId {
     rebound_sim::valkey::NodeId(to.0)
 }
 
-/// The epoch of a redirect, and where it points.
+/// Returns the epoch and the target of a redirect.
 fn epoch_of(reply: Option<Reply>) -> (u16, rebound_sim::valkey::NodeId) {
     let Some(Reply::Redirect(Redirect { epoch, .. })) = reply else {
         panic!("no redirect: {reply:?}");
@@ -35,7 +35,7 @@ fn epoch_of(reply: Option<Reply>) -> (u16, rebound_sim::valkey::NodeId) {
     (epoch, redirected_to(reply))
 }
 
-/// A waits for B, whose acknowledgements are held; B has been told.
+/// A waits for B, whose ACKs are held. B has been notified of the failover.
 fn told(behaviour: &str, timeout_ms: Option<u32>) -> Harness {
     let mut harness = Harness::new(behaviour, 3);
     harness.hold(B, A, true);
@@ -112,7 +112,7 @@ fn a_target_that_loses_the_old_primary_or_follows_another_lets_go() {
     assert_eq!(redirected_to(harness.reply(client)), C);
 }
 
-/// An abort in `failover-in-progress` breaks the target's link, since the history changes.
+/// An abort in `failover-in-progress` breaks the target's link, because the replication ID changes.
 #[test]
 fn an_abort_after_the_demotion_lets_the_target_go_as_well() {
     let mut harness = Harness::in_progress(HOLDS);
@@ -124,8 +124,8 @@ fn an_abort_after_the_demotion_lets_the_target_go_as_well() {
     assert_eq!(redirected_to(harness.reply(client)), A);
 }
 
-/// The entry is acknowledged at once, as GETACK is: the wait for a replica that lacks nothing
-/// ends at once and not at its next acknowledgement.
+/// The notification is acknowledged at once, like GETACK, so the wait for a replica that is in sync
+/// ends at once and not at its next periodic ACK.
 #[test]
 fn telling_the_target_shortens_the_wait() {
     for (behaviour, at_once) in [("8.0.1", false), (HOLDS, true)] {
@@ -156,7 +156,7 @@ fn without_to_the_first_that_has_caught_up_is_told_and_must_acknowledge_that() {
     let (at_b, at_c) = (harness.capa(B), harness.capa(C));
     assert_eq!(harness.ask(at_b, GET), None, "the first in the list");
     assert_eq!(redirected_to(harness.ask(at_c, GET)), A);
-    // The chosen one is lost: the other is chosen in its place.
+    // The chosen replica is lost, so the other is chosen instead.
     harness.release(C, A, true);
     harness.kill(B);
     harness.advance(Duration::millis(1_500));
@@ -196,7 +196,7 @@ fn a_primary_that_cannot_reach_the_target_stays_one_until_the_time_out() {
         harness.is_primary(A) && !harness.is_primary(B),
         "and it is over"
     );
-    // As it is in 8.0.1: demoted, without a time-out.
+    // 8.0.1 demotes itself and has no timeout.
     let mut harness = Harness::new("8.0.1", 2);
     harness.refuse(B, true);
     harness.failover(false, Some(2_000));
@@ -229,8 +229,8 @@ fn a_hand_over_connection_that_breaks_before_the_demotion_is_made_anew() {
     assert!(harness.is_primary(B) && harness.state(A) == FailoverState::NoFailover);
 }
 
-/// Without TIMEOUT every version sends a PING a second while it waits, and can miss the moment in
-/// which the target has everything for ever.
+/// Without TIMEOUT, every version sends a PING each second while it waits, and can forever miss the
+/// moment at which the target has caught up.
 #[test]
 fn pings_stop_while_the_connection_is_awaited() {
     let grown = |behaviour: &str| {
@@ -265,7 +265,7 @@ fn an_abort_before_the_demotion_closes_the_hand_over_connection() {
     assert!(harness.is_primary(A) && !harness.is_primary(B));
     assert_eq!(harness.server(A).belief().link, LinkState::None);
     assert_eq!(harness.server(A).belief().role, Role::Primary);
-    // Nothing is left over: the next failover succeeds.
+    // No state is left over, so the next failover succeeds.
     harness.failover(false, None);
     harness.advance(Duration::secs(2));
     assert!(harness.is_primary(B));
@@ -293,7 +293,7 @@ fn reply_lost(behaviour: &str) -> Harness {
     harness.hold(A, B, false);
     harness.failover(false, None);
     for _ in 0..4 {
-        // PING, the address, REPLCONF twice; then the reply to PSYNC stays behind.
+        // PING, the address and two more REPLCONF pass. The reply to PSYNC is held.
         if harness.is_primary(B) {
             break;
         }
@@ -316,7 +316,7 @@ fn a_lost_reply_is_asked_for_again() {
 
     let mut harness = reply_lost(AGAIN);
     assert!(!harness.is_primary(A));
-    // What the new primary takes meanwhile reaches the old one.
+    // Writes that the new primary accepts meanwhile reach the old one.
     let client = harness.connect(B);
     let set = harness.set();
     assert_eq!(harness.ask(client, set), Some(Reply::Ok));
@@ -328,7 +328,7 @@ fn a_lost_reply_is_asked_for_again() {
 }
 
 #[test]
-fn only_who_was_promoted_by_the_same_history_answers_again() {
+fn only_a_target_promoted_by_the_same_replication_id_answers_again() {
     let mut harness = reply_lost(AGAIN);
     let (_, before) = harness.server(B).replids();
     let psync = |replid| Command::Psync {
@@ -342,7 +342,7 @@ fn only_who_was_promoted_by_the_same_history_answers_again() {
     assert_eq!(harness.ask(stranger, psync(None)), refused);
     let (now, _) = harness.server(B).replids();
     assert_eq!(harness.ask(stranger, psync(Some(now))), refused);
-    // Promoted by hand: replid2 is the same, but nobody has asked for it.
+    // After a manual promotion replid2 is the same, but no PSYNC FAILOVER caused it.
     let mut by_hand = Harness::new(AGAIN, 2);
     let admin = by_hand.connect(B);
     by_hand.ask(admin, Command::ReplicaOf(None));
@@ -351,7 +351,7 @@ fn only_who_was_promoted_by_the_same_history_answers_again() {
     assert!(before.is_some() && replid2.is_some());
 }
 
-/// Nobody listens any more: the process that was asked is gone, and its promotion with it.
+/// A refused connection means that the target's process is gone, and its promotion with it.
 #[test]
 fn a_refused_connection_after_an_unanswered_request_ends_the_failover() {
     let mut harness = reply_lost(AGAIN);
@@ -359,14 +359,14 @@ fn a_refused_connection_after_an_unanswered_request_ends_the_failover() {
     harness.advance(Duration::millis(210));
     assert!(harness.is_primary(A) && harness.state(A) == FailoverState::NoFailover);
 
-    // Before the request has been sent a refusal says nothing.
+    // Before the request has been sent, a refused connection proves nothing.
     let mut harness = Harness::in_progress(AGAIN);
     harness.kill(B);
     harness.advance(Duration::secs(2));
     assert_eq!(harness.state(A), FailoverState::InProgress);
 }
 
-/// A target whose link to the old primary is down when it is asked.
+/// Returns a target whose link to the old primary is down when PSYNC FAILOVER arrives.
 fn asked_without_a_link(behaviour: &str) -> Harness {
     let mut harness = Harness::in_progress(behaviour);
     harness.cut(B, A);
@@ -390,7 +390,7 @@ fn a_checked_promotion_needs_the_link_to_the_old_primary() {
     assert!(harness.is_primary(B), "with the link up it is as ever");
 }
 
-/// A target that comes back as a primary says no, and that is an answer.
+/// A target that restarts as a primary replies with an error, which settles the failover.
 #[test]
 fn an_error_still_ends_the_failover() {
     let mut harness = Harness::in_progress(AGAIN);
@@ -409,8 +409,8 @@ fn no_version_says_an_epoch() {
     assert_eq!(epoch_of(harness.ask(client, GET)), (0, B));
 }
 
-/// The demoted node's redirects are newer than those of the target that does not know yet, and
-/// the target's are newer still when it hands back.
+/// The demoted node's redirects have a newer epoch than those of the unaware target, and the
+/// target's are newer still when it hands back.
 #[test]
 fn epochs_order_the_redirects_of_a_failover_and_of_one_back() {
     let mut harness = Harness::in_progress(EPOCHS);
@@ -433,7 +433,7 @@ fn epochs_order_the_redirects_of_a_failover_and_of_one_back() {
     assert_eq!(epoch_of(harness.ask(at_a, GET)), (2, B));
 }
 
-/// An abort makes the node newer than all that it has said, and its replicas learn of it.
+/// An abort gives the node a newer epoch than any it has announced, and its replicas learn it.
 #[test]
 fn an_abort_outdoes_what_was_said_before_it() {
     let mut harness = Harness::in_progress(EPOCHS);
@@ -445,7 +445,8 @@ fn an_abort_outdoes_what_was_said_before_it() {
     assert_eq!(epoch_of(harness.ask(at_b, GET)), (3, A));
 }
 
-/// By hand, the primary first: two replicas of each other, of which one knows more.
+/// REPLICAOF on the primary first makes two replicas of each other, of which one has the newer
+/// epoch.
 #[test]
 fn replicaof_counts_too() {
     let mut harness = Harness::new(EPOCHS, 2);
@@ -461,9 +462,9 @@ fn replicaof_counts_too() {
     assert_eq!(epoch_of(harness.ask(at_a, GET)).1, B);
 }
 
-/// Two primaries, of which the older in epochs is the one that stays: it learns the other's.
+/// Of two primaries, the one with the older epoch remains, and learns the other's epoch.
 #[test]
-fn a_primary_learns_the_epoch_of_who_joins_it() {
+fn a_primary_learns_the_epoch_of_a_new_replica() {
     let mut harness = reply_lost("none+epoch-redirect");
     assert!(
         harness.is_primary(A) && harness.is_primary(B),

@@ -1,6 +1,5 @@
-//! How replicas come back: when a process's crons run, what a full resynchronization ends, and
-//! what is left of a broken link. Random failovers on 8.1.8, 9.0.0, 9.1.2 and Redis 7.0.15 showed
-//! these.
+//! Replica resynchronization: cron timing after a start, the end of a full resync, and recovery
+//! from a broken link. Random failovers on 8.1.8, 9.0.0, 9.1.2 and Redis 7.0.15 showed these cases.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -12,7 +11,7 @@ use rebound_conform::harness::{A, B, C, Harness};
 use crate::conformance::versions::ALL as VERSIONS;
 use crate::conformance::wait::wait_until;
 
-/// A full resynchronization begins at once, and is needed after a crash.
+/// Makes a full resync start at once, and be needed after a crash.
 fn at_once(config: &mut Config) {
     config.repl_diskless_sync_delay = Duration::ZERO;
     config.persistence = Persistence::None;
@@ -22,7 +21,7 @@ fn link(harness: &Harness, node: rebound_sim::valkey::NodeId) -> LinkState {
     harness.server(node).belief().link
 }
 
-/// 8.1.8 is done within milliseconds; 9.0.0 and 9.1.2 a second later, with the next
+/// 8.1.8 finishes within milliseconds. 9.0.0 and 9.1.2 finish a second later, in the next
 /// `replicationCron`, whatever the size.
 #[test]
 fn from_9_0_on_a_full_resynchronization_ends_with_the_cron() {
@@ -38,7 +37,7 @@ fn from_9_0_on_a_full_resynchronization_ends_with_the_cron() {
             LinkState::Up
         };
         assert_eq!(link(&harness, B), expected, "{version}");
-        // It counts as online all the while.
+        // The replica counts as online throughout.
         assert_eq!(harness.failover(false, Some(5_000)), Some(Reply::Ok));
         harness.advance(Duration::millis(100));
         assert_eq!(link(&harness, A), LinkState::Up, "{version}: handed over");
@@ -69,8 +68,8 @@ fn a_process_acknowledges_a_second_after_its_start_whenever_that_was() {
     }
 }
 
-/// The first `replicationCron`, in which a PING is due, finds no replica; so who comes back has as
-/// much as the primary, and goes on from there.
+/// The first `replicationCron`, in which a PING is due, finds no replica. A returning replica
+/// therefore has the primary's offset and resyncs partially.
 #[test]
 fn a_process_pings_its_replicas_only_after_ten_seconds() {
     for version in VERSIONS {
@@ -120,7 +119,7 @@ fn a_node_keeps_its_replicas_until_it_loads_another_history() {
             LinkState::Up,
             "{version}: C has noticed nothing"
         );
-        // A has loaded by then, and C has come back to it at once, and not with its own cron.
+        // A has loaded by then, and C has reconnected at once, without waiting for its cron.
         harness.events.clear();
         wait_until(&mut harness, Duration::millis(1), |harness| {
             link(harness, A) == LinkState::Up
@@ -132,7 +131,7 @@ fn a_node_keeps_its_replicas_until_it_loads_another_history() {
 
 /// `freeClient` does not cache a primary that is blocked.
 #[test]
-fn a_replica_whose_stream_a_pause_holds_asks_for_everything_when_its_link_breaks() {
+fn a_paused_replica_needs_a_full_resync_when_its_link_breaks() {
     for version in VERSIONS {
         for held in [false, true] {
             let mut harness = Harness::new(version, 2);
@@ -158,8 +157,8 @@ fn a_replica_whose_stream_a_pause_holds_asks_for_everything_when_its_link_breaks
     }
 }
 
-/// Nobody reads the connection while a snapshot is loaded: a replica that has loaded it goes on
-/// from there.
+/// A replica does not read its link while it loads a snapshot. Once it has loaded, it resyncs
+/// partially.
 #[test]
 fn a_link_that_breaks_while_a_snapshot_is_loaded_costs_nothing() {
     for version in VERSIONS {
@@ -181,13 +180,12 @@ fn a_link_that_breaks_while_a_snapshot_is_loaded_costs_nothing() {
     }
 }
 
-/// A replica that was started again has no backlog until it is connected. If it is promoted before,
-/// its old primary needs everything again (8.1.8, 9.0.0, 9.1.2 and Redis 7.0.15: "for lack of
-/// backlog").
+/// A restarted replica has no backlog until it has connected. If it is promoted before that, its
+/// old primary needs a full resync (8.1.8, 9.0.0, 9.1.2 and Redis 7.0.15: "for lack of backlog").
 #[test]
-fn a_target_that_has_restarted_cannot_let_the_old_primary_go_on() {
+fn a_restarted_target_cannot_resync_the_old_primary_partially() {
     for version in VERSIONS {
-        // Who needs everything waits for a second first.
+        // A full resync first waits for a second.
         let waits = |config: &mut Config| config.repl_diskless_sync_delay = Duration::secs(1);
         let mut harness = Harness::with(version, 2, waits);
         harness.refuse(B, true);

@@ -1,4 +1,5 @@
-//! Scripts and functions: what they declare decides what they meet. Observed on 8.0.0-rc1 to 9.1.2.
+//! Scripts and functions, whose declared flags decide how the gates treat them. Observed on
+//! 8.0.0-rc1 to 9.1.2.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{AddressBook, Command, ErrorKind, Redirect, Reply, Script, WriteId};
@@ -26,7 +27,8 @@ fn read_only(version: &str) -> Option<Reply> {
     }))
 }
 
-/// C06: what may replicate waits in `waiting-for-sync`, and then runs on a node that is a replica.
+/// C06: a command that may replicate waits in `waiting-for-sync`, then runs on a node that has
+/// become a replica.
 #[test]
 fn c06_what_may_replicate_waits_and_then_runs_on_the_old_primary() {
     for version in ALL {
@@ -42,7 +44,7 @@ fn c06_what_may_replicate_waits_and_then_runs_on_the_old_primary() {
             assert_eq!(harness.ask(client, command), None, "{version}: {command:?}");
             client
         });
-        // Who declares that nothing is written does not wait.
+        // A script that declares no writes does not wait.
         for served in [Script::NoWritesGet, Script::RoGet, Script::FunctionGet] {
             let client = harness.connect(A);
             assert_eq!(harness.ask(client, script(served)), Some(Reply::Nil));
@@ -57,7 +59,7 @@ fn c06_what_may_replicate_waits_and_then_runs_on_the_old_primary() {
     }
 }
 
-/// C18: a script without a shebang is no write and no read, so it is never redirected.
+/// C18: a script without a shebang is neither a write nor a read, so it is never redirected.
 #[test]
 fn c18_a_script_without_a_shebang_is_answered_by_the_old_primary() {
     for version in CAPABLE {
@@ -82,7 +84,7 @@ fn c18_a_script_without_a_shebang_is_answered_by_the_old_primary() {
     }
 }
 
-/// C19: everything else that reads or writes is redirected, or waits to be.
+/// C19: every other read or write is redirected, at once or after being postponed.
 #[test]
 fn c19_reads_and_writes_of_every_kind_are_treated_alike() {
     for version in CAPABLE {

@@ -1,5 +1,5 @@
-//! `SHUTDOWN`: what a server waits for before it ends, and what is left of it. Read in the sources of
-//! 8.0.1 and 9.0; shutdowns were not recorded.
+//! `SHUTDOWN`: the wait for replicas, and the data that is saved. Taken from the sources of 8.0.1
+//! and 9.0; no recording has a shutdown.
 
 use rebound_conform::harness::{A, B, ClientHandle, Harness};
 use rebound_engine::Duration;
@@ -64,7 +64,7 @@ fn a_replica_that_is_silent_is_waited_for_until_the_time_is_up() {
 }
 
 #[test]
-fn an_aborted_shutdown_answers_who_asked_and_releases_writes() {
+fn an_aborted_shutdown_answers_its_client_and_releases_writes() {
     let mut harness = Harness::with("8.0.1", 2, |_| {});
     let admin = harness.connect(A);
     let none = Some(Reply::Error(ErrorKind::NoShutdown));
@@ -81,7 +81,8 @@ fn an_aborted_shutdown_answers_who_asked_and_releases_writes() {
     assert_eq!(harness.reply(client), Some(Reply::Ok));
 }
 
-/// `last-sync` has save points: what a crash loses, a shutdown saves, unless it is told not to.
+/// `last-sync` has save points, so a shutdown saves the data that a crash would lose, unless it is
+/// told not to.
 #[test]
 fn a_shutdown_saves_what_a_crash_would_lose() {
     for (persistence, nosave, kept) in [
@@ -104,7 +105,7 @@ fn a_shutdown_saves_what_a_crash_would_lose() {
 }
 
 #[test]
-fn failover_is_a_word_of_9_0() {
+fn shutdown_failover_exists_from_9_0_on() {
     let mut harness = Harness::with("8.1", 1, |_| {});
     let client = harness.connect(A);
     let refused = Some(Reply::Error(ErrorKind::Syntax));

@@ -1,4 +1,4 @@
-//! The failover's own states: how they are entered, left, and what is refused in them.
+//! The failover states: their transitions, and the commands that are refused in them.
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{AddressBook, Command, ErrorKind, FailoverState, Reply};
@@ -19,7 +19,7 @@ fn c01_an_idle_failover_takes_one_turn_to_start_and_swaps_the_roles() {
         assert_eq!(harness.failover(false, None), Some(Reply::Ok));
         assert_eq!(harness.state(A), FailoverState::NoFailover);
         assert!(harness.is_primary(B) && !harness.is_primary(A));
-        // A partial resynchronization: both know the new history, and the old as the second one.
+        // After a partial resync both have the new replication ID, with the old one as replid2.
         let (a, b) = (harness.server(A).replids(), harness.server(B).replids());
         assert_eq!(a, b);
         assert_eq!(a.1, Some(old));
@@ -27,7 +27,7 @@ fn c01_an_idle_failover_takes_one_turn_to_start_and_swaps_the_roles() {
 }
 
 #[test]
-fn the_handshake_is_said_in_order() {
+fn the_handshake_is_sent_in_order() {
     for (version, capa) in [
         ("7.2.7", 1),
         ("8.0.1", 2),
@@ -89,8 +89,8 @@ fn c10_c11_pings_move_the_offset_only_without_timeout() {
             let before = harness.server(A).offset();
             harness.advance(Duration::secs(4));
             let grown = harness.server(A).offset() - before;
-            // One PING of 14 bytes a second: the period is counted in runs of a cron that is ten
-            // times as fast now.
+            // One PING of 14 bytes a second, because the period is counted in runs of a cron that
+            // now runs ten times as often.
             assert_eq!(grown, if grows { 4 * 14 } else { 0 });
         }
     }

@@ -1,4 +1,4 @@
-//! What was surprising when real servers were measured, each under the versions that showed it.
+//! Surprising results of measurements on real servers, each under the versions that showed it.
 
 use rebound_conform::harness::{A, B, Harness};
 use rebound_engine::Duration;
@@ -28,8 +28,8 @@ const fn at(node: NodeId) -> Option<Addr> {
     Some(AddressBook::of(node))
 }
 
-/// The wait for the replica takes up to a second, since it acknowledges once a second; the rest
-/// takes round trips. An idle failover does not wait at all.
+/// The wait for the replica takes up to a second, because it acknowledges once a second. The rest
+/// takes a few round trips, and an idle failover does not wait at all.
 #[test]
 fn surprise_01_the_wait_for_the_acknowledgement_dominates() {
     for version in ALL {
@@ -60,7 +60,7 @@ fn surprise_01_the_wait_for_the_acknowledgement_dominates() {
     }
 }
 
-/// Nothing ends the window but success, refusal and ABORT; TIMEOUT does not.
+/// Only success, refusal or ABORT ends the window. TIMEOUT does not.
 #[test]
 fn surprise_02_the_window_has_no_timeout_and_dials_ten_times_a_second() {
     for version in ALL {
@@ -86,7 +86,7 @@ fn surprise_02_the_window_has_no_timeout_and_dials_ten_times_a_second() {
     }
 }
 
-/// What fails before PSYNC is tried again; PSYNC is not.
+/// A failure before PSYNC is retried, but PSYNC is not.
 #[test]
 fn surprise_03_any_failure_of_psync_ends_the_failover_at_once() {
     for version in ALL {
@@ -144,7 +144,7 @@ fn surprise_04_the_pause_does_not_hold_plain_writers_in_the_window() {
     }
 }
 
-/// The target knows nothing of the failover to it, so two redirects are what the fix leaves.
+/// The target does not know of the failover, so two redirects remain after the fix.
 #[test]
 fn surprise_05_the_target_redirects_to_the_old_primary_all_the_time() {
     for version in FIXED {
@@ -163,7 +163,7 @@ fn surprise_05_the_target_redirects_to_the_old_primary_all_the_time() {
     }
 }
 
-/// A redirect is no promise: it names the primary's address, whether anybody answers there or not.
+/// A redirect names the primary's address whether or not anything responds there.
 #[test]
 fn surprise_06_a_redirect_names_what_the_failover_named() {
     for version in CAPABLE {
@@ -202,7 +202,7 @@ fn surprise_07_a_redirected_command_of_a_transaction_is_forgotten_in_rc1() {
     }
 }
 
-/// Up to 8.1 before anybody knows whether the failover will succeed.
+/// Up to 8.1 this happens before the outcome of the failover is known.
 #[test]
 fn surprise_08_blocked_clients_are_thrown_out_at_the_start_or_redirected_at_the_end() {
     for version in CAPABLE {
@@ -225,7 +225,7 @@ fn surprise_08_blocked_clients_are_thrown_out_at_the_start_or_redirected_at_the_
     }
 }
 
-/// Neither in a failover nor on a replica.
+/// This holds both during a failover and on a replica.
 #[test]
 fn surprise_09_what_is_neither_read_nor_write_is_never_redirected() {
     let never = [
@@ -269,7 +269,7 @@ fn surprise_09_what_is_neither_read_nor_write_is_never_redirected() {
     }
 }
 
-/// Each takes the other's stream, so nothing that looks at links sees anything.
+/// Each accepts the other's stream, so monitoring of the links sees no problem.
 #[test]
 fn surprise_10_replicas_of_each_other_are_connected() {
     for version in ALL {
@@ -285,7 +285,7 @@ fn surprise_10_replicas_of_each_other_are_connected() {
     }
 }
 
-/// Who announces another port is not known by its own.
+/// A replica that announces another port is not known by its real one.
 #[test]
 fn surprise_11_failover_needs_the_announced_port() {
     for version in ALL {

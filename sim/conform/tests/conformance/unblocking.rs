@@ -1,5 +1,5 @@
-//! What becomes of blocked clients under each of the rules for them: thrown out at the demotion,
-//! thrown out at the completion (PR 848), redirected at the completion (PR 2329).
+//! The three rules for blocked clients: disconnected at the demotion, disconnected at the
+//! completion (PR 848), and redirected at the completion (PR 2329).
 
 use rebound_engine::Duration;
 use rebound_sim::valkey::{
@@ -39,7 +39,7 @@ struct Blocked {
 }
 
 impl Blocked {
-    /// Everybody who is blocked pops in the order `plain`, `capa`, `reader`, `plain_reader`.
+    /// The blocked clients are served in the order `plain`, `capa`, `reader`, `plain_reader`.
     fn at_a(harness: &mut Harness) -> Blocked {
         let clients = Blocked {
             plain: harness.connect(A),
@@ -96,7 +96,7 @@ fn thrown_out(harness: &mut Harness, client: ClientHandle) {
     assert!(!harness.is_open(client));
 }
 
-/// Redirected once, by a node whose failover is over, on a connection that stays.
+/// Asserts one redirect, from a node whose failover is over, on a connection that stays open.
 #[track_caller]
 fn redirected(harness: &mut Harness, client: ClientHandle, node: NodeId) {
     let reply = harness.reply(client);
@@ -145,8 +145,8 @@ fn a_completion_redirects_whom_it_can_under_redirect_at_completion() {
     let (mut harness, clients) = in_progress("redirect-at-completion");
     harness.complete();
     redirected(&mut harness, clients.capa, B);
-    // BLPOP writes, so READONLY does not keep its client here, nor save one that knows no
-    // redirects.
+    // BLPOP writes, so READONLY neither keeps its client here nor spares one without the
+    // capability.
     redirected(&mut harness, clients.reader, B);
     for client in [
         clients.plain,
@@ -158,7 +158,7 @@ fn a_completion_redirects_whom_it_can_under_redirect_at_completion() {
     }
     // WAIT writes nothing.
     blocked_still(&mut harness, clients.reader_wait);
-    // Who follows the redirect waits at the new primary, and is served there.
+    // A client that follows the redirect blocks at the new primary and is served there.
     let follower = harness.capa(B);
     assert_eq!(harness.ask(follower, blpop(901)), None);
     let pusher = harness.connect(B);
@@ -181,7 +181,7 @@ fn an_abort_leaves_clients_blocked_and_a_push_serves_them() {
 fn a_failover_that_breaks_leaves_clients_blocked_and_a_push_serves_them() {
     for rule in AT_COMPLETION {
         let (mut harness, clients) = in_progress(rule);
-        // PING, REPLCONF with the address, the rest of REPLCONF; then PSYNC is under way.
+        // PING, REPLCONF with the address and the remaining REPLCONF pass. Then PSYNC is in flight.
         for _ in 0..3 {
             harness.pass(A, B, true);
         }
@@ -228,7 +228,7 @@ fn a_blocking_command_times_out_in_a_hand_over_that_it_survives() {
     }
 }
 
-/// A postponed command has not run, whatever it is: no rule answers it before it runs again.
+/// A postponed command has not run yet, so no rule for blocked clients applies to it.
 #[test]
 fn postponed_clients_are_answered_by_the_gates_alone() {
     for rule in RULES {
@@ -283,8 +283,8 @@ fn what_is_pipelined_behind_is_dropped_with_the_connection_and_read_if_that_stay
     }
 }
 
-/// REPLICAOF has no outcome to wait for: what is done is done at once, under every rule. The
-/// address is that of the new primary.
+/// REPLICAOF has no outcome to wait for, so every rule applies at once. The address is that of the
+/// new primary.
 #[test]
 fn replicaof_deals_with_blocked_clients_at_once() {
     for rule in RULES {

@@ -1,4 +1,4 @@
-//! Recordings from a folder that is not the project's: `REBOUND_RECORDINGS` names it.
+//! Recordings in an external directory, which `REBOUND_RECORDINGS` names.
 
 use std::fs::File;
 use std::io::Read;
@@ -9,7 +9,7 @@ use flate2::read::MultiGzDecoder;
 use rebound_conform::recording::RecordedLine;
 use rebound_conform::{Agreement, parse};
 
-/// All recordings below the folder, in order; none if no folder is named.
+/// Returns all recordings below the directory, sorted, or `None` if no directory is named.
 pub fn files() -> Option<Vec<PathBuf>> {
     let folder = std::env::var_os("REBOUND_RECORDINGS").map(PathBuf::from)?;
     let mut files = Vec::new();
@@ -52,8 +52,7 @@ pub fn for_each(files: &[PathBuf], each: impl Fn(&Path) + Sync) {
     });
 }
 
-/// Asserts that every file agrees with the model; `compare` gives nothing for those that it is not
-/// about.
+/// Asserts that every file agrees with the model. `compare` returns `None` to skip a file.
 pub fn all_agree(files: &[PathBuf], compare: impl Fn(&Path) -> Option<Agreement> + Sync) {
     let differ = AtomicUsize::new(0);
     for_each(files, |path| match compare(path) {

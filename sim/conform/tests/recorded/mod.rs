@@ -1,7 +1,7 @@
-//! The model held against recordings of real servers: every script of every version, command by
-//! command, and models that are broken on purpose, which the recordings must give away.
+//! Comparison of the model with every standalone recording, command by command, and of deliberately
+//! broken models, which the recordings must detect.
 //!
-//! Recordings of clusters are those of the test `recorded_cluster`.
+//! `recorded_cluster` covers the recordings of clusters.
 
 mod fidelity;
 mod mutants;
@@ -9,10 +9,10 @@ mod recordings;
 
 use rebound_sim::valkey::Behaviour;
 
-/// Less than this is no comparison of a failover.
+/// The minimum number of facts in a meaningful comparison of a failover.
 const LEAST: u32 = 25;
 
-/// Every recording agrees with the model of its version, and a good deal was compared.
+/// Every recording agrees with the model of its version, on at least [`LEAST`] facts.
 #[test]
 fn all_agree() {
     let agreements = recordings::agreements();
@@ -40,7 +40,7 @@ fn the_report_on_recordings_is_current() {
     fidelity::assert_report_is_current(recordings::agreements());
 }
 
-/// The rules of another version are no broken model, but they are not those of the recording.
+/// Another version's rules are valid, but they must not match the recording.
 #[test]
 fn the_version_with_the_defect_is_told_from_the_one_with_the_fix() {
     let fixed = Behaviour::named("8.0.1").expect("a version");

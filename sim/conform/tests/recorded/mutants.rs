@@ -1,10 +1,10 @@
-//! Models that are broken on purpose: the recordings must give each of them away.
+//! Deliberately broken models, each of which the recordings must detect.
 
 use rebound_sim::valkey::{Behaviour, Defect};
 
 use crate::recorded::recordings;
 
-/// A defect, and the label and the script of recordings that show it.
+/// Each defect, with the version and script of the recordings that detect it.
 const CAUGHT: &[(Defect, &str, &str)] = &[
     (Defect::PauseBeforeRedirect, "8.0.0-rc1", "S3-probes"),
     (Defect::ReadOnlyBeforeRedirect, "8.0.1", "S2-hold"),

@@ -1,4 +1,4 @@
-//! The project's recordings of standalone servers, and what the model makes of them.
+//! The repository's standalone recordings, and their comparison with the model.
 
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -8,9 +8,8 @@ use rebound_conform::recording::RecordedLine;
 use rebound_conform::{Agreement, compare_recording, parse};
 use rebound_sim::valkey::Behaviour;
 
-/// A recording.
 pub struct Recorded {
-    /// What its version is called.
+    /// The short name of the version.
     pub label: String,
     /// Its script, such as `S2-hold`.
     pub script: String,
@@ -32,7 +31,7 @@ fn name(path: &Path) -> String {
     name.to_string_lossy().into_owned()
 }
 
-/// All of standalone servers, by version and script.
+/// Returns all standalone recordings, by version and script.
 pub fn all() -> &'static [Recorded] {
     static ALL: OnceLock<Vec<Recorded>> = OnceLock::new();
     ALL.get_or_init(|| {
@@ -61,19 +60,19 @@ pub fn all() -> &'static [Recorded] {
     })
 }
 
-/// The recordings of a script by a version.
+/// Returns the recordings of one script on one version.
 pub fn of(label: &str, script: &str) -> Vec<&'static Recorded> {
     let wanted = |r: &&Recorded| r.label == label && r.script == script;
     all().iter().filter(wanted).collect()
 }
 
-/// Holds one against the model.
+/// Compares a recording with the model.
 pub fn compare(recorded: &Recorded, behaviour: &'static Behaviour) -> Agreement {
     compare_recording(&recorded.lines, behaviour)
         .unwrap_or_else(|e| panic!("{}: {e}", recorded.path.display()))
 }
 
-/// What the model of each one's own version makes of it, in their order.
+/// Returns each recording's comparison with the model of its own version, in order.
 pub fn agreements() -> &'static [Agreement] {
     static AGREEMENTS: OnceLock<Vec<Agreement>> = OnceLock::new();
     AGREEMENTS.get_or_init(|| {

@@ -1,6 +1,5 @@
-//! Recordings of clusters that there never were: their servers do what the model does, or what it
-//! does with a rule that is broken, and their logs say so in Valkey's words. The sound ones agree, and
-//! each broken rule is given away.
+//! Synthetic cluster recordings, generated from the model with or without a broken rule and written
+//! as Valkey logs. The sound ones must agree, and each broken rule must be detected.
 
 use rebound_conform::cluster::{
     ClusterHistory, ClusterMilestone, MilestoneKind, compare_distributions, compare_histories,
@@ -12,10 +11,10 @@ use rebound_sim::valkey::{
     Behaviour, ClusterRules, ElectionDelay, ElectionReset, HASH_SLOTS, VoteRefusal,
 };
 
-/// Runs of the model that a recording is compared with at first; those after them are unknown to it.
+/// A comparison starts with this many model runs, so later seeds are new to it.
 const COMPARED: u64 = 20;
 
-/// A cluster and what is done to it: each node with the one it replicates, and lines of a recording.
+/// A cluster's topology, as each node with its primary, and its actions, as recording lines.
 struct ClusterScript {
     nodes: &'static [(&'static str, Option<&'static str>)],
     done: &'static [&'static str],
@@ -61,12 +60,12 @@ const TWICE: ClusterScript = ClusterScript {
     lasts: 7_000,
 };
 
-/// As logs call a server.
+/// Returns a server's cluster node ID.
 fn id(node: &str) -> String {
     format!("{:0<40}", node.to_lowercase())
 }
 
-/// The slots of a shard's primary at the start.
+/// Returns the initial slots of a shard's primary.
 fn slots(script: &ClusterScript, node: &str) -> (u16, u16) {
     let primaries = script.nodes.iter().filter(|(_, primary)| primary.is_none());
     let primaries: Vec<&str> = primaries.map(|(name, _)| *name).collect();
@@ -88,7 +87,7 @@ fn slots(script: &ClusterScript, node: &str) -> (u16, u16) {
     (first(place), last - 1)
 }
 
-/// The recording of a script, with what servers tell.
+/// Builds the recording of a script with these server lines.
 fn recording(script: &ClusterScript, label: &str, told: &[String]) -> Vec<RecordedLine> {
     let mut text = format!(
         r#"{{"t":0,"who":"lab","ev":"meta","label":"{label}","version":"v={label}","scenario":"S0","variant":"made","n":1,"nt":2000}}"#
@@ -123,7 +122,7 @@ fn recording(script: &ClusterScript, label: &str, told: &[String]) -> Vec<Record
     parse(&text).expect("a recording")
 }
 
-/// What a server's log or a poll says of a milestone.
+/// Returns the log or poll lines that report a milestone.
 fn told(script: &ClusterScript, milestone: &ClusterMilestone) -> Vec<String> {
     let ClusterMilestone { at, node, what } = milestone;
     let (t, who) = (1_000.0 + at, node.to_uppercase());
@@ -193,7 +192,7 @@ fn broken(name: &str, rules: impl FnOnce(&mut ClusterRules)) -> &'static Behavio
     Box::leak(Box::new(broken))
 }
 
-/// Runs of the model with these rules, none of which a comparison has seen.
+/// Returns model runs under `behaviour`, with seeds that a comparison does not start with.
 fn runs(script: &ClusterScript, behaviour: &'static Behaviour, count: u64) -> Vec<ClusterHistory> {
     let (_, mut model) = histories(
         &recording(script, "8.1.8", &[]),
@@ -204,7 +203,7 @@ fn runs(script: &ClusterScript, behaviour: &'static Behaviour, count: u64) -> Ve
     model.split_off(COMPARED as usize)
 }
 
-/// A recording of what servers with these rules do, compared with a sound model of the version.
+/// Compares the recording of this history with the sound model of the version.
 fn compared(script: &ClusterScript, servers: &ClusterHistory, name: &str) -> Agreement {
     let mut told: Vec<String> = servers
         .milestones
@@ -240,7 +239,7 @@ fn what_the_model_does_agrees_when_it_is_read_from_logs() {
 
 #[test]
 #[ignore = "slow: runs the model many times for each broken rule"]
-fn broken_rules_of_elections_are_given_away() {
+fn broken_rules_of_elections_are_detected() {
     let by_node_timeout = ElectionDelay::ByNodeTimeout {
         survives_zero: true,
     };
@@ -273,7 +272,7 @@ fn broken_rules_of_elections_are_given_away() {
     }
 }
 
-/// What servers of 8.1 do, with each milestone changed.
+/// Compares a run of 8.1 after applying `change` to each milestone.
 fn changed(change: impl Fn(&ClusterMilestone) -> Vec<ClusterMilestone>) -> Agreement {
     let mut servers = runs(&CRASH, behaviour("8.1"), 1).remove(0);
     servers.milestones = servers.milestones.iter().flat_map(change).collect();
@@ -281,7 +280,7 @@ fn changed(change: impl Fn(&ClusterMilestone) -> Vec<ClusterMilestone>) -> Agree
 }
 
 #[test]
-fn a_replica_without_a_rank_is_given_away() {
+fn a_replica_without_a_rank_is_detected() {
     let agreement = changed(|milestone| {
         let mut milestone = milestone.clone();
         if let MilestoneKind::Plans { rank, .. } = &mut milestone.what {
@@ -293,7 +292,7 @@ fn a_replica_without_a_rank_is_given_away() {
 }
 
 #[test]
-fn a_second_vote_in_an_election_is_given_away() {
+fn a_second_vote_in_an_election_is_detected() {
     let agreement = changed(|milestone| {
         let mut votes = vec![milestone.clone()];
         if let MilestoneKind::Votes(to, epoch) = &milestone.what {
@@ -308,11 +307,11 @@ fn a_second_vote_in_an_election_is_given_away() {
     assert!(!agreement.agrees(), "{}", agreement.table());
 }
 
-/// Single runs do not show it: one of two failed primaries may be noticed late, and the best replica
-/// may not know yet that it is.
+/// A single run does not show this: one of two failed primaries may be detected late, and the best
+/// replica may not know yet that it is the best.
 #[test]
 #[ignore = "slow: runs the model many times for each script"]
-fn what_happens_only_mostly_is_given_away_by_several_recordings() {
+fn a_wrong_frequency_is_detected_by_several_recordings() {
     let without_rank = broken("8.1", |r| r.failed_primary_rank = false);
     let without_haste = broken("9.1", |r| r.best_replica_at_once = false);
     for (script, name, broken) in [

@@ -1,5 +1,4 @@
-//! Recordings of any clusters, from a folder that is not the project's: each agrees with the model of
-//! its version.
+//! Comparison of the cluster recordings in an external directory with the model of their version.
 
 use rebound_conform::compare_recording;
 use rebound_conform::recording::LineEvent;
@@ -7,7 +6,7 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::folder::{all_agree, files, read_manual_failover};
 
-/// `REBOUND_RECORDINGS` is the folder; without it there is nothing to compare.
+/// Does nothing unless `REBOUND_RECORDINGS` names a directory.
 #[test]
 fn recordings_of_a_folder_agree() {
     let Some(files) = files() else { return };

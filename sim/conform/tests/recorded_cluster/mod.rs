@@ -1,5 +1,4 @@
-//! Cluster mode held against recordings: the script that real clusters of five versions were
-//! recorded with is run through the model, and what both tell is compared.
+//! Comparison of cluster mode with the recordings of one script on real clusters of five versions.
 
 mod broken;
 mod folder;
@@ -21,7 +20,7 @@ const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
 /// Versions whose clusters were recorded, three times with each bus.
 const VERSIONS: usize = 5;
 
-/// All recordings of a bus (`plain` or `busdelay`), in order of their names.
+/// Returns all recordings of a bus (`plain` or `busdelay`), sorted by name.
 fn recordings(bus: &str) -> Vec<(PathBuf, Vec<RecordedLine>)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recordings");
     let entries = |path: &Path| {
@@ -65,7 +64,7 @@ fn model(behaviour: &str, paths: &str) -> Vec<ManualFailoverRun> {
         .unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// The differences among observations; empty if there are none.
+/// Describes the differences among observations. Empty if there are none.
 fn differences(observed: &[Observation]) -> String {
     let mut told = String::new();
     for Observation { what, outcome, .. } in observed {
@@ -79,8 +78,8 @@ fn differences(observed: &[Observation]) -> String {
     told
 }
 
-/// Recordings of all versions together show all that can happen, so the model must do all of it
-/// and nothing else.
+/// The recordings of all versions together show every possible behaviour, so the model must have
+/// all of it and no other.
 fn assert_same(bus: &str, known: SampleCoverage) {
     let recorded = runs(bus);
     let paths = bus_paths(&recorded[0]);
@@ -103,7 +102,7 @@ fn a_plain_failover_is_as_recorded() {
     assert_same("plain", SampleCoverage::UpperBounds);
 }
 
-/// Each recording by itself, as anybody would hand one over.
+/// Compares each recording on its own, as a user would.
 fn assert_each_agrees(bus: &str) {
     for (path, lines) in recordings(bus) {
         let label = path.parent().and_then(Path::file_name);
@@ -128,8 +127,8 @@ fn every_plain_recording_agrees() {
     assert_each_agrees("plain");
 }
 
-/// In every recording the old primary goes on exactly where the new one took over, however the
-/// packets raced; so it must if the stream is slower than the bus.
+/// In every recording the old primary resyncs from exactly the offset at which the new one took
+/// over, however the packets raced. The same must hold if the stream is slower than the bus.
 #[test]
 fn nothing_is_missing_where_the_stream_is_slow_as_recorded() {
     let slow_stream = r#"{"from": "b", "to": "a", "latency": "20ms"}"#;

@@ -1,5 +1,5 @@
-//! Sentinels with a broken rule: each is given away, by scripts that are always there and by the
-//! recordings of a folder.
+//! Sentinels with a broken rule, each of which must be detected by built-in scripts and by external
+//! recordings.
 
 use rebound_conform::recording::RecordedLine;
 use rebound_conform::sentinels::{
@@ -13,7 +13,7 @@ use rebound_sim::valkey::Behaviour;
 /// A rule that real Sentinels do not have.
 struct Broken {
     what: &'static str,
-    /// The scripts that can show it.
+    /// The scripts that can detect it.
     scripts: &'static [&'static str],
     change: fn(&mut SentinelConfig),
 }
@@ -22,7 +22,6 @@ const KILLED: &[&str] = &["primary-killed"];
 const MOST: &[&str] = &["no-majority"];
 const COORDINATED: &[&str] = &["coordinated", "coordinated-old-primary-killed"];
 
-/// All of them.
 const BROKEN: [Broken; 20] = [
     broken("one finds the primary down for all", KILLED, |config| {
         config.quorum = 1
@@ -116,7 +115,7 @@ const BROKEN: [Broken; 20] = [
     ),
 ];
 
-/// A script, with the settings that recordings have.
+/// Returns a script with the settings of the recordings.
 fn script(name: &str) -> String {
     let kill = r#"{"at": "2s", "do": {"crash": {"node": "a"}}}"#;
     let say = |what: &str| {
@@ -175,7 +174,7 @@ fn script(name: &str) -> String {
     )
 }
 
-/// What runs of a script tell, its Sentinels changed.
+/// Returns the histories of a script's runs with changed Sentinels.
 fn runs(
     name: &str,
     seeds: std::ops::Range<u64>,
@@ -188,8 +187,8 @@ fn runs(
     model_histories(plan, Time::ZERO + Duration::secs(2), behaviour, seeds)
 }
 
-/// Whether the model, as it is, cannot have made these runs.
-fn gives_away(real: &[SentinelHistory], model: &[SentinelHistory]) -> bool {
+/// Returns whether the unchanged model cannot have produced these runs.
+fn detects(real: &[SentinelHistory], model: &[SentinelHistory]) -> bool {
     let differs = |observed: Vec<rebound_conform::Observation>| {
         let mut observed = observed.into_iter();
         observed.any(|one| one.differs())
@@ -200,13 +199,13 @@ fn gives_away(real: &[SentinelHistory], model: &[SentinelHistory]) -> bool {
             .any(|run| differs(compare_histories(run, model)))
 }
 
-/// Runs that are compared. The model's are many, so that a sound run is hardly ever outside of them.
+/// The number of runs to compare. The model has many more, so a sound run rarely falls outside.
 const REAL: u64 = 12;
 const MODEL: std::ops::Range<u64> = 1_000..1_100;
 
 #[test]
 #[ignore = "slow: runs the model many times for each broken rule"]
-fn each_broken_rule_is_given_away_by_a_script() {
+fn each_broken_rule_is_detected_by_a_script() {
     let mut missed = Vec::new();
     for Broken {
         what,
@@ -215,7 +214,7 @@ fn each_broken_rule_is_given_away_by_a_script() {
     } in &BROKEN
     {
         let shows =
-            |name: &&&str| gives_away(&runs(name, 0..REAL, |_| ()), &runs(name, MODEL, *change));
+            |name: &&&str| detects(&runs(name, 0..REAL, |_| ()), &runs(name, MODEL, *change));
         if scripts.iter().find(shows).is_none() {
             missed.push(*what);
         }
@@ -239,7 +238,7 @@ fn the_sound_rules_are_not() {
     }
 }
 
-/// The same with recordings of real Sentinels, by script.
+/// Returns the broken rules that the recordings of real Sentinels fail to detect.
 pub fn missed(
     recordings: &[(String, Vec<RecordedLine>)],
     behaviour: impl Fn(&[RecordedLine]) -> &'static Behaviour,
@@ -254,7 +253,7 @@ pub fn missed(
             both.0.push(real);
             both.1.extend(model);
         }
-        !gives_away(&both.0, &both.1)
+        !detects(&both.0, &both.1)
     };
     BROKEN
         .iter()

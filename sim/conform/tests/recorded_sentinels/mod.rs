@@ -1,5 +1,4 @@
-//! Recordings of real Sentinels, from a folder that is not the project's: each agrees with the model of
-//! its version.
+//! Comparison of the Sentinel recordings in an external directory with the model of their version.
 
 mod broken;
 mod scripts;
@@ -17,7 +16,7 @@ use rebound_sim::valkey::Behaviour;
 
 use crate::folder::{self, all_agree, for_each, read};
 
-/// All recordings with Sentinels.
+/// Returns all recordings that have Sentinels.
 fn recordings() -> Option<Vec<PathBuf>> {
     let mut files = folder::files()?;
     files.retain(|path| path.to_string_lossy().contains("S10-"));
@@ -33,10 +32,10 @@ fn behaviour(recording: &[RecordedLine]) -> (&'static Behaviour, String) {
     (behaviour, variant.clone())
 }
 
-/// What real servers tell of a script, and what the model tells of it.
+/// The real and the modelled histories of a script.
 type Both = (Vec<SentinelHistory>, Vec<SentinelHistory>);
 
-/// `REBOUND_RECORDINGS` is the folder; without it there is nothing to compare.
+/// Does nothing unless `REBOUND_RECORDINGS` names a directory.
 #[test]
 fn recordings_of_a_folder_agree() {
     let Some(files) = recordings() else { return };
@@ -47,9 +46,9 @@ fn recordings_of_a_folder_agree() {
     });
 }
 
-/// Broken rules are given away by recordings of their scripts: three of each version.
+/// Three recordings of each version detect the broken rules of their script.
 #[test]
-fn broken_rules_are_given_away_by_a_folder() {
+fn external_recordings_detect_broken_rules() {
     let Some(files) = recordings() else { return };
     let recordings = files.iter().map(|path| {
         let recording = read(path);

@@ -1,11 +1,11 @@
-//! What a recording's script comes to, whatever was done in it.
+//! Tests of the conversion of a Sentinel recording's script to a timeline.
 
 use rebound_conform::parse;
 use rebound_conform::sentinels::SentinelScript;
 use rebound_sim::scenario;
 use serde_json::Value;
 
-/// The timeline of a recording of three servers and three Sentinels in which this was done.
+/// Returns the timeline for a recording of three servers and three Sentinels with these actions.
 fn timeline(done: &[&str]) -> Result<Vec<Value>, String> {
     let mut text = vec![
         r#"{"t":0,"who":"lab","ev":"meta","label":"9.1.2","version":"v=9.1.2","scenario":"S0","variant":"made","n":1,"sentinels":3,"quorum":2,"down_after":1500,"failover_timeout":6000,"parallel_syncs":1}"#.to_owned(),
@@ -65,7 +65,7 @@ fn a_proxy_that_holds_is_a_clog() {
 }
 
 #[test]
-fn what_would_change_sentinels_is_no_question() {
+fn a_command_that_changes_sentinels_is_not_ignored() {
     let line = r#"{"t":7000,"who":"admin","ev":"tx","node":"s1","cmd":"SENTINEL SET m quorum 1"}"#;
     let error = timeline(&[line]).expect_err("the model has no SENTINEL SET");
     assert!(error.contains("SENTINEL SET m quorum 1"), "{error}");

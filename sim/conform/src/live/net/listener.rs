@@ -110,7 +110,7 @@ mod tests {
     use tokio::net::TcpStream;
 
     #[tokio::test]
-    async fn a_port_that_is_shut_refuses() {
+    async fn a_reserved_port_refuses_connections() {
         let mut listener = ProxyListener::new().expect("a port");
         let at = (Ipv4Addr::LOCALHOST, listener.port());
         for _ in 0..2 {

@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_a_cut_loses_comes_with_a_retransmission() {
+    async fn data_lost_in_a_cut_is_retransmitted() {
         let cut = PathFault::Cut(Some(Direction::Forward));
         assert_eq!(takes(cut, 500, there).await, 800);
         let back = async |route: RelayPath<'_>| route.lanes()[1].pass().await;
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_was_lost_later_comes_along() {
+    async fn one_retransmission_carries_all_lost_data() {
         let cut = PathFault::Cut(None);
         let three = async |route: RelayPath<'_>| {
             let (sender, receiver) = tokio::sync::mpsc::unbounded_channel();

@@ -116,7 +116,7 @@ mod tests {
 
     /// Primaries have the lowest epochs, and node and shard IDs follow the scenario's order.
     #[test]
-    fn a_node_finds_all_of_its_cluster() {
+    fn nodes_conf_lists_the_whole_cluster() {
         let zeros = "0".repeat(38);
         let shard = |number: u8| format!(",,shard-id={zeros}{number}f");
         let expected = [
@@ -139,7 +139,7 @@ mod tests {
 
     /// 7.0 has no shard IDs, and would parse one as a hostname.
     #[test]
-    fn an_old_server_finds_no_shards() {
+    fn nodes_conf_has_no_shard_ids_for_an_old_server() {
         let text = written(0, false);
         assert!(text.starts_with(&format!(
             "{}1 127.0.0.1:7101@7301 myself,master",

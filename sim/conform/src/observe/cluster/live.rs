@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_that_is_held_is_there() {
+    fn every_live_row_exists() {
         let held = compare_live(&ClusterHistory::default(), &[ClusterHistory::default()]);
         let rows: Vec<&str> = held.iter().map(|row| row.what.as_str()).collect();
         assert_eq!(rows, LIVE_ROWS);

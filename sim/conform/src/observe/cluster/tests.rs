@@ -1,4 +1,4 @@
-//! What is read of a cluster's recording, what is refused, and that differences are seen.
+//! Tests of reading cluster recordings, rejecting unsupported ones and detecting differences.
 
 use std::fs;
 use std::path::Path;
@@ -23,7 +23,7 @@ fn agreement(recording: &[RecordedLine]) -> Agreement {
     compare_recording(recording, behaviour).expect("a recording of a cluster")
 }
 
-/// What differs once lines have been changed.
+/// Returns the observations that differ after `change` is applied to every line.
 fn differing(change: impl Fn(&mut RecordedLine)) -> Vec<String> {
     let mut recording = recording();
     recording.iter_mut().for_each(change);
@@ -33,7 +33,7 @@ fn differing(change: impl Fn(&mut RecordedLine)) -> Vec<String> {
 }
 
 #[test]
-fn a_recording_tells_of_the_failover() {
+fn a_failover_is_read_from_a_recording() {
     let run = read_manual_failover(&recording()).expect("a cluster's recording");
     assert_eq!((&*run.reply, &*run.redirect), ("+OK", "MOVED SLOT"));
     assert_eq!(run.numbers("b election"), [5]);
@@ -84,7 +84,7 @@ fn a_chain_that_the_model_does_not_have_is_a_difference() {
 }
 
 #[test]
-fn a_step_that_takes_otherwise_is_a_difference() {
+fn another_step_duration_is_a_difference() {
     let differs = differing(|line| {
         if let LineEvent::Log { line: text } = &line.event
             && text.starts_with("Failover election won")
@@ -99,7 +99,7 @@ fn a_step_that_takes_otherwise_is_a_difference() {
 }
 
 #[test]
-fn logs_that_do_not_tell_of_the_failover_are_refused() {
+fn logs_without_the_failover_are_rejected() {
     let mut recording = recording();
     recording.retain(|line| {
         let LineEvent::Log { line } = &line.event else {
@@ -151,9 +151,9 @@ fn a_client_that_is_stopped_has_no_answer_to_compare() {
     assert_eq!(stopped(1.0) + 1, stopped(500.0));
 }
 
-/// Whoever cannot be heard cannot tell of its new epoch.
+/// A node whose bus is held cannot announce its new epoch.
 #[test]
-fn held_buses_and_new_epochs_are_carried_out() {
+fn bus_holds_and_epoch_bumps_become_timeline_steps() {
     let text = r#"{"t":1,"who":"lab","ev":"node","node":"A","id":"a","port":1,"bus":2,"primary":null,"slots":[0,16383]}
 {"t":1,"who":"lab","ev":"node","node":"B","id":"b","port":3,"bus":4,"primary":"A","slots":null}
 {"t":2,"who":"lab","ev":"paired"}
@@ -177,8 +177,8 @@ fn held_buses_and_new_epochs_are_carried_out() {
     rebound_sim::scenario::parse(&scenario, "recorded.json").expect("a scenario");
 }
 
-/// What happened when B was told to take over without A, in short. Lines of logs are as 8.1.8
-/// writes them.
+/// Returns a short recording in which B is told to take over without A. The log lines are those of
+/// 8.1.8.
 fn without_the_primary(how: &str, log: &[(f64, &str, &str)]) -> Vec<RecordedLine> {
     let slot = HashSlot::of(b"k").0;
     let moved = format!("MOVED {slot} 127.0.0.1:7004");
@@ -230,7 +230,7 @@ const AFTERWARDS: [(f64, &str, &str); 4] = [
 
 #[test]
 fn a_replica_may_take_over_by_force_or_without_a_vote() {
-    // B has the greatest epoch already, as the last that was added to the cluster.
+    // B already has the greatest epoch, because it joined the cluster last.
     let takeover = [(
         1001.0,
         "B",
@@ -264,7 +264,7 @@ fn a_replica_may_take_over_by_force_or_without_a_vote() {
         let agreement = agreement(&without_the_primary(how, &[log, &AFTERWARDS].concat()));
         assert!(agreement.agrees(), "{}", agreement.table());
     }
-    // A takeover has no vote, so a log with one is of something else.
+    // A takeover has no vote, so a log with a vote must differ.
     let confused = without_the_primary("TAKEOVER", &[&force[..], &AFTERWARDS].concat());
     let confused = agreement(&confused);
     assert!(!confused.agrees(), "{}", confused.table());

@@ -1,4 +1,4 @@
-//! Samples with a known answer, and runs of the model in the place of real servers.
+//! Tests with samples of known distribution, and with model runs standing in for real servers.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use rebound_sim::trace::{Event, Record, Sink};
 use super::*;
 use crate::observe::statistics::kuiper::{BoundedValue, probability, statistic};
 
-/// A replica whose primary ends and is started again: when it dials again is up to its cron.
+/// A primary restarts, and its replica's cron decides when the replica reconnects.
 const SCENARIO: &str = r#"{
     "name": "restart",
     "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
@@ -23,7 +23,7 @@ fn scenario(restart_after: &str) -> Arc<Plan> {
     Arc::new(parse(&text, "restart.json").expect("a scenario"))
 }
 
-/// Lets an onlooker see each record up to this much later, as polls do.
+/// A sink that delays each record by a random time, as polling does.
 struct Late<'a> {
     seen: ObservedRun,
     chance: &'a mut dyn FnMut(u64) -> u64,
@@ -42,7 +42,7 @@ impl Sink for Late<'_> {
     }
 }
 
-/// What is measured of these runs of the model, seen through polls.
+/// Measures these model runs as polls would see them.
 fn runs(plan: &Arc<Plan>, seeds: std::ops::Range<u64>) -> Vec<RunMeasurements> {
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
     let (plan, begins) = after_warm_up(plan);
@@ -91,7 +91,7 @@ fn a_setting_that_only_moves_a_phase_within_its_range_is_found() {
 }
 
 #[test]
-fn what_polls_may_miss_divides_no_phase() {
+fn a_brief_state_does_not_split_a_phase() {
     let states = [
         (900, "up"),
         (1_000, "down"),
@@ -129,7 +129,7 @@ const fn exactly(measured: u64) -> BoundedValue {
     }
 }
 
-/// Lengths that are drawn from this range, in milliseconds.
+/// Returns random durations in this range of milliseconds.
 fn drawn(seed: u64, from: u64, to: u64, count: usize) -> Vec<u64> {
     let mut chance = chance(seed);
     let draw =
@@ -137,7 +137,7 @@ fn drawn(seed: u64, from: u64, to: u64, count: usize) -> Vec<u64> {
     std::iter::repeat_with(draw).take(count).collect()
 }
 
-/// How probable these lengths of a phase are.
+/// Returns the p-value for these durations of a phase.
 fn of_phase(real: &[u64], model: &[u64]) -> f64 {
     let phase = RunMetric::Phase(rebound_sim::valkey::NodeId(0), "primary".to_owned(), 1);
     let real: Vec<BoundedValue> = real
@@ -147,11 +147,11 @@ fn of_phase(real: &[u64], model: &[u64]) -> f64 {
     probability(&real, model)
 }
 
-/// What one of ten distributions must be at most to differ.
+/// The significance threshold for one of ten distributions.
 const OF_TEN: f64 = LEVEL / 10.0;
 
 #[test]
-fn fixed_and_drawn_lengths_are_told_apart_by_the_fewest_runs() {
+fn the_minimum_of_runs_separates_fixed_from_random_durations() {
     let wide = drawn(1, 36, 929, SEEDS);
     let fixed = drawn(2, 640, 648, MIN_RUNS);
     assert!(of_phase(&fixed, &wide) <= OF_TEN);
@@ -160,7 +160,7 @@ fn fixed_and_drawn_lengths_are_told_apart_by_the_fewest_runs() {
     assert!(of_phase(&drawn(4, 36, 929, 10), &fixed) <= OF_TEN);
 }
 
-/// Exact values differ as often as the probability says; a busy machine makes it no more.
+/// Exact values differ as often as the p-value says, and a busy machine does not raise that rate.
 #[test]
 #[ignore = "slow: evaluates 400 samples"]
 fn the_same_distribution_differs_as_seldom_as_it_says() {
@@ -181,9 +181,9 @@ fn the_same_distribution_differs_as_seldom_as_it_says() {
     assert!(found[1] <= found[0], "{found:?} of {SAMPLES}");
 }
 
-/// All ways to deal six values out, three to each side.
+/// Enumerates all splits of six values into two samples of three.
 #[test]
-fn the_probability_is_that_of_all_orders() {
+fn the_p_value_matches_full_enumeration() {
     for values in [[1, 2, 3, 4, 5, 6], [1, 1, 1, 2, 2, 3], [0, 0, 5, 5, 5, 5]] {
         let deals = (0_u32..64).filter(|deal| deal.count_ones() == 3);
         let dealt = deals.map(|deal| {

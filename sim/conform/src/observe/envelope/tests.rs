@@ -1,10 +1,10 @@
-//! Runs that polls can misjudge.
+//! Tests of runs that polling can misjudge.
 
 use rebound_sim::scenario::parse;
 
 use super::*;
 
-/// Two primaries for microseconds, and an occasion that always comes.
+/// A scenario with two primaries for microseconds, and a trigger that always fires.
 const SCENARIO: &str = r#"{
     "name": "swap",
     "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
@@ -16,8 +16,8 @@ const SCENARIO: &str = r#"{
     "phases": {"faults_until": "2s", "load_until": "2s", "settle_within": "1s"}
 }"#;
 
-/// What differs where the second command comes at `gap`, the checks find nothing in real servers,
-/// and these occasions did not come.
+/// Returns the observations that differ if the second command comes at `gap`, the live run has no
+/// findings, and the triggers in `missed` did not fire.
 fn differing(gap: &str, missed: &[usize]) -> Vec<String> {
     let plan = parse(&SCENARIO.replace("GAP", gap), "swap.json").expect("a scenario");
     let plan = Arc::new(plan);
@@ -36,6 +36,6 @@ fn two_primaries_are_not_expected_where_polls_miss_them() {
 }
 
 #[test]
-fn an_occasion_that_never_came_is_a_difference() {
+fn a_trigger_that_never_fired_is_a_difference() {
     assert_eq!(differing("1s", &[2]), ["timeline[2]: trigger"]);
 }

@@ -1,11 +1,11 @@
-//! What stays of a recording, and what does not.
+//! Tests of the lines that compaction keeps and drops.
 
 #![allow(clippy::wildcard_enum_match_arm)]
 
 use super::*;
 use crate::parse;
 
-/// A recording of two clients that do the same for three seconds, with a failover in it.
+/// Returns a recording of two identical clients over three seconds, with a failover.
 fn recording() -> Vec<Line> {
     let mut text = vec![
         r#"{"t":0.0,"who":"lab","ev":"meta","label":"8.1.8","version":"v=8.1.8","scenario":"S1","variant":"to","n":1}"#.to_owned(),
@@ -49,10 +49,11 @@ fn ops(recording: &[Line]) -> Vec<(&str, f64)> {
 }
 
 #[test]
-fn of_commands_that_are_alike_one_stays_in_every_stretch() {
+fn one_of_similar_commands_is_kept_in_each_interval() {
     let short = compact(&recording());
     let told = ops(&short);
-    // The first of each client, what was under way, long or sent to and fro, and one after two seconds.
+    // Kept: each client's first command, those that overlapped a change, were slow or bounced, and
+    // one after two seconds.
     let expected = [
         ("c0", 10.0),
         ("c1", 10.0),
@@ -65,7 +66,7 @@ fn of_commands_that_are_alike_one_stays_in_every_stretch() {
 }
 
 #[test]
-fn what_is_left_out_is_counted() {
+fn dropped_lines_are_counted() {
     let (long, short) = (recording(), compact(&recording()));
     let Event::Dropped { lines } = &short[short.len() - 2].event else {
         panic!("no count before the end");
@@ -80,7 +81,7 @@ fn what_is_left_out_is_counted() {
     ));
 }
 
-/// What stays is as it was.
+/// The lines that are kept are unchanged.
 #[test]
 fn nothing_is_changed() {
     let long = recording();
@@ -90,7 +91,7 @@ fn nothing_is_changed() {
 }
 
 #[test]
-fn streams_go_and_what_links_say_of_themselves_stays() {
+fn replicated_writes_are_dropped_and_control_traffic_is_kept() {
     let short = compact(&recording());
     let said = short.iter().filter_map(|line| match &line.event {
         Event::Px { data, .. } => Some(data.as_str()),
@@ -108,9 +109,9 @@ fn a_compact_recording_stays_as_it_is() {
     assert_eq!(compact(&short), short);
 }
 
-/// A cluster's failover is compared by phases that only logs tell.
+/// A cluster failover is compared by phases that only the logs show.
 #[test]
-fn of_a_clusters_failover_every_command_stays() {
+fn every_command_of_a_cluster_failover_is_kept() {
     let mut long = recording();
     let line = |t: f64, rest: &str| {
         let text = format!("{{\"t\":{t},{rest}}}");

@@ -1,4 +1,4 @@
-//! What is read, and what is said of what cannot be.
+//! Tests of the recording parser and its error messages.
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn recording(lines: &[&str]) -> String {
     [&[META], lines, &[END]].concat().join("\n")
 }
 
-/// What is said of a recording with this line in it, at its second place.
+/// Returns the error for a recording whose second line is `line`.
 fn said_of(line: &str) -> String {
     let error = parse(&recording(&[line])).expect_err(line);
     error.to_string()
@@ -62,7 +62,7 @@ fn a_recording_is_an_hour_long_at_most() {
 }
 
 #[test]
-fn what_the_format_does_not_know_is_passed_over() {
+fn unknown_fields_are_ignored() {
     let line = r#"{"t":100.0,"who":"lab","ev":"paired","by":"hand"}"#;
     assert!(parse(&recording(&[line])).is_ok());
 }
@@ -92,7 +92,7 @@ fn lines_after_the_end_are_kept() {
 }
 
 #[test]
-fn nothing_at_all_is_no_recording() {
+fn an_empty_file_is_rejected() {
     for text in ["", "\n \n", "\u{feff}"] {
         let error = parse(text).expect_err("empty").to_string();
         assert_says(
@@ -109,7 +109,7 @@ fn a_line_that_is_not_json_is_named() {
 }
 
 #[test]
-fn an_unknown_event_is_told_the_nearest() {
+fn an_unknown_event_gets_a_suggestion() {
     let said = said_of(r#"{"t":1.0,"who":"PA","ev":"sgnal"}"#);
     assert_says(&said, &["line 2", "\"sgnal\"", "nearest: \"signal\""]);
     let said = said_of(r#"{"t":1.0,"who":"PA","event":"px"}"#);
@@ -118,7 +118,7 @@ fn an_unknown_event_is_told_the_nearest() {
     assert_says(&said, &["line 2", "\"ev\": \"7\"", "the name of an event"]);
 }
 
-/// The names that are offered are those that are read.
+/// The event names that errors suggest are exactly those that the parser accepts.
 #[test]
 fn every_event_is_known_by_name() {
     let unknown = r#"{"t":1.0,"who":"PA","ev":"?"}"#;
@@ -154,7 +154,7 @@ fn a_field_of_another_kind_is_named() {
 }
 
 #[test]
-fn a_recording_begins_with_what_it_is_of() {
+fn a_recording_must_start_with_meta() {
     let error = parse(&[PAIRED, END].join("\n")).expect_err("no meta");
     assert_says(&error.to_string(), &["line 1", "\"lab\"", "\"meta\""]);
     let error = parse(&recording(&[META])).expect_err("two");
@@ -164,7 +164,7 @@ fn a_recording_begins_with_what_it_is_of() {
 }
 
 #[test]
-fn a_truncated_recording_is_told_where_it_ends() {
+fn a_truncated_recording_is_reported_with_its_last_time() {
     let error = parse(&[META, PAIRED].join("\n")).expect_err("no end");
     assert_says(
         &error.to_string(),
@@ -178,7 +178,7 @@ fn a_truncated_recording_is_told_where_it_ends() {
 }
 
 #[test]
-fn a_file_of_another_kind_is_called_by_its_name() {
+fn a_file_of_another_kind_is_identified() {
     for (text, kind) in [
         ("{\"name\": \"x\",\n \"nodes\": []\n}", "a scenario"),
         ("{\"schema\": \"rebound.run/1\"}", "a report"),

@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_tick_falls_in_step_with_repetitions() {
+    fn the_tick_is_aligned_with_reconnections() {
         let ms = |n| Time(Duration::millis(n).0);
         assert_eq!(align_tick(ms(1014), ms(509)), ms(1009));
         assert_eq!(align_tick(ms(1014), ms(570)), ms(970));

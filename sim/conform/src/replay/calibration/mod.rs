@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn of_three_servers_who_dials_is_known_by_its_port() {
+    fn the_opener_is_identified_by_its_announced_port() {
         let recording = lines(
             r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}
 {"t":0,"who":"lab","ev":"start","node":"B","port":7002}
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn delays_are_seen_where_bytes_go_on_late() {
+    fn delays_are_inferred_from_late_forwarding() {
         let recording = lines(
             r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}
 {"t":0,"who":"lab","ev":"start","node":"B","port":7002}

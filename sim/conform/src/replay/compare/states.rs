@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_state_that_a_poll_missed_is_passed_over() {
+    fn a_state_that_a_poll_missed_is_skipped() {
         let state = |failover| NodeState {
             role: Role::Primary,
             failover,

@@ -1,4 +1,4 @@
-//! Small recordings, and what the replay makes of them.
+//! Tests of the replay with small recordings.
 
 use rebound_sim::valkey::{Command, FailoverEnd, Message, NodeId, Request};
 
@@ -19,7 +19,7 @@ const PAIR: &str = r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}
 const FAILOVER: &str =
     r#"{"t":1500,"who":"admin","ev":"tx","node":"A","cmd":"FAILOVER TO 127.0.0.1 7012"}"#;
 
-/// The handshake of a hand-over, as PB sees it half a second after the order.
+/// The handshake of a hand-over, as PB sees it half a second after `FAILOVER`.
 const HANDSHAKE: &str = r#"{"t":2000,"who":"PB","ev":"px_accept","link":1}
 {"t":2000.1,"who":"PB","ev":"px","link":1,"dir":"c2s","n":14,"data":"*1\r\n$4\r\nPING\r\n"}"#;
 
@@ -49,7 +49,7 @@ fn end(at: u32) -> String {
     format!(r#"{{"t":{at},"who":"lab","ev":"end","loop_maxlag_ms":1}}"#)
 }
 
-/// What passed on connections that `from` has opened to `to`.
+/// Returns the events on the connections that `from` has opened to `to`.
 fn wire(playback: &Playback, from: NodeId, to: NodeId) -> impl Iterator<Item = &WireRecord> {
     let all = playback.wire.iter();
     all.filter(move |passed| (passed.from, passed.to) == (from, to))
@@ -83,9 +83,9 @@ fn connections_are_reset_until_one_is_accepted() {
     ));
 }
 
-/// The recorded word came half a second after the order, the model's comes at once.
+/// The recorded message came half a second after `FAILOVER`, but the model's comes at once.
 #[test]
-fn a_connection_is_cut_at_the_word_after_which_it_was() {
+fn a_connection_is_cut_at_the_recorded_handshake_message() {
     let cut = |t, why| format!(r#"{{"t":{t},"who":"PB","ev":"px_cut","link":1,"why":"{why}"}}"#);
     let (_, ping) = playback(&[
         PAIR,
@@ -104,7 +104,7 @@ fn a_connection_is_cut_at_the_word_after_which_it_was() {
     );
     assert!(passes(&ping, A, FailoverMark::Over(FailoverEnd::Success)));
 
-    // Long after the word has gone on in the model, and long before.
+    // One cut is long after the model has forwarded the message, the other long before.
     for (t, why, promoted) in [(2003.0, "cutbefore", false), (2000.7, "cut", true)] {
         let (_, psync) = playback(&[PAIR, FAILOVER, HANDSHAKE, REST, &cut(t, why), &end(4000)]);
         assert!(
@@ -116,7 +116,7 @@ fn a_connection_is_cut_at_the_word_after_which_it_was() {
 }
 
 #[test]
-fn a_server_is_whose_replica_its_configuration_says_each_time() {
+fn each_start_uses_the_configured_primary() {
     let start = r#"{"t":0,"who":"lab","ev":"start","node":"A","port":7001}
 {"t":1,"who":"lab","ev":"start","node":"B","port":7002}
 {"t":5,"who":"B","ev":"log","line":"Connecting to PRIMARY 127.0.0.1:7011"}
@@ -191,7 +191,7 @@ fn a_cron_keeps_the_period_that_its_acknowledgements_have() {
         .filter(acknowledges)
         .map(|passed| passed.at.0 / 1_000_000)
         .collect();
-    // The first says that the snapshot has been loaded.
+    // The first ACK reports that the snapshot has been loaded.
     let recorded = (0..8).map(|n| 700 + n * 1006);
     for (model, recorded) in times[1..].iter().zip(recorded) {
         assert!(model.abs_diff(recorded) <= 2, "{times:?}");
@@ -213,10 +213,10 @@ fn of_several_connections_one_is_cut() {
     assert_eq!((made(B), made(NodeId(2))), (1, 2));
 }
 
-/// A recorder without proxies, which keeps some fields of `INFO`, and clients whose commands the
-/// model does not have.
+/// The recorder has no proxies and keeps only some fields of `INFO`, and its clients send commands
+/// that the model does not support.
 #[test]
-fn what_a_recording_does_not_have_is_no_difference() {
+fn data_missing_from_a_recording_is_no_difference() {
     let rest = r#"{"t":61,"who":"A","ev":"info","d":{"role":"master","master_replid":"a1"}}
 {"t":61,"who":"B","ev":"info","d":{"role":"slave","master_link_status":"up","master_replid":"a1"}}
 {"t":510,"who":"c0","ev":"op","kind":"plain","cmd":"SADD k 1","t0":490,"start":"A","node":"A","final":":1","red":0,"back":0,"hops":[],"errs":[],"nerr":0,"lat":20}

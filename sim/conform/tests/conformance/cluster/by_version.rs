@@ -1,12 +1,12 @@
-//! Elections, by version: when a replica stands, who goes first, and who gives up. The figures are
-//! those of `clusterHandleReplicaFailover` (cluster_legacy.c) at each release.
+//! Election timing, ranks and abandonment, by version. The figures are those of
+//! `clusterHandleReplicaFailover` (cluster_legacy.c) at each release.
 
 use rebound_sim::valkey::{ElectionReset, Note, Persistence};
 
 use super::*;
 
-/// Lets time pass, a millisecond at a time, until a node has seen something. Returns how long that
-/// was; panics if it is longer than `patience`.
+/// Advances time by milliseconds until a matching event occurs, and returns the elapsed time.
+/// Panics after `patience`.
 pub(super) fn until_seen(
     harness: &mut Harness,
     patience: Duration,
@@ -23,14 +23,14 @@ pub(super) fn until_seen(
     harness.now.since(begin)
 }
 
-/// Forgets what has been seen.
+/// Discards the events so far.
 pub(super) fn forget(harness: &mut Harness) {
     harness
         .events
         .retain(|(_, note)| !matches!(note, Note::Cluster(_)));
 }
 
-/// The elections that a node has planned: delay in milliseconds, rank, rank of its primary.
+/// Returns a node's planned elections as (delay in milliseconds, rank, rank of its primary).
 pub(super) fn planned(harness: &Harness, node: NodeId) -> Vec<(u64, u64, u64)> {
     let events = harness.cluster_events().filter(|(who, _)| *who == node);
     let plans = events.filter_map(|(_, what)| {
@@ -47,7 +47,7 @@ pub(super) fn planned(harness: &Harness, node: NodeId) -> Vec<(u64, u64, u64)> {
     plans.collect()
 }
 
-/// A, C, D and two more, B, a replica of A, and E, one of C.
+/// Five primaries, including A, C and D, with replica B of A and replica E of C.
 fn five_primaries(version: &str) -> Harness {
     let roles = [None, Some(A), None, None, Some(C), None, None];
     let mut harness = Harness::cluster(version, &roles, |config| {
@@ -65,7 +65,7 @@ pub(super) fn write(harness: &mut Harness, node: NodeId) {
     harness.advance(Duration::secs(1));
 }
 
-/// Measured with a node time-out of 2 s: 8.x 512 to 991 ms, 9.0.0 66 to 124 ms, 9.1.2 none.
+/// Measured with a node timeout of 2 s: 512 to 991 ms on 8.x, 66 to 124 ms on 9.0.0, none on 9.1.2.
 #[test]
 fn the_delay_of_an_election_is_that_of_the_version() {
     for (version, least, most) in [
@@ -90,8 +90,8 @@ fn the_delay_of_an_election_is_that_of_the_version() {
     }
 }
 
-/// PR 2209: from 9.0 on in the turn in which the FAIL arrives, before by the next `clusterCron`
-/// (measured: 0 to 99 ms later).
+/// PR 2209: 9.0 plans the election in the iteration in which the FAIL arrives. Earlier versions
+/// wait for the next `clusterCron` (measured: 0 to 99 ms later).
 #[test]
 fn an_election_is_planned_by_the_cron_or_when_the_fail_arrives() {
     for (version, at_once) in [
@@ -126,8 +126,8 @@ fn of_replicas_with_as_much_data_the_smaller_id_goes_first() {
     }
 }
 
-/// A replica that has just started has nothing, and its primary is dead. From 9.0 on it waits half
-/// a second longer, and is never the best.
+/// A replica that has just started has no data, and its primary is dead. From 9.0 on it waits half
+/// a second longer and is never the best ranked.
 #[test]
 fn a_replica_without_data_waits_longer_from_9_0_on() {
     for (version, least, most) in [
@@ -151,8 +151,8 @@ fn a_replica_without_data_waits_longer_from_9_0_on() {
     }
 }
 
-/// PR 1018: A has failed, and B reaches nobody. When C fails as well, its replica E leaves the first
-/// election to A's.
+/// PR 1018: A has failed, and B is isolated. When C fails too, its replica E leaves the first
+/// election to A's replica.
 #[test]
 fn replicas_of_several_failed_primaries_take_turns_from_8_1_on() {
     for (version, first, least, most) in [
@@ -183,7 +183,7 @@ fn replicas_of_several_failed_primaries_take_turns_from_8_1_on() {
 /// As in the recorded script `two-of-five`, two primaries die at once. Once A's replica has won, E
 /// need not wait for it any more.
 #[test]
-fn who_waits_for_another_shard_goes_on_when_that_has_a_primary() {
+fn a_replica_stops_waiting_for_another_shard_once_that_has_a_primary() {
     for (version, moves) in [("8.0.9", false), ("8.1", true)] {
         let mut moved = 0;
         for moment in 0..10 {
@@ -200,8 +200,8 @@ fn who_waits_for_another_shard_goes_on_when_that_has_a_primary() {
     }
 }
 
-/// PR 2227: of two replicas the better one asks for votes as soon as it has heard that the other
-/// knows of the FAIL (measured with 9.1.2: 1 to 101 ms after it).
+/// PR 2227: the better of two replicas requests votes as soon as it hears that the other knows of
+/// the FAIL (measured with 9.1.2: 1 to 101 ms after it).
 #[test]
 fn the_best_replica_stands_when_all_know_from_9_1_on() {
     for (version, at_once) in [("8.1", false), ("9.0", false), ("9.1", true), ("9.2", true)] {
@@ -231,15 +231,15 @@ fn the_best_replica_stands_when_all_know_from_9_1_on() {
     }
 }
 
-/// PR 4533: up to 9.1 E goes on saying that its primary has failed when it follows another. When
-/// that one dies in turn, A takes E for one who knows already.
+/// PR 4533: up to 9.1, E keeps reporting a failed primary after it has switched to another. When
+/// that one dies too, A wrongly assumes that E already knows.
 #[test]
 fn in_9_1_a_replica_that_has_moved_makes_the_next_election_hasty() {
     for (version, hasty) in [("9.1", true), ("9.2", false)] {
         let nodes = [None, Some(A), None, None, Some(A)];
         let mut harness = Harness::cluster(version, &nodes, |config| {
             config.cluster_node_timeout = TIMEOUT;
-            // C has no replica, and A would be sent there.
+            // C has no replica, so A would migrate there.
             config.cluster_allow_replica_migration = false;
         });
         write(&mut harness, A);
@@ -260,7 +260,7 @@ fn in_9_1_a_replica_that_has_moved_makes_the_next_election_hasty() {
     }
 }
 
-/// PR 1339: E gets one vote of two. Meanwhile B takes an epoch that is greater than E's election's.
+/// PR 1339: E gets one vote of two. Meanwhile B takes an epoch greater than that of E's election.
 #[test]
 fn an_election_whose_epoch_another_has_is_given_up_from_8_0_5_on() {
     for (version, resets) in [

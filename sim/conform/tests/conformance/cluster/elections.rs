@@ -1,9 +1,9 @@
-//! Failures and elections in a cluster, without an operator: what cluster_legacy.c of 8.0.1 says.
+//! Failure detection and automatic elections, as in cluster_legacy.c of 8.0.1.
 
 use super::*;
 
-/// The timers of an automatic failover: nobody notices before the node time-out; an election
-/// half a second to a second after the FAIL.
+/// No node notices the crash before the node timeout, and the election starts 0.5 to 1 s after the
+/// FAIL.
 #[test]
 fn a_crashed_primary_is_replaced_after_the_node_timeout() {
     let mut harness = cluster("8.0.1");
@@ -51,7 +51,7 @@ fn while_a_primary_is_failed_the_cluster_serves_nothing() {
         harness.server(A).cluster_health(),
         Some(ClusterHealth::NotCovered)
     );
-    // Back again, it is taken for reachable only after a while, since it had slots.
+    // After the restart its FAIL flag is cleared only after a delay, because it has slots.
     harness.start(B);
     harness.advance(TIMEOUT.times(3));
     assert_eq!(asked(&mut harness, A, Command::Get(key)), Some(Reply::Nil));
@@ -88,7 +88,7 @@ fn a_primary_that_comes_back_becomes_a_replica() {
     assert!(harness.is_primary(B));
     let key = harness.key_of(B);
     harness.start(A);
-    // It takes the cluster for failed for two seconds, so that others can tell it.
+    // It considers the cluster down for two seconds, so that other nodes can update it.
     let down = Some(Reply::Error(ErrorKind::ClusterDown));
     assert_eq!(asked(&mut harness, A, Command::Get(key)), down);
     harness.advance(Duration::millis(1_500));
@@ -160,7 +160,7 @@ fn a_replica_that_has_been_cut_off_for_too_long_does_not_stand() {
     let why = rebound_sim::valkey::CannotFailOver::DataTooOld;
     let said = |event| event == ClusterEvent::CannotFailOver { why };
     assert_eq!(saw(&harness, B, said), 1);
-    // By hand it still can.
+    // A manual failover is still possible.
     fail_over(&mut harness, B, ClusterFailover::Force);
     harness.advance(Duration::millis(300));
     assert!(harness.is_primary(B));
@@ -181,8 +181,8 @@ fn a_node_told_not_to_stand_does_not() {
     );
 }
 
-/// In 8.0.1 that counts for manual failovers too: a second one within twice the node time-out
-/// gets no votes.
+/// In 8.0.1 this also applies to manual failovers: a second one within twice the node timeout gets
+/// no votes.
 #[test]
 fn a_primary_votes_once_in_twice_the_node_timeout_for_replicas_of_a_primary() {
     let mut harness = with_two_replicas();
@@ -212,11 +212,11 @@ fn a_primary_votes_once_in_twice_the_node_timeout_for_replicas_of_a_primary() {
     assert!(saw(&harness, C, refused) > 0);
 }
 
-/// Two replicas take over without a vote: both give themselves the same epoch, until that is
-/// resolved, and one of them keeps the slots.
+/// Two replicas take over without a vote and choose the same epoch. The collision is resolved, and
+/// one of them keeps the slots.
 #[test]
 fn epochs_that_collide_are_resolved() {
-    // The last has the greatest epoch, so that neither of the two has it.
+    // The last node has the greatest epoch, so neither replica has it.
     let last = NodeId(5);
     let roles = [None, Some(A), None, None, Some(A), Some(D)];
     let mut harness = Harness::cluster("8.0.1", &roles, |config| {

@@ -41,7 +41,7 @@ fn two_manual_failovers_in_a_row_may_promote_nobody() {
     }
 }
 
-/// PR 9676 of Redis, which is in 6.2.8 (issue 10985): before, only its end lifts the pause.
+/// Redis PR 9676, which is in 6.2.8 (issue 10985). Before it, the pause ends only by expiring.
 #[test]
 fn up_to_6_2_7_paused_writes_wait_for_ten_seconds() {
     for (version, waits) in [("6.2.7", true), ("6.2", false), ("7.2.7", false)] {
@@ -84,7 +84,7 @@ fn force_elects_at_once_from_8_1_on() {
     }
 }
 
-/// PR 1690: `cluster-manual-failover-timeout`, which versions before 8.1 do not have.
+/// PR 1690: `cluster-manual-failover-timeout` exists from 8.1 on.
 #[test]
 fn a_manual_failover_is_given_up_when_the_version_says() {
     for (version, after) in [
@@ -108,8 +108,9 @@ fn a_manual_failover_is_given_up_when_the_version_says() {
     }
 }
 
-/// PR 2329. Measured, each version three times: up to 8.1 all are thrown out; 9.x sends who waits
-/// for a key on, lets a read go on after READONLY, and leaves WAIT alone, for ever.
+/// PR 2329. Measured three times for each version: up to 8.1 all blocked clients are disconnected.
+/// 9.x redirects a client that waits for a key, lets a read continue after READONLY, and leaves
+/// WAIT blocked forever.
 #[test]
 fn a_demotion_in_a_cluster_throws_out_sends_on_or_forgets_blocked_clients() {
     for (version, forgets) in [

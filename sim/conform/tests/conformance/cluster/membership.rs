@@ -1,11 +1,11 @@
-//! Nodes that are met, forgotten, and given to another shard.
+//! `CLUSTER MEET`, `CLUSTER FORGET` and replica migration.
 
 use super::by_version::{planned, write};
 use super::*;
 use crate::conformance::wait::wait_until;
 use rebound_sim::valkey::CannotFailOver;
 
-/// Longer than it takes until everybody has been pinged.
+/// Long enough for every node to be pinged.
 const PINGED: Duration = Duration::secs(2);
 
 fn met(harness: &Harness, node: NodeId, peer: NodeId) -> usize {
@@ -18,8 +18,8 @@ fn forgotten(harness: &Harness, node: NodeId, peer: NodeId) -> usize {
     })
 }
 
-/// Measured with 7.0.15, 8.0.1, 8.1.1, 9.0.3 and 9.1.0: from 7.2 on all forget it within a second;
-/// from 8.1 on it greets them again every two seconds, and is forgotten each time.
+/// Measured with 7.0.15, 8.0.1, 8.1.1, 9.0.3 and 9.1.0: from 7.2 on all nodes forget the node
+/// within a second. From 8.1 on it sends MEET again every two seconds, and is forgotten each time.
 #[test]
 fn others_forget_with_a_node_and_a_live_one_comes_back() {
     for (version, all, again) in [
@@ -37,7 +37,7 @@ fn others_forget_with_a_node_and_a_live_one_comes_back() {
         assert_eq!(forgotten(&harness, C, D) > 0, all, "{version}");
         harness.advance(Duration::secs(10));
         assert_eq!(met(&harness, A, D) > 2, again, "{version}");
-        // In the next minute nobody brings it back for long, and then it stays.
+        // It cannot rejoin for good during the next minute, and after that it stays.
         harness.advance(Duration::secs(60));
         let slot = HashSlot::of_key(harness.key_of(D), 1);
         let owner = harness.server(A).slot_owner(slot);
@@ -46,7 +46,7 @@ fn others_forget_with_a_node_and_a_live_one_comes_back() {
 }
 
 #[test]
-fn who_cannot_be_forgotten_or_followed() {
+fn forget_and_replicate_reject_invalid_nodes() {
     let mut harness = cluster("8.0.1");
     for (node, command, error) in [
         (
@@ -91,7 +91,7 @@ fn who_cannot_be_forgotten_or_followed() {
         ),
         unknown
     );
-    // Somebody else may have forgotten it first.
+    // Another node may have forgotten it first.
     assert_eq!(
         asked(&mut harness, A, Command::ClusterPeer(Relation::Forget, D)),
         Some(Reply::Ok)
@@ -104,7 +104,7 @@ fn who_cannot_be_forgotten_or_followed() {
     );
 }
 
-/// Whoever forgets a node frees its slots, and takes them for its own again when it has met it.
+/// Forgetting a node frees its slots, and meeting it again reassigns them to it.
 #[test]
 fn a_forgotten_node_can_be_met_again() {
     let mut harness = cluster("6.2");
@@ -120,13 +120,13 @@ fn a_forgotten_node_can_be_met_again() {
     let health = harness.server(A).cluster_health();
     assert_eq!(health, Some(ClusterHealth::NotCovered));
     asked(&mut harness, A, Command::ClusterPeer(Relation::Meet, D));
-    // The others' ban ends before they hear of it.
+    // The other nodes' bans expire before they hear of it.
     harness.advance(Duration::secs(65));
     assert_agreed(&harness, 4);
     assert_eq!(harness.server(C).cluster_health(), Some(ClusterHealth::Ok));
 }
 
-/// A with B, C with D and E, and one more primary.
+/// A with replica B, C with replicas D and E, and one more primary.
 fn with_an_orphan(version: &str, tune: impl Fn(&mut rebound_sim::valkey::Config)) -> Harness {
     let nodes = [None, Some(A), None, Some(C), Some(C), None];
     let mut harness = Harness::cluster(version, &nodes, |config| {
@@ -143,7 +143,7 @@ fn joined(harness: &Harness, node: NodeId) -> bool {
     saw(harness, node, |what| what == joined) > 0
 }
 
-/// Five seconds after the FAIL, and only the one with the smallest id.
+/// The replica with the smallest ID migrates, five seconds after the FAIL.
 #[test]
 fn a_replica_moves_to_a_primary_that_has_lost_its_own() {
     let mut harness = with_an_orphan("8.0.1", |_| {});
@@ -171,8 +171,8 @@ fn a_replica_stays_if_its_primary_needs_it_or_nobody_may_move() {
     assert!(!joined(&kept, D) && !joined(&forbidden, D));
 }
 
-/// Until it has the new shard's data, what it has is another's. Every version elects it all the
-/// same; `stands-when-synced` does not.
+/// Until it has synced with its new shard, the replica holds another shard's data. Every version
+/// elects it anyway, but `stands-when-synced` does not.
 #[test]
 fn a_replica_without_its_shards_data_is_elected() {
     for (version, wins) in [
@@ -198,8 +198,8 @@ fn a_replica_without_its_shards_data_is_elected() {
     }
 }
 
-/// PR 885. Seen on real servers: Redis 7.0.15 reckons with the place that the replica had in its old
-/// shard's history, Valkey does not.
+/// PR 885. Seen on real servers: Redis 7.0.15 ranks the replica by its offset in its old shard, and
+/// Valkey does not.
 #[test]
 fn a_replica_that_has_moved_ranks_last_from_8_0_1_on() {
     for (version, better) in [("7.2.7", 0), ("8.0.0-rc1", 0), ("8.0.1", 1), ("9.1", 1)] {
@@ -217,7 +217,7 @@ fn a_replica_that_has_moved_ranks_last_from_8_0_1_on() {
     }
 }
 
-/// Redis PR 10798. B was the last to join, so its epoch is the greatest until it is started again.
+/// Redis PR 10798. B joined last, so its epoch is the greatest until it restarts.
 #[test]
 fn a_replica_that_was_started_again_takes_over_with_a_new_epoch() {
     for (version, again, epoch) in [

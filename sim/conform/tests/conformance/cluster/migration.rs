@@ -4,7 +4,7 @@ use super::*;
 use crate::conformance::wait::wait_until;
 use rebound_sim::valkey::{MigrationFailure, MigrationStep, SlotRange};
 
-/// How long the snapshot takes, which begins within a tenth of a second.
+/// The duration of the snapshot, which starts within 100 ms.
 const SNAPSHOT: Duration = Duration::millis(300);
 
 /// All slots of A.
@@ -18,7 +18,7 @@ fn slots_of_a(harness: &Harness) -> SlotRange {
     }
 }
 
-/// A cluster with a key at A, one slot of which A is told to give to C.
+/// Returns a cluster with a key at A, in which A starts to migrate one slot to C.
 fn migrating(version: &str) -> (Harness, u32, SlotRange) {
     let mut harness = Harness::cluster(version, &[None, Some(A), None, None], |config| {
         config.cluster_node_timeout = TIMEOUT;
@@ -51,7 +51,7 @@ fn steps(harness: &Harness, node: NodeId) -> Vec<MigrationStep> {
 #[test]
 fn slots_move_with_their_keys_and_with_what_is_written_meanwhile() {
     let (mut harness, key, slots) = migrating("9.0");
-    // The snapshot is being sent: writes go on.
+    // Writes continue while the snapshot is being sent.
     harness.advance(Duration::millis(150));
     let set = harness.set_key(key);
     assert_eq!(asked(&mut harness, A, set), Some(Reply::Ok));
@@ -75,8 +75,8 @@ fn slots_move_with_their_keys_and_with_what_is_written_meanwhile() {
     assert_agreed(&harness, 4);
 }
 
-/// Measured with 9.1.2: the target says that it has the slots, and all others hear of it 77 and
-/// 107 ms later, from the next cron.
+/// Measured with 9.1.2: the other nodes learn that the target owns the slots from its next cron, 77
+/// and 107 ms later.
 #[test]
 fn nobody_hears_that_slots_have_moved_before_the_next_cron() {
     for (version, late) in [("9.0", true), ("9.0+slots-told-at-once", false)] {
@@ -105,8 +105,8 @@ fn a_migration_that_breaks_off_leaves_nothing_at_its_target() {
     assert!(moved(key, A, asked(&mut harness, C, Command::Get(key))));
 }
 
-/// The target is let take the slots, and dies before anybody hears that it has: writes are paused
-/// until the time for a manual failover is up twice.
+/// The target is granted the slots and dies before it announces them. Writes stay paused for twice
+/// the manual failover timeout.
 #[test]
 fn writes_stay_paused_while_nobody_knows_who_has_the_slots() {
     let (mut harness, key, _) = migrating("9.0");
@@ -141,7 +141,7 @@ fn what_cannot_be_moved_is_refused() {
     let cancel = Command::ClusterCancelSlotMigrations;
     let none = refused(ErrorKind::NoSlotMigration);
     assert_eq!(asked(&mut harness, A, cancel), none);
-    // A replica refuses when it is asked: the operator hears nothing of that.
+    // A replica refuses to be the target, but the operator still gets OK.
     assert_eq!(asked(&mut harness, A, migrate(B)), Some(Reply::Ok));
     harness.settle();
     let why = MigrationFailure::Refused;
@@ -155,8 +155,8 @@ fn what_cannot_be_moved_is_refused() {
     assert_eq!(asked(&mut old, A, migrate(C)), unknown);
 }
 
-/// `failover-after-slots`: the primary's pause for a manual failover begins when it knows that the
-/// target has the slots.
+/// With `failover-after-slots`, the primary pauses for a manual failover only once it knows that
+/// the target has the slots.
 #[test]
 fn a_manual_failover_waits_for_the_slots_or_does_not() {
     for (version, waits) in [("9.0", false), ("9.0+failover-after-slots", true)] {
@@ -178,7 +178,7 @@ fn a_manual_failover_waits_for_the_slots_or_does_not() {
     }
 }
 
-/// The target is let take the slots and dies; the operator gives the migration up.
+/// The target is granted the slots and dies, and the operator cancels the migration.
 #[test]
 fn a_manual_failover_does_not_wait_for_a_migration_that_is_cancelled() {
     let (mut harness, ..) = migrating("9.0+failover-after-slots");

@@ -1,9 +1,9 @@
-//! What others learn of a failover and when, and commands without keys, by version.
+//! Propagation of a failover to the other nodes, and commands without keys, by version.
 
 use super::by_version::until_seen;
 use super::*;
 
-/// Whether a node names another among the replicas of a slot's owner.
+/// Returns whether `node` lists `replica` among the replicas of a slot's owner.
 fn knows_replica(harness: &mut Harness, node: NodeId, replica: NodeId) -> bool {
     let Some(Reply::Topology(id)) = asked(harness, node, Command::ClusterSlots) else {
         panic!("a table");
@@ -28,7 +28,7 @@ fn others_learn_at_once_that_a_primary_is_a_replica_from_8_1_on() {
         fail_over(&mut harness, B, ClusterFailover::Agreed);
         let won = |node, what| node == B && matches!(what, ClusterEvent::ElectionWon { .. });
         until_seen(&mut harness, Duration::secs(1), won);
-        // An idle winner tells of it with its next cron.
+        // An idle winner announces the result in its next cron.
         let hears = |node, what| node == A && matches!(what, ClusterEvent::SlotsMoved { .. });
         until_seen(&mut harness, Duration::millis(110), hears);
         let known = [C, D].map(|node| knows_replica(&mut harness, node, A));
@@ -56,9 +56,9 @@ fn a_node_takes_a_new_epoch_unless_it_has_the_greatest() {
     }
 }
 
-/// PR 2301: C does not hear B, but A, which says that it follows B now.
+/// PR 2301: C cannot hear B, but it hears A report that it now replicates B.
 #[test]
-fn an_old_primarys_word_moves_its_slots_from_9_0_on() {
+fn a_demoted_primarys_report_moves_its_slots_from_9_0_on() {
     for (version, owner) in [("8.0.1", A), ("8.1", A), ("9.0", B), ("9.1", B)] {
         let mut harness = cluster(version);
         let slot = HashSlot::of_key(harness.key_of(A), 1);
@@ -73,8 +73,8 @@ fn an_old_primarys_word_moves_its_slots_from_9_0_on() {
     }
 }
 
-/// Since 8.0 they stay bound to it until somebody claims them. Seen on 6.2.5, where an old packet of the
-/// new primary was enough.
+/// From 8.0 on the slots stay assigned to the demoted primary until another node claims them. Seen
+/// on 6.2.5, where a stale packet from the new primary was enough.
 #[test]
 fn up_to_7_2_the_slots_of_a_demoted_primary_are_nobodys() {
     for (version, bound) in [("6.2", false), ("7.2.7", false), ("8.0.1", true)] {
@@ -93,8 +93,8 @@ fn up_to_7_2_the_slots_of_a_demoted_primary_are_nobodys() {
     }
 }
 
-/// PR 1061: C and D both take A for lost. Up to 8.0 the second of them finds that they are a majority
-/// only when the first says so again.
+/// PR 1061: C and D both mark A as PFAIL. Up to 8.0 the second of them detects the majority only
+/// when the first repeats its report.
 #[test]
 fn a_voter_counts_reports_when_it_notices_a_failure_from_8_1_on() {
     for (version, counts) in [
@@ -105,7 +105,8 @@ fn a_voter_counts_reports_when_it_notices_a_failure_from_8_1_on() {
     ] {
         let mut at_once = 0;
         for moment in 0..10 {
-            // When both have noticed, and whether A is then failed. C and D may be parted before.
+            // Returns when both have noticed, and whether A is then marked FAIL. C and D may be
+            // partitioned before that.
             let run = |parted_after: Option<Duration>| {
                 let mut harness = cluster(version);
                 harness.advance(Duration::millis(97 * moment));
@@ -125,7 +126,7 @@ fn a_voter_counts_reports_when_it_notices_a_failure_from_8_1_on() {
                 (noticed[0] + noticed[1], is_failed)
             };
             let (noticed, _) = run(None);
-            // Nobody can say it again at that moment.
+            // The partition prevents a repeated report at that moment.
             let before = Duration(noticed.0.saturating_sub(1_000_000));
             at_once += u32::from(run(Some(before)).1);
         }

@@ -7,7 +7,7 @@ fn refused(why: VoteRefusal) -> impl Fn(ClusterEvent) -> bool {
     move |what| matches!(what, ClusterEvent::VoteRefused { why: w, .. } if w == why)
 }
 
-/// PR 1305: B, A and B again fail over by hand within twice the node time-out.
+/// PR 1305: B, A and B again fail over manually within twice the node timeout.
 #[test]
 fn a_primary_votes_again_at_once_from_8_1_on() {
     for (version, votes) in [
@@ -30,7 +30,7 @@ fn a_primary_votes_again_at_once_from_8_1_on() {
     }
 }
 
-/// PR 1032: C was started a moment ago.
+/// PR 1032: C has only just started.
 #[test]
 fn a_primary_that_has_just_started_does_not_vote_from_9_1_on() {
     for (version, votes) in [
@@ -55,7 +55,7 @@ fn a_primary_that_has_just_started_does_not_vote_from_9_1_on() {
             (usize::from(votes), usize::from(!votes)),
             "{version}"
         );
-        // Two seconds after its start it votes as all do.
+        // Two seconds after its start it votes like any other primary.
         harness.advance(Duration::secs(3));
         forget(&mut harness);
         fail_over(&mut harness, A, ClusterFailover::Force);
@@ -69,8 +69,8 @@ fn a_primary_that_has_just_started_does_not_vote_from_9_1_on() {
     }
 }
 
-/// A cluster in which E, the only replica of B, does not know that B has taken a later epoch: B and
-/// F took over with the same one, and while they settled that E did not hear B.
+/// Returns a cluster in which E, the only replica of B, does not know B's latest epoch. B and F
+/// took over with the same epoch, and E could not hear B while they resolved the collision.
 fn with_an_unknown_epoch(version: &str) -> Harness {
     const F: NodeId = NodeId(5);
     const G: NodeId = NodeId(6);
@@ -104,8 +104,9 @@ fn with_an_unknown_epoch(version: &str) -> Harness {
     harness
 }
 
-/// PR 2178, and NACK in 9.2. Measured with a node time-out of 2 s: 8.0.1 is refused for ever, all
-/// others win their second election, 8 s and more after the first (9.2 was not measured).
+/// PR 2178, and NACK in 9.2. Measured with a node timeout of 2 s: on 8.0.1 the replica is refused
+/// forever, and on the others it wins its second election, at least 8 s after the first. 9.2 was
+/// not measured.
 #[test]
 fn a_replica_with_an_old_epoch_is_told_or_refused_for_ever() {
     for (version, won_after) in [

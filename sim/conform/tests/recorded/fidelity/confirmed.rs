@@ -1,5 +1,5 @@
-//! What confirms each rule of the model: conformance cases, recordings, live scenarios, or nothing
-//! but the source. Kept in `confirmed.json`; every name in it must exist.
+//! The evidence for each rule of the model: conformance cases, recordings, live scenarios, or only
+//! the source. It is listed in `confirmed.json`, and every name there must exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -8,19 +8,19 @@ use serde::Deserialize;
 
 const SOURCE_ONLY: &str = "S";
 
-/// What confirms a rule.
+/// The evidence for one rule.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Confirmed {
-    /// Tests of observed cases, by the name of their functions.
+    /// Conformance tests, by function name.
     pub tests: Vec<String>,
     /// Recorded scripts, such as `S2-hold`.
     pub recordings: Vec<String>,
-    /// Recordings that confirm it and are not kept in this project.
+    /// Recordings that confirm the rule but are not in the repository.
     pub not_kept: Option<String>,
-    /// Scenarios that are driven on real servers.
+    /// Scenarios that run on real servers.
     pub live: Vec<String>,
-    /// Why the source alone must do.
+    /// The reason that the source is the only evidence.
     pub source_only: Option<String>,
 }
 
@@ -42,7 +42,7 @@ impl Confirmed {
     }
 }
 
-/// What there is that could confirm something.
+/// The tests, recordings and scenarios that exist.
 pub struct Known {
     pub tests: BTreeSet<String>,
     pub recordings: BTreeSet<String>,
@@ -50,7 +50,7 @@ pub struct Known {
 }
 
 impl Known {
-    /// Looks through the tests of this package and of the model, the recordings and the scenarios.
+    /// Collects the tests of this package and of the model, the recordings and the scenarios.
     pub fn found(package: &Path) -> Known {
         let mut tests = BTreeSet::new();
         for folder in ["tests", "src", "../model/tests", "../model/src"] {
@@ -81,7 +81,7 @@ impl Known {
     }
 }
 
-/// What is in a folder, by name; nothing if there is no such folder.
+/// Returns a directory's entries by name, or nothing if it does not exist.
 fn entries(folder: &Path) -> Vec<std::path::PathBuf> {
     let Ok(listing) = std::fs::read_dir(folder) else {
         return Vec::new();
@@ -91,7 +91,7 @@ fn entries(folder: &Path) -> Vec<std::path::PathBuf> {
     entries
 }
 
-/// The names of test functions in Rust sources.
+/// Collects the names of the test functions in Rust sources.
 fn functions(folder: &Path, found: &mut BTreeSet<String>) {
     for path in entries(folder) {
         if path.is_dir() {
@@ -118,8 +118,8 @@ pub fn read(text: &str) -> BTreeMap<String, Confirmed> {
     serde_json::from_str(text).expect("confirmed.json")
 }
 
-/// What is wrong with the confirmations: names that nothing has, and rules that have neither a
-/// confirmation nor a reason for its absence.
+/// Returns the problems in the evidence: names that do not exist, and rules with neither evidence
+/// nor a reason for its absence.
 pub fn mistakes(
     rules: &[super::rules::Rule],
     confirmed: &BTreeMap<String, Confirmed>,
