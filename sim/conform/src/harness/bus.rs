@@ -152,7 +152,7 @@ impl Harness {
     }
 
     pub(super) fn close_bus_link(&mut self, node: NodeId, peer: NodeId, way: Way) {
-        let (from, to, heard) = match way {
+        let (from, to, peer_way) = match way {
             Way::Out => (node, peer, Way::In),
             Way::In => (peer, node, Way::Out),
         };
@@ -161,7 +161,7 @@ impl Harness {
         links.retain(|link| link.from != from || link.to != to);
         if links.len() < before {
             self.server_mut(peer)
-                .deliver(Input::Bus(node, BusInput::Closed(heard)));
+                .deliver(Input::Bus(node, BusInput::Closed(peer_way)));
         }
     }
 

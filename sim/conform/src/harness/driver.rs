@@ -97,11 +97,11 @@ impl Harness {
     /// Connects a client. Returns `None` if the process is dead or has no free connection. A
     /// stopped process accepts, because its kernel does.
     pub(crate) fn try_connect(&mut self, node: NodeId) -> Option<ClientHandle> {
-        let place = &mut self.nodes[usize::from(node.0)];
-        if !place.running {
+        let entry = &mut self.nodes[usize::from(node.0)];
+        if !entry.running {
             return None;
         }
-        let slot = place.server.accept(HostId(100), &place.config)?;
+        let slot = entry.server.accept(HostId(100), &entry.config)?;
         let client = ClientHandle(self.connections.len());
         self.connections.push(HarnessConnection {
             node,

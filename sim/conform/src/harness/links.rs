@@ -163,10 +163,10 @@ impl Harness {
             server.deliver(Input::LinkClosed(number));
             return;
         }
-        let index = &mut self.nodes[usize::from(to.0)];
-        let slot = index
+        let entry = &mut self.nodes[usize::from(to.0)];
+        let slot = entry
             .server
-            .accept(HostId(u32::from(node.0)), &index.config);
+            .accept(HostId(u32::from(node.0)), &entry.config);
         let slot = slot.expect("room for a connection");
         self.links.push(ServerLink {
             from: node,

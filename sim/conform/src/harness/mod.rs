@@ -212,10 +212,10 @@ impl Harness {
 
     /// Kills a node's process, which closes its connections.
     pub fn kill(&mut self, node: NodeId) {
-        let place = usize::from(node.0);
-        let config = self.nodes[place].config.clone();
-        self.nodes[place].server.crash(&config);
-        self.nodes[place].running = false;
+        let index = usize::from(node.0);
+        let config = self.nodes[index].config.clone();
+        self.nodes[index].server.crash(&config);
+        self.nodes[index].running = false;
         self.close_bus_links(node);
         for link in 0..self.links.len() {
             if self.links[link].from == node || self.links[link].to == node {
@@ -225,10 +225,10 @@ impl Harness {
         self.links
             .retain(|link| link.from != node && link.to != node);
         self.by_slot.retain(|(of, _), _| *of != node.0);
-        for (place, connection) in self.connections.iter_mut().enumerate() {
+        for (index, connection) in self.connections.iter_mut().enumerate() {
             if connection.node == node && connection.open {
                 connection.open = false;
-                self.readable.push(ClientHandle(place));
+                self.readable.push(ClientHandle(index));
             }
         }
     }
@@ -251,18 +251,18 @@ impl Harness {
         act: impl FnOnce(&mut Server, &mut Turn<'_>, Option<Addr>),
     ) {
         let mut effects = Vec::new();
-        let place = &mut self.nodes[usize::from(node.0)];
+        let entry = &mut self.nodes[usize::from(node.0)];
         let mut turn = self.payloads.turn(
             self.now,
-            &mut place.config,
-            place.behaviour,
+            &mut entry.config,
+            entry.behaviour,
             &self.addresses,
             &mut self.chance,
             &mut effects,
         );
-        // This table is a public field of the bench.
+        // This table is a public field of the harness.
         turn.topologies = &mut self.topologies;
-        act(&mut place.server, &mut turn, place.primary);
+        act(&mut entry.server, &mut turn, entry.primary);
         for effect in effects {
             self.apply(node, effect);
         }
@@ -311,11 +311,11 @@ impl Harness {
     pub fn settle(&mut self) {
         for _ in 0..10_000 {
             let mut busy = self.deliver_bus();
-            for place in 0..self.links.len() {
-                let (from, to) = (self.links[place].from, self.links[place].to);
+            for index in 0..self.links.len() {
+                let (from, to) = (self.links[index].from, self.links[index].to);
                 for forward in [true, false] {
                     if !self.is_held(from, to, forward) {
-                        busy |= self.deliver(place, forward);
+                        busy |= self.deliver(index, forward);
                     }
                 }
             }
@@ -382,8 +382,8 @@ impl Harness {
 
     /// Stops (SIGSTOP) or continues a process.
     pub fn stop(&mut self, node: NodeId, yes: bool) {
-        let place = &mut self.nodes[usize::from(node.0)];
-        let resumes = std::mem::replace(&mut place.stopped, yes) && !yes && place.running;
+        let entry = &mut self.nodes[usize::from(node.0)];
+        let resumes = std::mem::replace(&mut entry.stopped, yes) && !yes && entry.running;
         if resumes {
             self.with_turn(node, |server, turn, _| {
                 server.turn_without_input(turn);

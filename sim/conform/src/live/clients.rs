@@ -133,7 +133,7 @@ impl LiveClients {
     }
 
     /// Reads which of the clients' writes each node still has.
-    pub async fn kept(&self) -> Vec<FinalNodeData> {
+    pub async fn surviving_writes(&self) -> Vec<FinalNodeData> {
         let written = std::mem::take(&mut self.shared.borrow_mut().written);
         written.read(&self.context).await
     }
@@ -409,7 +409,7 @@ async fn connect(
     context: Rc<LiveContext>,
     key: ConnectionKey,
     (to, port): (HostId, u16),
-    mut said: UnboundedReceiver<Vec<u8>>,
+    mut outgoing: UnboundedReceiver<Vec<u8>>,
 ) {
     let ConnectionKey { id, slot, number } = key;
     let ends = (context.plan.client_host(id), to);
@@ -445,32 +445,32 @@ async fn connect(
     context.record(context.now(), event);
     clients.open(key);
     let (outwards, sent) = unbounded_channel();
-    let (inwards, heard) = unbounded_channel();
-    let says = async {
-        while let Some(bytes) = said.recv().await {
+    let (inwards, received) = unbounded_channel();
+    let enqueue = async {
+        while let Some(bytes) = outgoing.recv().await {
             if outwards.send(forward.send(bytes, ())).is_err() {
                 return;
             }
         }
     };
-    let goes = deliver(forward, sent, async |chunk, _| {
+    let write = deliver(forward, sent, async |chunk, _| {
         write_all(&stream, &chunk.bytes).await
     });
-    let comes = collect(backward, (Vec::new(), &stream), inwards, async |_| ());
+    let read = collect(backward, (Vec::new(), &stream), inwards, async |_| ());
     let mut decoder = Decoder::default();
-    let hears = deliver(backward, heard, async |chunk, _| {
+    let decode = deliver(backward, received, async |chunk, _| {
         decoder.push(&chunk.bytes);
         decode_replies(&clients, &context, key, &mut decoder);
         Ok(())
     });
-    let talk = async { tokio::join!(says, goes) };
-    let listen = async { tokio::join!(comes, hears) };
+    let sending = async { tokio::join!(enqueue, write) };
+    let receiving = async { tokio::join!(read, decode) };
     let how = tokio::select! {
         biased;
         () = held.reset.notified() => Closing::Reset,
-        _ = listen => Closing::Fin,
+        _ = receiving => Closing::Fin,
         // The client has dropped the connection, or a write has failed.
-        _ = talk => Closing::Reset,
+        _ = sending => Closing::Reset,
     };
     drop(held);
     if how == Closing::Reset {
@@ -491,7 +491,7 @@ async fn connect(
 }
 
 /// Passes each complete reply to the client.
-fn read_reply(
+fn decode_replies(
     clients: &Rc<LiveClients>,
     context: &LiveContext,
     key: ConnectionKey,

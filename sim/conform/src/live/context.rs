@@ -21,7 +21,6 @@ use super::net::faults::LivePaths;
 use super::net::relay::RelayPath;
 use super::process::ports::ServerPorts;
 use super::process::server::LiveProcess;
-use super::timeline::act;
 use crate::observe::observed::ObservedRun;
 use crate::recording::{LineEvent, RecordedLine};
 
@@ -116,7 +115,7 @@ pub struct LiveContext {
     pub leader: Cell<Option<SentinelId>>,
     pub paths: LivePaths,
     /// The handshakes that the proxies have observed.
-    pub seen: RefCell<ObservedRun>,
+    pub observed: RefCell<ObservedRun>,
     /// Time zero of the recording.
     pub origin: Instant,
     began: Cell<Option<Instant>>,
@@ -148,7 +147,7 @@ impl LiveContext {
         origin: Instant,
     ) -> Rc<LiveContext> {
         Rc::new(LiveContext {
-            seen: RefCell::new(ObservedRun::new(&plan, Time::ZERO)),
+            observed: RefCell::new(ObservedRun::new(&plan, Time::ZERO)),
             plan,
             nodes,
             sentinels,

@@ -374,21 +374,21 @@ async fn finish(
     }
     let until = context.now();
     // Take the observations first, because reading the keys is not part of the run.
-    let mut seen = context.seen.borrow().clone();
+    let mut seen = context.observed.borrow().clone();
     context.record_line(
         "lab",
         LineEvent::End {
             loop_maxlag_ms: late.as_secs_f64() * 1e3,
         },
     );
-    let kept = clients.kept().await;
+    let final_data = clients.surviving_writes().await;
     let mut records = context.take_records();
     records.retain(|record| record.at <= until);
     for record in &records {
         seen.record(record);
     }
     seen.end();
-    let judged = run_checks(seen.run(), &records, until, &kept, |client| {
+    let judged = run_checks(seen.run(), &records, until, &final_data, |client| {
         clients.waits(client)
     });
     let mut lines = context.take_lines();

@@ -89,7 +89,7 @@ impl WriteLog {
     }
 
     /// Returns the acknowledged writes that a node with these values has not certainly lost.
-    fn kept(&self, values: &KeyValues) -> Data {
+    fn surviving_writes(&self, values: &KeyValues) -> Data {
         let mut data = Data::default();
         for write in self.served.keys() {
             let set = self.sets.get(write);
@@ -124,7 +124,7 @@ impl WriteLog {
                 KeyValues::new()
             };
             let primary = context.node(node).belief.get().role == Role::Primary;
-            nodes.push((self.kept(&values), primary, runs));
+            nodes.push((self.surviving_writes(&values), primary, runs));
         }
         nodes
     }
@@ -187,8 +187,8 @@ mod tests {
     }
 
     /// Returns the writes that survive on a node whose key holds `value`.
-    fn kept(written: &WriteLog, value: Resp) -> Vec<u32> {
-        let data = written.kept(&KeyValues::from([(7, value)]));
+    fn surviving_writes(written: &WriteLog, value: Resp) -> Vec<u32> {
+        let data = written.surviving_writes(&KeyValues::from([(7, value)]));
         (1..=3).filter(|write| data.has(WriteId(*write))).collect()
     }
 
@@ -196,19 +196,19 @@ mod tests {
     fn a_write_is_lost_if_an_older_one_is_there() {
         let value = |text: &str| Resp::Bulk(text.as_bytes().to_vec());
         let mut written = written();
-        assert_eq!(kept(&written, value("1")), [1]);
-        assert_eq!(kept(&written, value("2")), [1, 2, 3]);
-        assert_eq!(kept(&written, value("3")), [1, 2, 3]);
-        assert_eq!(kept(&written, value("x")), [1, 2, 3]);
-        assert_eq!(kept(&written, Resp::Nil), Vec::<u32>::new());
+        assert_eq!(surviving_writes(&written, value("1")), [1]);
+        assert_eq!(surviving_writes(&written, value("2")), [1, 2, 3]);
+        assert_eq!(surviving_writes(&written, value("3")), [1, 2, 3]);
+        assert_eq!(surviving_writes(&written, value("x")), [1, 2, 3]);
+        assert_eq!(surviving_writes(&written, Resp::Nil), Vec::<u32>::new());
         assert_eq!(
-            kept(&written, Resp::Error("LOADING …".to_owned())),
+            surviving_writes(&written, Resp::Error("LOADING …".to_owned())),
             [1, 2, 3]
         );
         // After a retry, the first write may have been executed last.
         written.sent(at(25), Command::Set(7, WriteId(1)));
-        assert_eq!(kept(&written, value("1")), [1, 2, 3]);
+        assert_eq!(surviving_writes(&written, value("1")), [1, 2, 3]);
         written.sent(at(5), Command::Del(7, WriteId(9)));
-        assert_eq!(kept(&written, Resp::Nil), [1, 2, 3]);
+        assert_eq!(surviving_writes(&written, Resp::Nil), [1, 2, 3]);
     }
 }

@@ -112,7 +112,7 @@ pub async fn run(
 }
 
 /// Waits for a reply, or forever if there is no connection.
-async fn read_reply(connection: &mut Option<DirectConnection>) -> std::io::Result<Resp> {
+async fn next_reply(connection: &mut Option<DirectConnection>) -> std::io::Result<Resp> {
     match connection {
         Some(connection) => connection.read_reply().await,
         None => std::future::pending().await,

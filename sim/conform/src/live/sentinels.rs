@@ -210,8 +210,8 @@ async fn follow_log(timeline: Rc<LiveTimeline>, id: SentinelId) {
         let name = node_letter(node).to_lowercase();
         names.ports.insert(own.ports.proxy, name);
     }
-    for (place, sentinel) in context.sentinels.iter().enumerate() {
-        let id = SentinelId(place as u8);
+    for (index, sentinel) in context.sentinels.iter().enumerate() {
+        let id = SentinelId(index as u8);
         names.ports.insert(sentinel.ports.proxy, sentinel_name(id));
         names.ids.insert(own_id(id), sentinel_name(id));
     }

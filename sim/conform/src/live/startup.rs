@@ -10,7 +10,7 @@ use super::cluster_poll;
 use super::context::{LiveContext, node_letter};
 use super::error::AttemptError;
 use super::net::admin_connection::DirectConnection;
-use super::process::cluster_config::{self, millis, patience};
+use super::process::cluster_config::{self, millis};
 use crate::answer::Resp;
 use crate::recording::{ClusterNodesEntry, LineEvent};
 
@@ -153,11 +153,11 @@ async fn sees_cluster(
             ("slave", node_letter(root))
         };
         let seen = seen.get(&node_letter(other));
-        seen.is_some_and(|ClusterNodesEntry(flags, its, _, link, _)| {
+        seen.is_some_and(|ClusterNodesEntry(flags, its_primary, _, link, _)| {
             let mut flags = flags.split(',');
             // `nofailover` is the only other flag that a healthy node may have.
             let is_well = flags.next() == Some(role) && flags.all(|flag| flag == "nofailover");
-            is_well && *its == primary && (link == "connected" || other == node)
+            is_well && *its_primary == primary && (link == "connected" || other == node)
         })
     });
     let is_up = cluster.is_alone(node) || field(&info, "cluster_state") == Some("ok");

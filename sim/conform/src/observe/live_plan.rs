@@ -157,8 +157,8 @@ fn add_jitter(plan: &mut Plan, (from, to): (Selector, Selector), by: Duration) {
         forward: usual,
         backward: usual,
     };
-    let place = first.unwrap_or(network.paths.len());
-    network.paths.insert(place, all);
+    let index = first.unwrap_or(network.paths.len());
+    network.paths.insert(index, all);
 }
 
 /// Adds the timing jitter of a live run to `plan`, differently for each seed, because the order of

@@ -194,9 +194,9 @@ impl ObservedRun {
     }
 
     fn record_state(&mut self, at: Time, node: NodeId) {
-        let place = usize::from(node.0);
+        let index = usize::from(node.0);
         let state = describe_state(self.run.node(node));
-        let states = &mut self.states[place];
+        let states = &mut self.states[index];
         if at < self.begins {
             states.clear();
         }
@@ -270,7 +270,7 @@ fn incomparable_type(command: CommandKind, reply: Reply) -> Option<&'static str>
 }
 
 /// Returns the name of a handshake step, or `None` for a command of the replication stream.
-fn record_request(command: Command) -> Option<&'static str> {
+fn handshake_step(command: Command) -> Option<&'static str> {
     if command == Command::Ping {
         Some("PING")
     } else if let Command::ReplConfAddress(_) = command {
@@ -291,7 +291,7 @@ pub(crate) const NOT_RUNNING: &str = "not running";
 
 /// Describes a node's role, link and failover state.
 fn describe_state(node: &Node) -> String {
-    let Some(Said { role, link, .. }) = node.record_operator_reply() else {
+    let Some(Said { role, link, .. }) = node.said() else {
         return NOT_RUNNING.to_owned();
     };
     let role = match (role, link) {

@@ -21,9 +21,6 @@ use rebound_engine::{Duration, Time};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::observe::cluster::manual::run::{Mark, Op};
-use compaction::commands::{kind, reply};
-
 #[doc(hidden)]
 pub use crate::compat::recording::*;
 

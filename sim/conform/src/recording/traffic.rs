@@ -8,7 +8,6 @@ use rebound_sim::valkey::NodeId;
 
 use super::node_table::NodeTable;
 use super::{LineEvent, ProxyDirection, RecordedLine, instant};
-use crate::replay::calibration::asked;
 
 /// Placeholder for a byte that the recording omits.
 const HIDDEN: char = '\u{fffd}';
@@ -39,9 +38,9 @@ impl std::fmt::Display for HandshakeLog {
         if self.requests.is_empty() {
             return f.write_str("nothing");
         }
-        for (place, requests) in self.requests.iter().enumerate() {
-            let answer = self.replies.get(place).map_or("no reply", |a| a);
-            let comma = if place > 0 { ", " } else { "" };
+        for (index, requests) in self.requests.iter().enumerate() {
+            let answer = self.replies.get(index).map_or("no reply", |a| a);
+            let comma = if index > 0 { ", " } else { "" };
             write!(f, "{comma}{requests} ({answer})")?;
         }
         Ok(())

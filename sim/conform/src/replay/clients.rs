@@ -24,13 +24,13 @@ pub enum ClientSetup {
 }
 
 impl ClientSetup {
-    fn of(text: &str, place: usize) -> Result<ClientSetup, RecordingError> {
+    fn of(text: &str, index: usize) -> Result<ClientSetup, RecordingError> {
         match text {
             "plain" => Ok(ClientSetup::Plain),
             "capa" => Ok(ClientSetup::Capa),
             "capa+ro" => Ok(ClientSetup::CapaReadOnly),
             _ => Err(RecordingError::at(
-                place,
+                index,
                 format!("the kind of client {}", quoted(text)),
                 "\"plain\", \"capa\" or \"capa+ro\"",
             )),
@@ -85,7 +85,7 @@ pub struct RecordedCommand {
 impl RecordedCommand {
     /// Returns the time from the redirect with this index to the next reply.
     pub fn pace(&self, redirect: usize) -> Duration {
-        let at = |place: usize| self.redirects.get(place).map(|r| r.at);
+        let at = |index: usize| self.redirects.get(index).map(|r| r.at);
         let mean = || {
             let last = self.redirects.last()?;
             let more = u64::from(self.count).saturating_sub(self.redirects.len() as u64);
@@ -203,7 +203,7 @@ impl ReplayClients {
             .filter(|line| matches!(line.event, LineEvent::Tx { .. }))
             .map(|line| line.who.as_str())
             .collect();
-        for (place, line) in recording.iter().enumerate() {
+        for (index, line) in recording.iter().enumerate() {
             let who = line.who.as_str();
             if who == "lab" || who == "admin" || node_table.node(who).is_some() {
                 continue;
@@ -211,9 +211,9 @@ impl ReplayClients {
             match &line.event {
                 LineEvent::Op { .. } => clients
                     .ops
-                    .push(read_command(line, place, node_table, words)?),
+                    .push(read_command(line, index, node_table, words)?),
                 LineEvent::Connect { node, .. } => {
-                    let node = node_table.require(node, place)?;
+                    let node = node_table.require(node, index)?;
                     open.insert(who, clients.probes.len());
                     clients
                         .probes
@@ -222,9 +222,9 @@ impl ReplayClients {
                 // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
                 // dropped.
                 LineEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
-                    let node = node_table.require(node, place)?;
+                    let node = node_table.require(node, index)?;
                     let mut probe = RecordedProbe::new(who, node, instant(line.t));
-                    read_probe(&mut probe, line, place, node_table, words)?;
+                    read_probe(&mut probe, line, index, node_table, words)?;
                     clients.probes.push(probe);
                 }
                 event => {
@@ -245,7 +245,7 @@ impl ReplayClients {
 
 fn read_command(
     line: &RecordedLine,
-    place: usize,
+    index: usize,
     node_table: &NodeTable,
     words: &mut Words,
 ) -> Result<RecordedCommand, RecordingError> {
@@ -268,22 +268,22 @@ fn read_command(
     let redirect = |hop: &RecordedHop| {
         Ok(RedirectReply {
             at: instant(hop.1),
-            by: node_table.require(&hop.0, place)?,
+            by: node_table.require(&hop.0, index)?,
             text: node_table.with_names(&hop.2),
         })
     };
     Ok(RecordedCommand {
-        line: place,
+        line: index,
         who: line.who.clone(),
-        kind: ClientSetup::of(kind, place)?,
+        kind: ClientSetup::of(kind, index)?,
         text: cmd.clone(),
         command: words.command(cmd),
         issued: instant(*t0),
-        start: node_table.require(start, place)?,
+        start: node_table.require(start, index)?,
         redirects: hops.iter().map(redirect).collect::<Result<_, _>>()?,
         count: *red,
         failures: *nerr,
-        by: node_table.require(node, place)?,
+        by: node_table.require(node, index)?,
         last: replies::recorded(last, cmd, node_table),
         ended: instant(*t0) + length(*lat),
     })
@@ -292,7 +292,7 @@ fn read_command(
 fn read_probe(
     probe: &mut RecordedProbe,
     line: &RecordedLine,
-    place: usize,
+    index: usize,
     node_table: &NodeTable,
     words: &mut Words,
 ) -> Result<(), RecordingError> {
@@ -309,7 +309,7 @@ fn read_probe(
     };
     let at = instant(*t0);
     probe.opened_at = at;
-    let kind = ClientSetup::of(kind, place)?;
+    let kind = ClientSetup::of(kind, index)?;
     for command in kind.preamble() {
         probe.requests.push(ProbeRequest {
             at,
@@ -406,21 +406,21 @@ impl RecordedProbe {
     /// commands too, because they depend on the removed one.
     fn skip_unsupported(&mut self) {
         let mut in_multi = false;
-        let mut place = 0;
-        while let Some(send) = self.requests.get(place) {
+        let mut index = 0;
+        while let Some(send) = self.requests.get(index) {
             match (&send.command, in_multi) {
                 (Ok(command), _) => {
                     in_multi |= *command == Command::Multi;
                     in_multi &= !matches!(command, Command::Exec | Command::Discard);
-                    place += 1;
+                    index += 1;
                 }
                 (Err(why), false) => {
                     self.skipped.push(why.clone());
-                    self.skip_command(place);
+                    self.skip_command(index);
                 }
                 (Err(why), true) => {
                     self.cut_short = Some(why.clone());
-                    self.cut_short(place);
+                    self.cut_short(index);
                 }
             }
         }
@@ -432,25 +432,25 @@ impl RecordedProbe {
             .iter()
             .enumerate()
             .filter(|(_, received)| received.answers);
-        answers.map(|(place, _)| place).nth(nth)
+        answers.map(|(index, _)| index).nth(nth)
     }
 
-    fn skip_command(&mut self, place: usize) {
-        self.requests.remove(place);
-        if let Some(answer) = self.answer(place) {
+    fn skip_command(&mut self, index: usize) {
+        self.requests.remove(index);
+        if let Some(answer) = self.answer(index) {
             self.received.remove(answer);
         }
-        for later in &mut self.requests[place..] {
-            later.after -= usize::from(later.after > place);
+        for later in &mut self.requests[index..] {
+            later.after -= usize::from(later.after > index);
         }
     }
 
-    fn cut_short(&mut self, place: usize) {
-        self.requests.truncate(place);
+    fn cut_short(&mut self, index: usize) {
+        self.requests.truncate(index);
         let mut answers = 0;
         self.received.retain(|received| {
             answers += usize::from(received.answers);
-            !received.answers || answers <= place
+            !received.answers || answers <= index
         });
         self.closed = None;
         self.left = None;

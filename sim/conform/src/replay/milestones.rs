@@ -153,12 +153,12 @@ impl MilestoneTracker {
     }
 
     fn of(&mut self, node: NodeId) -> &mut (Option<Role>, FailoverState) {
-        let place = usize::from(node.0);
-        if place >= self.states.len() {
+        let index = usize::from(node.0);
+        if index >= self.states.len() {
             self.states
-                .resize(place + 1, (None, FailoverState::NoFailover));
+                .resize(index + 1, (None, FailoverState::NoFailover));
         }
-        &mut self.states[place]
+        &mut self.states[index]
     }
 
     /// Forgets a dead node's state, so that its role after a restart does not count as a change.
@@ -178,10 +178,10 @@ pub fn pairs(
         let same = |other: &FailoverMilestone| {
             other.node == milestone.node && other.what == milestone.what
         };
-        let found = (0..modelled.len()).find(|place| !used[*place] && same(&modelled[*place]));
-        if let Some(place) = found {
-            used[place] = true;
-            pairs.push((*milestone, modelled[place]));
+        let found = (0..modelled.len()).find(|index| !used[*index] && same(&modelled[*index]));
+        if let Some(index) = found {
+            used[index] = true;
+            pairs.push((*milestone, modelled[index]));
         }
     }
     pairs

@@ -138,26 +138,26 @@ impl ReplayScript {
         let connects = connects.filter(|line| matches!(line.event, LineEvent::Connect { .. }));
         let one_by_one = connects.count() == 0;
         let mut anew = true;
-        for (place, line) in recording.iter().enumerate() {
+        for (index, line) in recording.iter().enumerate() {
             match line.who.as_str() {
-                "lab" => script.read_recorder_line(recording, place, node_table)?,
+                "lab" => script.read_recorder_line(recording, index, node_table)?,
                 "admin" => match &line.event {
                     LineEvent::Connect { .. } => anew = true,
                     LineEvent::Tx { node, cmd } => {
                         let act = ScriptAction::Command {
-                            node: node_table.require(node, place)?,
+                            node: node_table.require(node, index)?,
                             text: cmd.clone(),
                             command: words.command(cmd),
                             anew: anew || one_by_one,
                         };
                         anew = false;
-                        script.push(line, place, StepKind::Do(act));
+                        script.push(line, index, StepKind::Do(act));
                     }
                     _ => {}
                 },
                 proxy => {
                     if let Some(node) = node_table.behind_proxy(proxy) {
-                        script.read_proxy_line(recording, place, node_table, node);
+                        script.read_proxy_line(recording, index, node_table, node);
                     }
                 }
             }
@@ -172,10 +172,10 @@ impl ReplayScript {
         Ok(script)
     }
 
-    fn push(&mut self, line: &RecordedLine, place: usize, what: StepKind) {
+    fn push(&mut self, line: &RecordedLine, index: usize, what: StepKind) {
         self.steps.push(ScriptStep {
             at: instant(line.t),
-            line: place,
+            line: index,
             what,
         });
     }
@@ -187,20 +187,20 @@ impl ReplayScript {
     fn read_recorder_line(
         &mut self,
         recording: &[RecordedLine],
-        place: usize,
+        index: usize,
         node_table: &NodeTable,
     ) -> Result<(), RecordingError> {
-        let line = &recording[place];
+        let line = &recording[index];
         let what = match &line.event {
             LineEvent::Start { node, .. } => {
-                let node = node_table.require(node, place)?;
+                let node = node_table.require(node, index)?;
                 let same = |step: &ScriptStep| {
                     let act = step.act();
                     matches!(act, Some(ScriptAction::Start { node: other, .. }) if *other == node)
                 };
                 StepKind::Do(ScriptAction::Start {
                     node,
-                    primary: configured_primary(&recording[place + 1..], node_table, node),
+                    primary: configured_primary(&recording[index + 1..], node_table, node),
                     again: self.steps.iter().any(same),
                 })
             }
@@ -211,7 +211,7 @@ impl ReplayScript {
             LineEvent::Mark { what } => match what.strip_suffix(" listens again") {
                 Some(proxy) => {
                     let node = node_table.behind_proxy(proxy).ok_or_else(|| {
-                        RecordingError::at(place, quoted(what), "a proxy's name in it")
+                        RecordingError::at(index, quoted(what), "a proxy's name in it")
                     })?;
                     StepKind::Do(ScriptAction::Refuse(node, false))
                 }
@@ -219,7 +219,7 @@ impl ReplayScript {
                 None => return Ok(()),
             },
             LineEvent::Reached { node, what } => {
-                match parse_condition(node, what, place, node_table)? {
+                match parse_condition(node, what, index, node_table)? {
                     Some(wait) => StepKind::Wait(wait),
                     None => {
                         self.unknown.push(what.clone());
@@ -228,14 +228,14 @@ impl ReplayScript {
                 }
             }
             LineEvent::Signal { node, sig } => {
-                let node = node_table.require(node, place)?;
+                let node = node_table.require(node, index)?;
                 StepKind::Do(match sig.as_str() {
                     "SIGSTOP" => ScriptAction::Stop(node, true),
                     "SIGCONT" => ScriptAction::Stop(node, false),
                     "SIGKILL" => ScriptAction::Kill(node),
                     _ => {
                         return Err(RecordingError::at(
-                            place,
+                            index,
                             format!("the signal {}", quoted(sig)),
                             "SIGSTOP, SIGCONT or SIGKILL",
                         ));
@@ -248,7 +248,7 @@ impl ReplayScript {
             }
             _ => return Ok(()),
         };
-        self.push(line, place, what);
+        self.push(line, index, what);
         Ok(())
     }
 
@@ -259,31 +259,31 @@ impl ReplayScript {
     fn read_proxy_line(
         &mut self,
         recording: &[RecordedLine],
-        place: usize,
+        index: usize,
         node_table: &NodeTable,
         node: NodeId,
     ) {
-        let line = &recording[place];
+        let line = &recording[index];
         match &line.event {
             LineEvent::PxHold { dirs, .. } => {
-                let message = last_handshake_message(&recording[..place], node_table, node, None);
+                let message = last_handshake_message(&recording[..index], node_table, node, None);
                 self.wait_for_message(message, recording, None);
                 self.push(
                     line,
-                    place,
+                    index,
                     StepKind::Do(ScriptAction::Hold(node, dirs.clone())),
                 );
             }
             LineEvent::PxRelease { dirs, .. } => {
                 self.push(
                     line,
-                    place,
+                    index,
                     StepKind::Do(ScriptAction::Release(node, dirs.clone())),
                 );
             }
             LineEvent::PxCut { link, why } => {
                 let message =
-                    last_handshake_message(&recording[..place], node_table, node, Some(*link));
+                    last_handshake_message(&recording[..index], node_table, node, Some(*link));
                 // With `cutbefore`, the message itself was not forwarded.
                 let withheld = message
                     .filter(|_| why == "cutbefore")
@@ -291,21 +291,21 @@ impl ReplayScript {
                 let hold = withheld.clone().map(|ways| ScriptAction::Hold(node, ways));
                 self.wait_for_message(message, recording, hold);
                 let from = openers(recording, node_table, node).get(link).copied();
-                self.push(line, place, StepKind::Do(ScriptAction::Cut { node, from }));
+                self.push(line, index, StepKind::Do(ScriptAction::Cut { node, from }));
                 if let Some(ways) = withheld {
-                    self.push(line, place, StepKind::Do(ScriptAction::Release(node, ways)));
+                    self.push(line, index, StepKind::Do(ScriptAction::Release(node, ways)));
                 }
             }
             LineEvent::PxRefuse => {
-                self.push(line, place, StepKind::Do(ScriptAction::Refuse(node, true)))
+                self.push(line, index, StepKind::Do(ScriptAction::Refuse(node, true)))
             }
             LineEvent::PxListen => {
-                self.push(line, place, StepKind::Do(ScriptAction::Refuse(node, false)))
+                self.push(line, index, StepKind::Do(ScriptAction::Refuse(node, false)))
             }
             LineEvent::PxDelay { ms, .. } => {
                 for way in [ProxyDirection::C2s, ProxyDirection::S2c] {
                     let act = ScriptAction::Delay(node, way, length(*ms));
-                    self.push(line, place, StepKind::Do(act));
+                    self.push(line, index, StepKind::Do(act));
                 }
             }
             _ => {}
@@ -337,8 +337,8 @@ impl ReplayScript {
     /// Returns the time and index of the step that ends the initial sync.
     pub fn begin(&self) -> Option<(Time, usize)> {
         let waits = |step: &ScriptStep| step.what == StepKind::Wait(ScriptCondition::Paired);
-        let place = self.steps.iter().position(waits)?;
-        Some((self.steps[place].at, place))
+        let index = self.steps.iter().position(waits)?;
+        Some((self.steps[index].at, index))
     }
 
     /// Returns the periods in which processes were stopped.
@@ -392,26 +392,26 @@ impl ReplayScript {
     /// Inserts a write just before the operator's command at `at`. It stands in for the dropped
     /// client writes that the replica had not yet acknowledged.
     pub(crate) fn write_before(&mut self, at: Time, words: &mut Words) {
-        let mut spoken = self.steps.iter().filter_map(|step| {
+        let mut targets = self.steps.iter().filter_map(|step| {
             let Some(ScriptAction::Command { node, .. }) = step.act() else {
                 return None;
             };
             (step.at == at).then_some(*node)
         });
-        let spoken = spoken.next();
-        if let (Some(node), Ok(set)) = (spoken, words.command("SET left out")) {
+        let targets = targets.next();
+        if let (Some(node), Ok(set)) = (targets, words.command("SET left out")) {
             let before = Time(at.0.saturating_sub(Duration::millis(2).0));
             self.insert(before, ScriptAction::Write(node, set));
         }
     }
 
     fn insert(&mut self, at: Time, act: ScriptAction) {
-        let place = self.steps.partition_point(|step| step.at <= at);
+        let index = self.steps.partition_point(|step| step.at <= at);
         // `End` stays last.
-        let place = place.min(self.steps.len() - 1);
-        let line = self.steps[place].line;
+        let index = index.min(self.steps.len() - 1);
+        let line = self.steps[index].line;
         let what = StepKind::Do(act);
-        self.steps.insert(place, ScriptStep { at, line, what });
+        self.steps.insert(index, ScriptStep { at, line, what });
     }
 }
 
@@ -434,13 +434,13 @@ fn last_handshake_message(
     to: NodeId,
     of: Option<u32>,
 ) -> Option<HandshakeMessage> {
-    let message = before.iter().enumerate().rev().find_map(|(place, line)| {
+    let message = before.iter().enumerate().rev().find_map(|(index, line)| {
         let LineEvent::Px { link, dir, .. } = &line.event else {
             return None;
         };
         let mine =
             node_table.behind_proxy(&line.who) == Some(to) && of.is_none_or(|of| of == *link);
-        mine.then_some((place, *link, *dir))
+        mine.then_some((index, *link, *dir))
     });
     let (line, link, way) = message?;
     let handshake = |lines| Some(handshakes(lines, node_table, to).remove(&link)?.1);
@@ -509,10 +509,10 @@ fn configured_primary(
 fn parse_condition(
     node: &str,
     what: &str,
-    place: usize,
+    index: usize,
     node_table: &NodeTable,
 ) -> Result<Option<ScriptCondition>, RecordingError> {
-    let node = node_table.require(node, place)?;
+    let node = node_table.require(node, index)?;
     // Some recordings repeat the node's name in the condition.
     let what = match what.split_once(' ') {
         Some((name, rest)) if node_table.node(name) == Some(node) => rest,

@@ -4,14 +4,14 @@ use rebound_conform::compare_recording;
 use rebound_conform::recording::LineEvent;
 use rebound_sim::valkey::Behaviour;
 
-use crate::folder::{all_agree, files, read_manual_failover};
+use crate::folder::{all_agree, files, read};
 
 /// Does nothing unless `REBOUND_RECORDINGS` names a directory.
 #[test]
 fn recordings_of_a_folder_agree() {
     let Some(files) = files() else { return };
     all_agree(&files, |path| {
-        let lines = read_manual_failover(path);
+        let lines = read(path);
         if !lines
             .iter()
             .any(|line| matches!(line.event, LineEvent::Node { .. }))

@@ -43,9 +43,9 @@ impl ServerBinary {
         // A relative path without a slash would be looked up in `PATH`.
         let path = std::fs::canonicalize(path)
             .map_err(|error| LiveError::new(format!("server {shown}: {error}")))?;
-        let said =
+        let output =
             version(&path).map_err(|why| LiveError::new(format!("server {shown}: {why}")))?;
-        let first = said.lines().next().unwrap_or("").trim().to_owned();
+        let first = output.lines().next().unwrap_or("").trim().to_owned();
         let label = first
             .split_whitespace()
             .find_map(|word| word.strip_prefix("v="));

@@ -3,7 +3,6 @@
 use std::fmt::Write;
 use std::fs::File;
 use std::io::Read;
-use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::process::{Child, Stdio};
 use std::time::SystemTime;
@@ -341,6 +340,8 @@ fn quoted(path: &std::path::Path) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::net::Ipv4Addr;
+
     use super::*;
     use rebound_engine::Duration;
     use rebound_sim::valkey::Config;

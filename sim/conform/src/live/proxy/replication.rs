@@ -426,7 +426,7 @@ fn after_forwarding(
                 }
                 if let Some(at) = at {
                     context
-                        .seen
+                        .observed
                         .borrow_mut()
                         .record_request(at, ends, number, what);
                 }
@@ -434,7 +434,7 @@ fn after_forwarding(
             HandshakeItem::Reply(text) => {
                 if let Some(at) = at {
                     context
-                        .seen
+                        .observed
                         .borrow_mut()
                         .record_reply(at, ends, number, text);
                 }

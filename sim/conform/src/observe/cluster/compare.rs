@@ -84,8 +84,8 @@ impl IndexedHistory<'_> {
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
 fn compare_events(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
-    let shown: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
-    let always = shown.iter().filter(|key| {
+    let in_model: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
+    let always = in_model.iter().filter(|key| {
         let mut runs = model.iter();
         runs.all(|run| run.at.contains_key(**key))
     });
@@ -96,24 +96,24 @@ fn compare_events(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>])
             (*key, at.fold(0.0, Millis::max))
         })
         .collect();
-    let mut differ = Vec::new();
+    let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
         compared += run.at.len();
         for (key, milestone) in &run.keyed {
-            if !shown.contains(key) {
-                differ.push(difference(milestone.at, key, "never"));
+            if !in_model.contains(key) {
+                differences.push(difference(milestone.at, key, "never"));
             }
         }
         for (key, latest) in &always {
             let slack = run.history.late + POLL + DELAYED_ACK;
             if !run.at.contains_key(*key) && latest + slack < run.history.end {
-                let seen = format!("missing: {key}");
-                differ.push(difference(*latest, seen, "in every run, by this time"));
+                let real = format!("missing: {key}");
+                differences.push(difference(*latest, real, "in every run, by this time"));
             }
         }
     }
-    observation("node events".to_owned(), compared, differ)
+    observation("node events".to_owned(), compared, differences)
 }
 
 /// Compares the share of runs in which each event occurs.
@@ -127,20 +127,20 @@ fn compare_frequencies(
         with.count()
     };
     let all = recorded.len();
-    let mut differ = Vec::new();
+    let mut differences = Vec::new();
     for key in &keys {
-        let (seen, shown) = (count(recorded, key), count(model, key));
-        let share = (shown as f64 + 1.0) / (model.len() as f64 + 2.0);
-        if binomial_p_value(seen, all, share) * (keys.len() as f64) < SIGNIFICANCE {
-            let seen = format!("{key}: in {seen} of {all}");
-            differ.push(difference(
+        let (real, in_model) = (count(recorded, key), count(model, key));
+        let share = (in_model as f64 + 1.0) / (model.len() as f64 + 2.0);
+        if binomial_p_value(real, all, share) * (keys.len() as f64) < SIGNIFICANCE {
+            let real = format!("{key}: in {real} of {all}");
+            differences.push(difference(
                 0.0,
-                seen,
-                format!("in {shown} of {}", model.len()),
+                real,
+                format!("in {in_model} of {}", model.len()),
             ));
         }
     }
-    observation("event frequencies".to_owned(), keys.len(), differ)
+    observation("event frequencies".to_owned(), keys.len(), differences)
 }
 
 /// Returns the largest gap at which two milestones may have been recorded in the wrong order.
@@ -154,11 +154,11 @@ fn order_tolerance(one: &ClusterMilestone, other: &ClusterMilestone, late: Milli
 
 /// Reports pairs of events that were recorded in an order that no model run has.
 fn compare_order(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
-    let mut differ = Vec::new();
+    let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
-        for (place, (then, later)) in run.keyed.iter().enumerate() {
-            for (first, earlier) in &run.keyed[..place] {
+        for (index, (then, later)) in run.keyed.iter().enumerate() {
+            for (first, earlier) in &run.keyed[..index] {
                 let between =
                     |run: &IndexedHistory<'_>| Some(run.at.get(then)?.at - run.at.get(first)?.at);
                 compared += 1;
@@ -169,17 +169,17 @@ fn compare_order(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) 
                 }
                 let most = model.iter().filter_map(between).reduce(Millis::max);
                 if most.is_some_and(|most| most < 0.0) {
-                    let seen = format!("{first}, then {then} {recorded:.0} ms later");
+                    let real = format!("{first}, then {then} {recorded:.0} ms later");
                     let always = format!(
                         "in the opposite order, by at least {:.1} ms",
                         -most.unwrap_or(0.0)
                     );
-                    differ.push(difference(later.at, seen, always));
+                    differences.push(difference(later.at, real, always));
                 }
             }
         }
     }
-    observation("order of events".to_owned(), compared, differ)
+    observation("order of events".to_owned(), compared, differences)
 }
 
 /// Checks that each node's sequence of failover steps occurs in some model run.
@@ -192,17 +192,17 @@ fn compare_takeovers(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_
         let steps = steps.map(|(key, _)| key.strip_prefix(node).unwrap_or(key).trim_start());
         Vec::from_iter(steps).join(", ")
     };
-    let (mut compared, mut differ) = (0, Vec::new());
+    let (mut compared, mut differences) = (0, Vec::new());
     for run in recorded {
         for node in run.history.nodes.keys() {
             let of = |run: &IndexedHistory<'_>| steps(run, node);
             let what = format!("{node} ");
             let (one, more) = compare_values(&what, std::slice::from_ref(run), model, of);
             compared += one;
-            differ.extend(more);
+            differences.extend(more);
         }
     }
-    observation("steps of each takeover".to_owned(), compared, differ)
+    observation("steps of each takeover".to_owned(), compared, differences)
 }
 
 /// The time from a cause to the milestone that it leads to.
@@ -217,9 +217,9 @@ struct StepDuration {
 /// Returns the time from its cause for each milestone that has one.
 fn phases_of(run: &IndexedHistory<'_>) -> Vec<StepDuration> {
     let mut phases = Vec::new();
-    for (place, (then, later)) in run.keyed.iter().enumerate() {
+    for (index, (then, later)) in run.keyed.iter().enumerate() {
         let since = |cause: &dyn Fn(&ClusterMilestone) -> bool| {
-            let before = run.keyed[..place].iter().rev();
+            let before = run.keyed[..index].iter().rev();
             let mut before = before.map(|(_, milestone)| *milestone);
             before.find(|milestone| cause(milestone)).map(|m| m.at)
         };
@@ -237,7 +237,7 @@ fn phases_of(run: &IndexedHistory<'_>) -> Vec<StepDuration> {
                 DELAYED_ACK,
             ),
             MilestoneKind::Asks(_) => {
-                let planned = run.keyed[..place].iter().rev().find_map(|(_, m)| {
+                let planned = run.keyed[..index].iter().rev().find_map(|(_, m)| {
                     if let MilestoneKind::Plans { delay, .. } = m.what
                         && here(m)
                     {
@@ -296,7 +296,7 @@ fn compare_phases(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>])
     for phase in model.iter().flat_map(phases_of) {
         modelled.entry(phase.what).or_default().push(phase.took);
     }
-    let mut differ = Vec::new();
+    let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
         for phase in phases_of(run) {
@@ -309,13 +309,13 @@ fn compare_phases(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>])
             compared += 1;
             let slack = phase.slack + run.history.late;
             if phase.took < least - slack || phase.took > most + slack {
-                let seen = format!("{} after {:.0} ms", phase.what, phase.took);
-                let shown = format!("after {least:.0} to {most:.0} ms");
-                differ.push(difference(phase.at, seen, shown));
+                let real = format!("{} after {:.0} ms", phase.what, phase.took);
+                let in_model = format!("after {least:.0} to {most:.0} ms");
+                differences.push(difference(phase.at, real, in_model));
             }
         }
     }
-    observation("how long each step takes".to_owned(), compared, differ)
+    observation("how long each step takes".to_owned(), compared, differences)
 }
 
 /// Returns the election delays that replicas chose, by replica rank and failed primary rank.
@@ -336,15 +336,15 @@ fn delays_of(runs: &[IndexedHistory<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
 
 fn compare_delays(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
     let modelled = delays_of(model);
-    let mut differ = Vec::new();
+    let mut differences = Vec::new();
     let mut compared = 0;
-    for ((rank, primaries), seen) in delays_of(recorded) {
-        let Some(shown) = modelled.get(&(rank, primaries)) else {
+    for ((rank, primaries), real) in delays_of(recorded) {
+        let Some(in_model) = modelled.get(&(rank, primaries)) else {
             // `compare_events` reports a rank that the model never has.
             continue;
         };
-        compared += seen.len();
-        let Some((least, most)) = expected_range(shown) else {
+        compared += real.len();
+        let Some((least, most)) = expected_range(in_model) else {
             continue;
         };
         let outside =
@@ -353,18 +353,18 @@ fn compare_delays(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>])
             let [first, middle, last] = min_median_max(delays).unwrap_or_default();
             format!("{first:.0} to {last:.0} ms, median {middle:.0}")
         };
-        if seen.iter().any(|delay| outside(&delay))
-            || kuiper_p_value(&seen, shown, LOG_RESOLUTION) < SIGNIFICANCE
+        if real.iter().any(|delay| outside(&delay))
+            || kuiper_p_value(&real, in_model, LOG_RESOLUTION) < SIGNIFICANCE
         {
             let of = format!("rank {rank}, primary rank {primaries}");
-            differ.push(difference(
+            differences.push(difference(
                 0.0,
-                format!("{of}: {}", describe(&seen)),
-                describe(shown),
+                format!("{of}: {}", describe(&real)),
+                describe(in_model),
             ));
         }
     }
-    observation("delays of elections".to_owned(), compared, differ)
+    observation("delays of elections".to_owned(), compared, differences)
 }
 
 /// Checks that the value of `of` for each recorded run is also its value for some model run.
@@ -374,22 +374,23 @@ fn compare_values(
     model: &[IndexedHistory<'_>],
     of: impl Fn(&IndexedHistory<'_>) -> String,
 ) -> (usize, Vec<Difference>) {
-    let shown: BTreeSet<String> = model.iter().map(&of).collect();
-    let differ = recorded.iter().filter_map(|run| {
-        let seen = of(run);
-        let all = Vec::from_iter(shown.iter().take(3).map(String::as_str)).join(" | ");
-        (!shown.contains(&seen)).then(|| difference(run.history.end, format!("{what}{seen}"), all))
+    let in_model: BTreeSet<String> = model.iter().map(&of).collect();
+    let differences = recorded.iter().filter_map(|run| {
+        let real = of(run);
+        let all = Vec::from_iter(in_model.iter().take(3).map(String::as_str)).join(" | ");
+        (!in_model.contains(&real))
+            .then(|| difference(run.history.end, format!("{what}{real}"), all))
     });
-    (recorded.len(), differ.collect())
+    (recorded.len(), differences.collect())
 }
 
 fn compare_owners(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
     let owners = |run: &IndexedHistory<'_>| Vec::from_iter(run.history.owners()).join(", ");
-    let (one, mut differ) = compare_values("", recorded, model, owners);
+    let (one, mut differences) = compare_values("", recorded, model, owners);
     let winners = |run: &IndexedHistory<'_>| run.history.winners();
     let (other, more) = compare_values("by epoch: ", recorded, model, winners);
-    differ.extend(more);
-    observation("final slot owners".to_owned(), one + other, differ)
+    differences.extend(more);
+    observation("final slot owners".to_owned(), one + other, differences)
 }
 
 fn compare_replies(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
@@ -397,41 +398,46 @@ fn compare_replies(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]
         let replies = run.history.replies.iter();
         Vec::from_iter(replies.map(|(node, reply)| format!("{node}: {reply}"))).join(", ")
     };
-    let (compared, differ) = compare_values("", recorded, model, replies);
-    observation("replies to CLUSTER FAILOVER".to_owned(), compared, differ)
+    let (compared, differences) = compare_values("", recorded, model, replies);
+    observation(
+        "replies to CLUSTER FAILOVER".to_owned(),
+        compared,
+        differences,
+    )
 }
 
 fn compare_client_replies(
     recorded: &[IndexedHistory<'_>],
     model: &[IndexedHistory<'_>],
 ) -> Observation {
-    let shown = model.iter().flat_map(|run| &run.history.words);
-    let shown: BTreeSet<&(String, String)> = shown.collect();
-    let seen = recorded.iter().flat_map(|run| &run.history.words);
-    let seen: BTreeSet<&(String, String)> = seen.collect();
-    let differ = seen.difference(&shown).map(|(node, said)| {
-        let others = shown.iter().filter(|(by, _)| by == node);
+    let in_model = model.iter().flat_map(|run| &run.history.words);
+    let in_model: BTreeSet<&(String, String)> = in_model.collect();
+    let real = recorded.iter().flat_map(|run| &run.history.words);
+    let real: BTreeSet<&(String, String)> = real.collect();
+    let differences = real.difference(&in_model).map(|(node, said)| {
+        let others = in_model.iter().filter(|(by, _)| by == node);
         let others: Vec<&str> = others.map(|(_, said)| said.as_str()).collect();
         difference(0.0, format!("{node}, {said}"), others.join(" | "))
     });
     observation(
         "answers to clients".to_owned(),
-        seen.len(),
-        differ.collect(),
+        real.len(),
+        differences.collect(),
     )
 }
 
 fn compare_redirects(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
     let most = |runs: &[IndexedHistory<'_>]| runs.iter().map(|run| run.history.redirects).max();
-    let (seen, shown) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
+    let (real, in_model) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
     let describe = |most: u32| format!("{most} at most");
-    let differ = (seen > shown).then(|| difference(0.0, describe(seen), describe(shown)));
-    let differ = Vec::from_iter(differ);
-    observation("redirects in a row".to_owned(), recorded.len(), differ)
+    let differences =
+        (real > in_model).then(|| difference(0.0, describe(real), describe(in_model)));
+    let differences = Vec::from_iter(differences);
+    observation("redirects in a row".to_owned(), recorded.len(), differences)
 }
 
 fn compare_outages(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
-    let mut differ = Vec::new();
+    let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
         for (shard, took) in &run.history.outages {
@@ -451,11 +457,11 @@ fn compare_outages(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]
                 .any(|m| m.what == MilestoneKind::Down);
             let longer = if was_down { STALE_NODE_OUTAGE } else { 0.0 };
             if *took < least - slack || *took > most + slack + longer {
-                let seen = format!("no write to {shard}'s slots for {took:.0} ms");
-                let shown = format!("for {least:.0} to {most:.0} ms");
-                differ.push(difference(0.0, seen, shown));
+                let real = format!("no write to {shard}'s slots for {took:.0} ms");
+                let in_model = format!("for {least:.0} to {most:.0} ms");
+                differences.push(difference(0.0, real, in_model));
             }
         }
     }
-    observation("how long writes fail".to_owned(), compared, differ)
+    observation("how long writes fail".to_owned(), compared, differences)
 }

@@ -201,16 +201,16 @@ impl ClusterHistory {
             let by = milestone.node.clone();
             match &milestone.what {
                 MilestoneKind::Suspects(peer) => {
-                    let place = (by, peer.clone());
+                    let pair = (by, peer.clone());
                     // A poll's reply may be older than a log line that was already read.
-                    let since = trusted.get(&place).map(|trusted| milestone.at - trusted);
-                    since.is_none_or(|since| since > POLL) && suspected.insert(place)
+                    let since = trusted.get(&pair).map(|trusted| milestone.at - trusted);
+                    since.is_none_or(|since| since > POLL) && suspected.insert(pair)
                 }
                 MilestoneKind::TakesBack(peer) => {
-                    let place = (by, peer.clone());
-                    let was = suspected.remove(&place);
+                    let pair = (by, peer.clone());
+                    let was = suspected.remove(&pair);
                     if was {
-                        trusted.insert(place, milestone.at);
+                        trusted.insert(pair, milestone.at);
                     }
                     was
                 }

@@ -46,11 +46,11 @@ pub(crate) fn model_history(
     plan: &Plan,
     begins: Time,
     seed: u64,
-    kept: &ClusterTrace,
+    trace: &ClusterTrace,
 ) -> ClusterHistory {
     let since = first_step(plan, begins);
     let mut history =
-        ClusterHistory::from_trace(format!("seed {seed}"), plan, since, kept.records());
+        ClusterHistory::from_trace(format!("seed {seed}"), plan, since, trace.records());
     drop_delayed_resyncs(plan, &mut history);
     history
 }
@@ -65,7 +65,7 @@ pub fn live_history(plan: &Plan, recording: &[RecordedLine]) -> ClusterHistory {
         .find(|line| line.event == LineEvent::Paired);
     let begins = first.or(begins).map_or(0.0, |line| line.t);
     // A live recording names the nodes by letters, in the plan's order.
-    let called = |who: &str| {
+    let name_of = |who: &str| {
         let node = match who.as_bytes() {
             [letter @ b'A'..=b'Z'] => NodeId(u16::from(letter - b'A')),
             _ => return who.to_owned(),
@@ -73,7 +73,7 @@ pub fn live_history(plan: &Plan, recording: &[RecordedLine]) -> ClusterHistory {
         let node = plan.nodes.get(usize::from(node.0));
         node.map_or_else(|| who.to_owned(), |node| node.name.to_lowercase())
     };
-    let mut history = ClusterHistory::recorded(plan.name.clone(), recording, begins, called).0;
+    let mut history = ClusterHistory::recorded(plan.name.clone(), recording, begins, name_of).0;
     drop_delayed_resyncs(plan, &mut history);
     // Truncate to the length of the model's runs.
     let lasts = plan.limits.load_until.since(first_step(plan, Time::ZERO));

@@ -155,7 +155,7 @@ type SlotRange = ((u16, u16), String);
 const CLOCK_SKEW: Millis = 5.0;
 
 impl ClusterHistory {
-    /// Reads the history of a recording from `since` (milliseconds) on. `called` maps a recorded
+    /// Reads the history of a recording from `since` (milliseconds) on. `name_of` maps a recorded
     /// server name to the model's.
     ///
     /// Also returns the log lines that have a known prefix but could not be parsed.
@@ -163,13 +163,13 @@ impl ClusterHistory {
         name: String,
         recording: &[RecordedLine],
         since: Millis,
-        called: impl Fn(&str) -> String,
+        name_of: impl Fn(&str) -> String,
     ) -> (ClusterHistory, Vec<(Millis, String)>) {
         let mut history = ClusterHistory {
             name,
             ..ClusterHistory::default()
         };
-        let (ids, slots) = history.read_topology(recording, &called);
+        let (ids, slots) = history.read_topology(recording, &name_of);
         let mut unparsed = Vec::new();
         let mut served = ShardWrites::new(&slots);
         history.end = Millis::INFINITY;
@@ -177,7 +177,7 @@ impl ClusterHistory {
         let mut had: BTreeSet<(String, String)> = BTreeSet::new();
         for line in recording {
             let at = line.t - since;
-            let node = called(&line.who);
+            let node = name_of(&line.who);
             let mut happens = |what| {
                 history.milestones.push(ClusterMilestone {
                     at,
@@ -205,8 +205,8 @@ impl ClusterHistory {
                     }
                 }
                 LineEvent::Nodes { d } => {
-                    for (peer, ClusterNodesEntry(flags, _, _, _, its)) in d {
-                        let peer = called(peer);
+                    for (peer, ClusterNodesEntry(flags, _, _, _, own_slots)) in d {
+                        let peer = name_of(peer);
                         if at > 0.0 {
                             happens(if flags.contains("fail") {
                                 MilestoneKind::Suspects(peer.clone())
@@ -214,10 +214,10 @@ impl ClusterHistory {
                                 MilestoneKind::TakesBack(peer.clone())
                             });
                         }
-                        let place = (node.clone(), peer.clone());
-                        if its.is_empty() {
-                            had.remove(&place);
-                        } else if had.insert(place) && at > 0.0 {
+                        let pair = (node.clone(), peer.clone());
+                        if own_slots.is_empty() {
+                            had.remove(&pair);
+                        } else if had.insert(pair) && at > 0.0 {
                             happens(MilestoneKind::Learns(peer));
                         }
                     }
@@ -225,7 +225,7 @@ impl ClusterHistory {
                 LineEvent::Op {
                     cmd, t0, last, lat, ..
                 } if *t0 > since => {
-                    history.add_replies(&line.event, &called);
+                    history.add_replies(&line.event, &name_of);
                     if cmd.starts_with("SET ") && last.as_str() == Some("+OK") {
                         let key = cmd.split(' ').nth(1).unwrap_or_default();
                         served.add(HashSlot::of(key.as_bytes()).0, t0 + lat - since);
@@ -236,7 +236,7 @@ impl ClusterHistory {
                 }
                 LineEvent::Rx { node, reply } if line.who == "admin" && asked => {
                     let reply = reply.as_str().unwrap_or_default().to_owned();
-                    history.replies.push((called(node), reply));
+                    history.replies.push((name_of(node), reply));
                 }
                 LineEvent::End { loop_maxlag_ms } => {
                     history.late = *loop_maxlag_ms;
@@ -254,7 +254,7 @@ impl ClusterHistory {
     fn read_topology<'a>(
         &mut self,
         recording: &'a [RecordedLine],
-        called: &impl Fn(&str) -> String,
+        name_of: &impl Fn(&str) -> String,
     ) -> (BTreeMap<&'a str, String>, Vec<SlotRange>) {
         let mut ids = BTreeMap::new();
         let mut slots = Vec::new();
@@ -263,21 +263,21 @@ impl ClusterHistory {
                 node,
                 id,
                 primary,
-                slots: its,
+                slots: own_slots,
             } = &line.event
             {
-                ids.insert(id.as_str(), called(node));
-                (self.nodes).insert(called(node), primary.as_deref().map(called));
-                let ranges = its.iter().flatten().copied().collect::<Vec<u16>>();
+                ids.insert(id.as_str(), name_of(node));
+                (self.nodes).insert(name_of(node), primary.as_deref().map(name_of));
+                let ranges = own_slots.iter().flatten().copied().collect::<Vec<u16>>();
                 let ranges = ranges.chunks_exact(2).map(|pair| (pair[0], pair[1]));
-                slots.extend(ranges.map(|range| (range, called(node))));
+                slots.extend(ranges.map(|range| (range, name_of(node))));
             }
         }
         (ids, slots)
     }
 
     /// Adds every reply that a client's command received on its route.
-    fn add_replies(&mut self, command: &LineEvent, called: &impl Fn(&str) -> String) {
+    fn add_replies(&mut self, command: &LineEvent, name_of: &impl Fn(&str) -> String) {
         let LineEvent::Op {
             kind,
             cmd,
@@ -294,16 +294,16 @@ impl ClusterHistory {
         let verb = verb(kind, cmd);
         for RecordedHop(from, _, text) in hops {
             self.words
-                .insert((called(from), describe_reply(&verb, text)));
+                .insert((name_of(from), describe_reply(&verb, text)));
         }
         for FailedAttempt(from, _, text) in errs {
             if text.starts_with('-') {
                 self.words
-                    .insert((called(from), describe_reply(&verb, text)));
+                    .insert((name_of(from), describe_reply(&verb, text)));
             }
         }
         if let Some(text) = last.as_str() {
-            (self.words).insert((called(node), describe_reply(&verb, text)));
+            (self.words).insert((name_of(node), describe_reply(&verb, text)));
         }
         // A recording may omit failed attempts, and then the chain length is unknown.
         if errs.len() as u32 == *nerr {

@@ -65,7 +65,7 @@ pub fn compare_recordings(
     behaviour: &'static Behaviour,
 ) -> Result<Vec<Observation>, RecordingError> {
     let (mut recorded, mut model) = (Vec::new(), Vec::new());
-    for (place, recording) in (0..).zip(recordings) {
+    for (index, recording) in (0..).zip(recordings) {
         let script = ClusterScript::of(recording)?;
         if !script.is_complete {
             return Ok(Vec::new());
@@ -75,7 +75,7 @@ pub fn compare_recordings(
         model.extend(model_histories(
             &script,
             behaviour,
-            place * runs..(place + 1) * runs,
+            index * runs..(index + 1) * runs,
         )?);
     }
     Ok(compare_distributions(&recorded, &model))
@@ -95,14 +95,14 @@ fn model_histories(
         use_loopback_tcp(&mut plan, script.is_proxied());
         let plan = Arc::new(plan);
         let since = Time((script.start(run) * 1e6) as u64);
-        let mut kept = ClusterTrace::default();
-        Runner::new(plan.clone(), behaviour).run(run, &mut kept);
+        let mut trace = ClusterTrace::default();
+        Runner::new(plan.clone(), behaviour).run(run, &mut trace);
         let name = format!("the model's run {run}");
         Ok(ClusterHistory::from_trace(
             name,
             &plan,
             since,
-            kept.records(),
+            trace.records(),
         ))
     };
     runs.map(run).collect()

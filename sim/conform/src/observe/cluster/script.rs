@@ -87,8 +87,8 @@ impl ClusterScript {
             timeout: 15_000.0,
             lasts,
         };
-        for (place, line) in recording.iter().enumerate() {
-            script.read(recording, place, line.t >= paired);
+        for (index, line) in recording.iter().enumerate() {
+            script.read(recording, index, line.t >= paired);
         }
         script.configure(recording);
         script.clients = clients(recording, begins, begins + lasts);
@@ -99,8 +99,8 @@ impl ClusterScript {
         clippy::wildcard_enum_match_arm,
         reason = "only a few of the many variants matter here"
     )]
-    fn read(&mut self, recording: &[RecordedLine], place: usize, running: bool) {
-        let line = &recording[place];
+    fn read(&mut self, recording: &[RecordedLine], index: usize, running: bool) {
+        let line = &recording[index];
         let at = line.t - self.begins;
         match &line.event {
             LineEvent::Config { node_timeout } => self.timeout = Millis::from(*node_timeout),
@@ -125,11 +125,11 @@ impl ClusterScript {
                     "SIGKILL" => self.add_step(at, json!({"crash": {"node": node}})),
                     "SIGSTOP" => {
                         let continued = |line: &&RecordedLine| {
-                            let going_on =
+                            let resumes =
                                 |to: &str, sig: &str| to.to_lowercase() == node && sig == "SIGCONT";
-                            matches!(&line.event, LineEvent::Signal { node, sig } if going_on(node, sig))
+                            matches!(&line.event, LineEvent::Signal { node, sig } if resumes(node, sig))
                         };
-                        let until = recording[place..].iter().find(continued);
+                        let until = recording[index..].iter().find(continued);
                         let lasts = until.map_or(self.lasts - at, |until| until.t - line.t);
                         let lasts = lasts.min(self.lasts - at);
                         self.add_step(at, json!({"pause": {"node": node, "lasts": time(lasts)}}));
@@ -174,11 +174,11 @@ impl ClusterScript {
                 from: Some(from),
                 dirs,
             } if dirs.len() == 2 => {
-                self.add_clog(at, from, &recording[place..]);
+                self.add_clog(at, from, &recording[index..]);
             }
             LineEvent::PxRelease { from: Some(_), .. } => {}
             // These follow from the crash of the server behind the proxy.
-            LineEvent::PxCut { .. } | LineEvent::PxRefuse if follows_kill(&recording[..place]) => {}
+            LineEvent::PxCut { .. } | LineEvent::PxRefuse if follows_kill(&recording[..index]) => {}
             LineEvent::PxHold { .. }
             | LineEvent::PxRelease { .. }
             | LineEvent::PxReject { .. }
@@ -331,12 +331,12 @@ fn time(millis: Millis) -> String {
 /// Returns whether a server was killed just before.
 fn follows_kill(before: &[RecordedLine]) -> bool {
     let now = before.last().map_or(0.0, |line| line.t);
-    let lately = before
+    let recent = before
         .iter()
         .rev()
         .take_while(|line| line.t > now - CLOSE_AFTER_KILL);
-    let mut lately = lately.map(|line| &line.event);
-    lately.any(|event| matches!(event, LineEvent::Signal { sig, .. } if sig == "SIGKILL"))
+    let mut recent = recent.map(|line| &line.event);
+    recent.any(|event| matches!(event, LineEvent::Signal { sig, .. } if sig == "SIGKILL"))
 }
 
 fn is_failover(command: &str) -> bool {

@@ -61,14 +61,14 @@ impl ClusterHistory {
         since: Time,
         records: impl IntoIterator<Item = &'a Record>,
     ) -> ClusterHistory {
-        let called = |node: NodeId| plan.node_name(node).to_lowercase();
+        let name_of = |node: NodeId| plan.node_name(node).to_lowercase();
         let mut history = ClusterHistory {
             name,
             end: plan.limits.load_until.since(since).as_nanos() as f64 / 1e6,
             ..ClusterHistory::default()
         };
-        for (node, its) in (0..).map(NodeId).zip(&plan.nodes) {
-            (history.nodes).insert(called(node), its.replica_of.map(called));
+        for (node, entry) in (0..).map(NodeId).zip(&plan.nodes) {
+            (history.nodes).insert(name_of(node), entry.replica_of.map(name_of));
         }
         let owners = plan.cluster.iter().flat_map(|cluster| &cluster.slots);
         let slots: Vec<((u16, u16), String)> = (0..)
@@ -76,7 +76,7 @@ impl ClusterHistory {
             .zip(owners)
             .flat_map(|(node, ranges)| {
                 let range =
-                    move |(first, last): &(HashSlot, HashSlot)| ((first.0, last.0), called(node));
+                    move |(first, last): &(HashSlot, HashSlot)| ((first.0, last.0), name_of(node));
                 ranges.iter().map(range)
             })
             .collect();
@@ -95,7 +95,7 @@ impl ClusterHistory {
                     let what = history.read_server_event(plan, &mut traced, at, node, note);
                     history.milestones.extend(what.map(|what| ClusterMilestone {
                         at,
-                        node: called(node),
+                        node: name_of(node),
                         what,
                     }));
                 }
@@ -108,24 +108,24 @@ impl ClusterHistory {
                         ..
                     },
                 ) => {
-                    let its = TracedCommand {
+                    let entry = TracedCommand {
                         write: kind == CommandKind::Set,
                         slot: HashSlot::of_key(keys.key(0), keys_per_tag),
                         hop: Millis::NEG_INFINITY,
                         row: 0,
                     };
-                    open.insert((client, command), its);
+                    open.insert((client, command), entry);
                 }
                 Event::Client(client, ClientNote::Hop { command, .. }) => {
-                    if let Some(its) = open.get_mut(&(client, command)) {
-                        its.row = if at - its.hop > MAX_CHAIN_GAP {
+                    if let Some(entry) = open.get_mut(&(client, command)) {
+                        entry.row = if at - entry.hop > MAX_CHAIN_GAP {
                             1
                         } else {
-                            its.row + 1
+                            entry.row + 1
                         };
-                        its.hop = at;
+                        entry.hop = at;
                         if at > 0.0 {
-                            history.redirects = history.redirects.max(its.row);
+                            history.redirects = history.redirects.max(entry.row);
                         }
                     }
                 }
@@ -135,11 +135,11 @@ impl ClusterHistory {
                         command, outcome, ..
                     },
                 ) => {
-                    if let Some(its) = open.remove(&(client, command))
-                        && its.write
+                    if let Some(entry) = open.remove(&(client, command))
+                        && entry.write
                         && outcome == CommandOutcome::Served
                     {
-                        served.add(its.slot.0, at);
+                        served.add(entry.slot.0, at);
                     }
                 }
                 _ => {}
@@ -173,13 +173,13 @@ impl ClusterHistory {
         node: NodeId,
         note: NodeNote,
     ) -> Option<MilestoneKind> {
-        let called = |node: NodeId| plan.node_name(node).to_lowercase();
+        let name_of = |node: NodeId| plan.node_name(node).to_lowercase();
         match note {
             NodeNote::Cluster(event) => {
                 if matches!(event, ClusterEvent::ShardJoined { .. }) {
                     traced.joined.insert(node);
                 }
-                milestone_of(node, event, &called)
+                milestone_of(node, event, &name_of)
             }
             NodeNote::Role { role, .. } => {
                 let first = match plan.nodes[usize::from(node.0)].replica_of {
@@ -195,11 +195,11 @@ impl ClusterHistory {
             NodeNote::Resync { peer, how } => {
                 if let Some(replica) = plan.node_at(peer) {
                     if how == Resync::NoHistory && traced.joined.remove(&replica) {
-                        self.forget_demotion(&called(replica));
+                        self.forget_demotion(&name_of(replica));
                     }
                     self.milestones.push(ClusterMilestone {
                         at,
-                        node: called(replica),
+                        node: name_of(replica),
                         what: match how {
                             Resync::Partial => MilestoneKind::GoesOn,
                             Resync::NoHistory
@@ -221,10 +221,10 @@ impl ClusterHistory {
                 let readonly = plan
                     .client_at(peer)
                     .is_some_and(|client| plan.groups[plan.group_of(client.0).0].policy.readonly);
-                if let Some(said) = describe_verdict(verdict) {
+                if let Some(reply_kind) = describe_verdict(verdict) {
                     let after = if readonly { " after READONLY" } else { "" };
-                    let said = format!("{}{after}: {said}", kind.name());
-                    self.words.insert((called(node), said));
+                    let reply_kind = format!("{}{after}: {reply_kind}", kind.name());
+                    self.words.insert((name_of(node), reply_kind));
                 }
                 None
             }
@@ -234,7 +234,7 @@ impl ClusterHistory {
                     Reply::Error(error) => error.text(),
                     _ => "another reply",
                 };
-                self.replies.push((called(node), reply.to_owned()));
+                self.replies.push((name_of(node), reply.to_owned()));
                 None
             }
             _ => None,
@@ -255,12 +255,12 @@ fn describe_verdict(verdict: GateVerdict) -> Option<&'static str> {
 fn milestone_of(
     node: NodeId,
     event: ClusterEvent,
-    called: &impl Fn(NodeId) -> String,
+    name_of: &impl Fn(NodeId) -> String,
 ) -> Option<MilestoneKind> {
     Some(match event {
-        ClusterEvent::PossiblyFailing { peer } => MilestoneKind::Suspects(called(peer)),
-        ClusterEvent::Failed { peer } => MilestoneKind::Fails(called(peer)),
-        ClusterEvent::Reachable { peer } => MilestoneKind::TakesBack(called(peer)),
+        ClusterEvent::PossiblyFailing { peer } => MilestoneKind::Suspects(name_of(peer)),
+        ClusterEvent::Failed { peer } => MilestoneKind::Fails(name_of(peer)),
+        ClusterEvent::Reachable { peer } => MilestoneKind::TakesBack(name_of(peer)),
         ClusterEvent::State { state } => match state {
             ClusterHealth::Ok => MilestoneKind::Up,
             ClusterHealth::Starting | ClusterHealth::NotCovered | ClusterHealth::InMinority => {
@@ -285,18 +285,18 @@ fn milestone_of(
         ClusterEvent::ElectionReset { why, .. } => MilestoneKind::GivesUp(why),
         ClusterEvent::ElectionStarted { epoch } => MilestoneKind::Asks(epoch),
         ClusterEvent::ElectionWon { epoch } => MilestoneKind::Wins(epoch),
-        ClusterEvent::Voted { to, epoch } => MilestoneKind::Votes(called(to), epoch),
-        ClusterEvent::VoteRefused { to, why, .. } => MilestoneKind::Refuses(called(to), why),
+        ClusterEvent::Voted { to, epoch } => MilestoneKind::Votes(name_of(to), epoch),
+        ClusterEvent::VoteRefused { to, why, .. } => MilestoneKind::Refuses(name_of(to), why),
         ClusterEvent::ManualFailoverStarted { replica } if replica == node => {
             MilestoneKind::Accepts
         }
-        ClusterEvent::ManualFailoverStarted { replica } => MilestoneKind::Pauses(called(replica)),
+        ClusterEvent::ManualFailoverStarted { replica } => MilestoneKind::Pauses(name_of(replica)),
         ClusterEvent::ManualFailoverEnded { how } => match how {
             ManualEnd::Over => return None,
             ManualEnd::TimedOut => MilestoneKind::TimesOut,
         },
         ClusterEvent::EpochTaken { epoch, .. } => MilestoneKind::TakesEpoch(epoch),
-        ClusterEvent::SlotsMoved { to, .. } => MilestoneKind::Learns(called(to)),
+        ClusterEvent::SlotsMoved { to, .. } => MilestoneKind::Learns(name_of(to)),
         // A recording shows this only as a change of the node's primary.
         ClusterEvent::ShardJoined { .. } => return None,
         // A recording shows these only as a change in `CLUSTER NODES`.

@@ -70,29 +70,29 @@ impl RunMetric {
         let RunMetric::Phase(..) = self else {
             return range(values.to_vec(), 1, "");
         };
-        let often = |wanted: u64| values.iter().filter(|value| **value == wanted).count();
+        let count = |wanted: u64| values.iter().filter(|value| **value == wanted).count();
         let lasting = values.iter().copied();
         let lasting: Vec<u64> = lasting.filter(|v| *v != 0 && *v != TO_THE_END).collect();
-        let mut told = Vec::new();
+        let mut parts = Vec::new();
         if !lasting.is_empty() {
-            told.push(range(lasting, 1_000_000, " ms"));
+            parts.push(range(lasting, 1_000_000, " ms"));
         }
-        for (often, what) in [(often(0), "not at all"), (often(TO_THE_END), "to the end")] {
-            if often == values.len() {
-                told.push(what.to_owned());
-            } else if often > 0 {
-                told.push(format!("{what} in {often} of {} runs", values.len()));
+        for (count, what) in [(count(0), "not at all"), (count(TO_THE_END), "to the end")] {
+            if count == values.len() {
+                parts.push(what.to_owned());
+            } else if count > 0 {
+                parts.push(format!("{what} in {count} of {} runs", values.len()));
             }
         }
-        told.join(", ")
+        parts.join(", ")
     }
 }
 
 fn range(mut values: Vec<u64>, per: u64, unit: &str) -> String {
     values.sort_unstable();
-    let shown = |value: Option<&u64>| value.map_or(0, |value| value / per);
-    let (least, most) = (shown(values.first()), shown(values.last()));
-    let median = shown(values.get(values.len() / 2));
+    let scaled = |value: Option<&u64>| value.map_or(0, |value| value / per);
+    let (least, most) = (scaled(values.first()), scaled(values.last()));
+    let median = scaled(values.get(values.len() / 2));
     if least == most {
         format!("{least}{unit} each time")
     } else {

@@ -53,9 +53,9 @@ pub struct RunMeasurements {
 
 impl RunMeasurements {
     /// Measures a finished run on a machine whose largest lag was `late`.
-    pub(crate) fn of(plan: &Plan, seen: &ObservedRun, late: Duration) -> RunMeasurements {
+    pub(crate) fn of(plan: &Plan, observed: &ObservedRun, late: Duration) -> RunMeasurements {
         let mut counts = Values::new();
-        for (from, to, _) in seen.exchanges.keys() {
+        for (from, to, _) in observed.exchanges.keys() {
             *counts.entry(RunMetric::Tries(*from, *to)).or_default() += 1;
         }
         let mut count = |group, counted, count| {
@@ -63,18 +63,19 @@ impl RunMeasurements {
                 .entry(RunMetric::Clients(group, counted))
                 .or_default() += count;
         };
-        for ((group, _), often) in &seen.commands {
+        for ((group, _), often) in &observed.commands {
             count(*group, ClientCounter::Redirects, often.redirects);
         }
-        for (client, _) in seen.run().clients() {
-            let failed = seen.run().client_state(client).failed;
+        for (client, _) in observed.run().clients() {
+            let failed = observed.run().client_state(client).failed;
             count(plan.group_of(client.0).0, ClientCounter::Errors, failed);
         }
         let values = BRIEF.map(|brief| {
             let mut values = counts.clone();
-            for (node, states) in (0..).map(NodeId).zip(&seen.states) {
+            for (node, states) in (0..).map(NodeId).zip(&observed.states) {
                 let mut times: BTreeMap<&str, u32> = BTreeMap::new();
-                for (state, lasts) in phases(states, seen.begins..plan.limits.load_until, brief) {
+                for (state, lasts) in phases(states, observed.begins..plan.limits.load_until, brief)
+                {
                     if state != NOT_RUNNING {
                         let time = times.entry(state).or_default();
                         *time += 1;
@@ -84,7 +85,7 @@ impl RunMeasurements {
             }
             values
         });
-        let states = seen.states.iter().flatten();
+        let states = observed.states.iter().flatten();
         let starts = states.filter(|(_, state)| state == NOT_RUNNING).count();
         RunMeasurements {
             values,
@@ -103,8 +104,8 @@ pub(super) fn phases(
     let mut phases: Vec<(&str, u64)> = Vec::new();
     // The node was in its first state before the run started.
     let mut since = all.start;
-    for (place, (_, state)) in states.iter().enumerate() {
-        let next = states.get(place + 1).map_or(all.end, |(at, _)| *at);
+    for (index, (_, state)) in states.iter().enumerate() {
+        let next = states.get(index + 1).map_or(all.end, |(at, _)| *at);
         let next = next.min(all.end).max(since);
         let lasts = next.since(since);
         since = next;

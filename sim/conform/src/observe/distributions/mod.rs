@@ -12,7 +12,6 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use kuiper::{BoundedValue, probability};
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -20,8 +19,8 @@ use rebound_sim::world::Runner;
 
 use super::live_plan::after_warm_up;
 use super::observed::ObservedRun;
-use crate::agreement::{self, observation};
-use crate::{Observation, ObservationOutcome};
+use super::statistics::kuiper::{BoundedValue, probability};
+use crate::agreement::{self, Observation, observation};
 use measurements::{RunMetric, TO_THE_END};
 
 pub use measurements::RunMeasurements;
@@ -57,9 +56,9 @@ pub fn compare(
     let seeds = real.len() * SEEDS.div_ceil(real.len());
     let model: Vec<RunMeasurements> = (0..seeds as u64)
         .map(|seed| {
-            let mut seen = ObservedRun::new(&later, begins);
-            runner.run(seed, &mut seen);
-            RunMeasurements::of(&later, &seen, Duration::ZERO)
+            let mut observed = ObservedRun::new(&later, begins);
+            runner.run(seed, &mut observed);
+            RunMeasurements::of(&later, &observed, Duration::ZERO)
         })
         .collect();
     compare_samples(plan, real, &model)

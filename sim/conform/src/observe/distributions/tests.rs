@@ -7,6 +7,7 @@ use rebound_sim::scenario::parse;
 use rebound_sim::trace::{Event, Record, Sink};
 
 use super::*;
+use crate::ObservationOutcome;
 use crate::observe::statistics::kuiper::{BoundedValue, probability, statistic};
 
 /// A primary restarts, and its replica's cron decides when the replica reconnects.
@@ -101,7 +102,7 @@ fn a_brief_state_does_not_split_a_phase() {
     ];
     let states = states.map(|(at, state)| (Time::ZERO + Duration::millis(at), state.to_owned()));
     let until = Time::ZERO + Duration::secs(3);
-    let phases = measured::phases(&states, Time::ZERO..until, Duration::millis(10));
+    let phases = measurements::phases(&states, Time::ZERO..until, Duration::millis(10));
     let lasts = |ms| Duration::millis(ms).as_nanos();
     let expected = [
         ("up", lasts(2_000)),
@@ -191,7 +192,7 @@ fn the_p_value_matches_full_enumeration() {
                 values
                     .iter()
                     .enumerate()
-                    .filter(move |(place, _)| deal >> place & 1 == side)
+                    .filter(move |(index, _)| deal >> index & 1 == side)
             };
             let real: Vec<BoundedValue> = to(1).map(|(_, value)| exactly(*value)).collect();
             let model: Vec<u64> = to(0).map(|(_, value)| *value).collect();

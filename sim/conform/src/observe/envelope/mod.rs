@@ -39,7 +39,7 @@ const SLACK: Duration = Duration::millis(40);
 
 /// The observable results of one model run.
 struct ModelRun {
-    seen: ObservedRun,
+    observed: ObservedRun,
     /// The number of findings of each check that has any.
     totals: BTreeMap<CheckId, u64>,
     /// The checks that still have findings if every state is shortened by [`SLACK`].
@@ -50,7 +50,7 @@ struct ModelRun {
 
 /// The sink of a model run. It observes the run and repeats the polled checks with more tolerance.
 struct RunObserver {
-    seen: ObservedRun,
+    observed: ObservedRun,
     tolerant: Checks,
     cluster_trace: Option<ClusterTrace>,
     sentinel_trace: Option<sentinels::SentinelTrace>,
@@ -58,7 +58,7 @@ struct RunObserver {
 
 impl Sink for RunObserver {
     fn record(&mut self, record: &Record) {
-        self.seen.record(record);
+        self.observed.record(record);
         self.tolerant.observe(record.at, &record.event);
         if let Some(cluster_trace) = &mut self.cluster_trace {
             cluster_trace.record(record);
@@ -126,7 +126,7 @@ impl Envelope {
 
     #[cfg(test)]
     pub(crate) fn all_seen(&self) -> impl Iterator<Item = &ObservedRun> {
-        self.runs.iter().map(|run| &run.seen)
+        self.runs.iter().map(|run| &run.observed)
     }
 
     fn grow(&mut self, seeds: u64) {
@@ -140,7 +140,7 @@ impl Envelope {
                 self.runner = Runner::new(plan.clone(), self.behaviour);
             }
             let mut observer = RunObserver {
-                seen: ObservedRun::new(&self.plan, begins),
+                observed: ObservedRun::new(&self.plan, begins),
                 tolerant: Checks::new(&self.tolerant, is_polled),
                 cluster_trace: plan.cluster.as_ref().map(|_| ClusterTrace::default()),
                 sentinel_trace: plan
@@ -150,7 +150,7 @@ impl Envelope {
             };
             let report = self.runner.run(seed, &mut observer);
             let RunObserver {
-                mut seen,
+                mut observed,
                 mut tolerant,
                 cluster_trace,
                 sentinel_trace,
@@ -161,7 +161,7 @@ impl Envelope {
             let sentinel_history = sentinel_trace
                 .map(|trace| sentinels::SentinelHistory::from_trace(&plan, begins, &trace.0));
             self.sentinel_histories.extend(sentinel_history);
-            seen.end();
+            observed.end();
             tolerant.end(&Ending {
                 at: Time(report.virtual_ns),
                 healed_at: self.plan.limits.heal_at,
@@ -177,7 +177,7 @@ impl Envelope {
                 !hidden && (!is_polled(*check) || tolerant.total(*check) > 0)
             };
             self.runs.push(ModelRun {
-                seen,
+                observed,
                 robust: totals.keys().copied().filter(robust).collect(),
                 totals,
                 missed: self.runner.missed().collect(),
@@ -275,26 +275,26 @@ impl Envelope {
     }
 
     fn compare_operator(&self, live: &ObservedRun, node: NodeId) -> Option<Observation> {
-        let texts = |seen: &ObservedRun| -> Vec<String> {
-            let said = seen.operator.get(&node).into_iter().flatten();
-            said.map(|(_, text)| text.clone()).collect()
+        let texts = |observed: &ObservedRun| -> Vec<String> {
+            let entries = observed.operator.get(&node).into_iter().flatten();
+            entries.map(|(_, text)| text.clone()).collect()
         };
         let real = texts(live);
         let modelled: BTreeSet<Vec<String>> =
-            self.runs.iter().map(|run| texts(&run.seen)).collect();
+            self.runs.iter().map(|run| texts(&run.observed)).collect();
         if real.is_empty() && modelled.iter().all(Vec::is_empty) {
             return None;
         }
         let at = live
             .operator
             .get(&node)
-            .and_then(|said| Some(said.first()?.0));
+            .and_then(|entries| Some(entries.first()?.0));
         let mut differences = Vec::new();
         if !modelled.contains(&real) {
             differences.push(Difference {
                 at_ms: ms(at.unwrap_or(Time::ZERO)),
                 recorded: real.join("; "),
-                model: alternatives(modelled.iter().map(|said| said.join("; "))),
+                model: alternatives(modelled.iter().map(|entries| entries.join("; "))),
             });
         }
         let what = format!("{}: replies to operator commands", self.name(node));
@@ -304,19 +304,19 @@ impl Envelope {
     /// Compares a node's states. Polls can miss short ones, so the live states must be a
     /// subsequence of some run's, and must include every state that lasts long in all runs.
     fn compare_states(&self, live: &ObservedRun, node: NodeId) -> Observation {
-        let place = usize::from(node.0);
-        let real: Vec<&str> = texts(&live.states[place]);
+        let index = usize::from(node.0);
+        let real: Vec<&str> = texts(&live.states[index]);
         let mut differences = Vec::new();
         let fits = |run: &ModelRun| {
-            let modelled = texts(&run.seen.states[place]);
+            let modelled = texts(&run.observed.states[index]);
             modelled.last() == real.last() && is_subsequence(&real, &modelled)
         };
-        let at = live.states[place].first().map_or(Time::ZERO, |(at, _)| *at);
+        let at = live.states[index].first().map_or(Time::ZERO, |(at, _)| *at);
         let model = || {
             alternatives(
                 self.runs
                     .iter()
-                    .map(|run| texts(&run.seen.states[place]).join(" > ")),
+                    .map(|run| texts(&run.observed.states[index]).join(" > ")),
             )
         };
         if !self.runs.iter().any(fits) {
@@ -328,7 +328,7 @@ impl Envelope {
         }
         let mut lasting: Option<BTreeSet<&str>> = None;
         for run in &self.runs {
-            let states = &run.seen.states[place];
+            let states = &run.observed.states[index];
             let long = states
                 .windows(2)
                 .filter(|pair| pair[1].0.since(pair[0].0) >= VISIBLE_DURATION);
@@ -355,8 +355,8 @@ impl Envelope {
     }
 
     fn compare_final_states(&self, live: &ObservedRun) -> Observation {
-        let words = |seen: &ObservedRun| {
-            let states = seen.last_states();
+        let words = |observed: &ObservedRun| {
+            let states = observed.last_states();
             let named = self.plan.nodes.iter().zip(states);
             let named: Vec<String> = named
                 .map(|(node, state)| format!("{} {state}", node.name))
@@ -364,7 +364,7 @@ impl Envelope {
             named.join("; ")
         };
         let real = words(live);
-        let modelled: BTreeSet<String> = self.runs.iter().map(|run| words(&run.seen)).collect();
+        let modelled: BTreeSet<String> = self.runs.iter().map(|run| words(&run.observed)).collect();
         let differences = if modelled.contains(&real) {
             Vec::new()
         } else {
@@ -389,23 +389,26 @@ impl Envelope {
         from: NodeId,
         to: NodeId,
     ) -> Option<Observation> {
-        let said = |seen: &ObservedRun| -> BTreeMap<String, Time> {
-            let mut said = BTreeMap::new();
-            for exchange in seen.exchanges.range((from, to, 0)..=(from, to, u64::MAX)) {
+        let entries = |observed: &ObservedRun| -> BTreeMap<String, Time> {
+            let mut entries = BTreeMap::new();
+            for exchange in observed
+                .exchanges
+                .range((from, to, 0)..=(from, to, u64::MAX))
+            {
                 let exchange = exchange.1;
                 for (what, words) in [("asks", &exchange.asks), ("is answered", &exchange.answers)]
                 {
                     if !words.is_empty() {
                         let text = format!("{what} {}", words.join(", "));
-                        said.entry(text).or_insert(exchange.at);
+                        entries.entry(text).or_insert(exchange.at);
                     }
                 }
             }
-            said
+            entries
         };
-        let real = said(live);
+        let real = entries(live);
         let runs: Vec<BTreeMap<String, Time>> =
-            self.runs.iter().map(|run| said(&run.seen)).collect();
+            self.runs.iter().map(|run| entries(&run.observed)).collect();
         let all: BTreeSet<&String> = runs.iter().flat_map(BTreeMap::keys).collect();
         if real.is_empty() && all.is_empty() {
             return None;
@@ -446,7 +449,10 @@ impl Envelope {
     }
 
     fn compare_commands(&self, live: &ObservedRun, group: usize) -> Observation {
-        let real = live.commands.iter().filter(|((its, _), _)| *its == group);
+        let real = live
+            .commands
+            .iter()
+            .filter(|((of_group, _), _)| *of_group == group);
         let mut differences = Vec::new();
         let mut total = 0;
         for (key, outcome) in real {
@@ -454,7 +460,7 @@ impl Envelope {
             if !self
                 .runs
                 .iter()
-                .any(|run| run.seen.commands.contains_key(key))
+                .any(|run| run.observed.commands.contains_key(key))
             {
                 differences.push(Difference {
                     at_ms: ms(outcome.first),
@@ -463,14 +469,14 @@ impl Envelope {
                 });
             }
         }
-        let first = self.runs.first().map(|run| &run.seen.commands);
+        let first = self.runs.first().map(|run| &run.observed.commands);
         for (key, _) in first
             .into_iter()
             .flatten()
-            .filter(|((its, _), _)| *its == group)
+            .filter(|((of_group, _), _)| *of_group == group)
         {
             let counts = self.runs.iter().map(|run| {
-                run.seen
+                run.observed
                     .commands
                     .get(key)
                     .map_or(0, |outcome| outcome.count)
@@ -494,8 +500,8 @@ impl Envelope {
 
     fn compare_findings(&self, findings: &LiveFindings) -> Vec<Observation> {
         let mut found = Vec::new();
-        let seen = |check: &CheckId| check_live_support(*check).is_ok();
-        for check in CheckId::ALL.into_iter().filter(seen) {
+        let observed = |check: &CheckId| check_live_support(*check).is_ok();
+        for check in CheckId::ALL.into_iter().filter(observed) {
             let runs = self.runs.len();
             let count = |with: &dyn Fn(&ModelRun) -> bool| {
                 let runs = self.runs.iter();
@@ -549,14 +555,14 @@ fn is_subsequence(part: &[&str], whole: &[&str]) -> bool {
 /// Lists the first three distinct texts and counts the rest.
 fn alternatives(texts: impl Iterator<Item = String>) -> String {
     let all: BTreeSet<String> = texts.collect();
-    let mut shown: Vec<String> = all.iter().take(3).cloned().collect();
+    let mut listed: Vec<String> = all.iter().take(3).cloned().collect();
     if all.len() > 3 {
-        shown.push(format!("{} more", all.len() - 3));
+        listed.push(format!("{} more", all.len() - 3));
     }
-    if shown.is_empty() {
+    if listed.is_empty() {
         return "nothing".to_owned();
     }
-    shown.join(" | ")
+    listed.join(" | ")
 }
 
 #[cfg(test)]

@@ -25,62 +25,62 @@ pub fn compare_histories(
 /// Reports recorded events that no model run has, and missing events that every model run has.
 fn compare_events(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Observation {
     let said = recorded.by_role();
-    let mut shown: BTreeMap<String, (usize, Millis)> = BTreeMap::new();
+    let mut in_model: BTreeMap<String, (usize, Millis)> = BTreeMap::new();
     for run in model {
         for (key, at) in run.by_role() {
-            let (times, latest) = shown.entry(key).or_default();
+            let (times, latest) = in_model.entry(key).or_default();
             *times += 1;
             *latest = latest.max(at);
         }
     }
-    let mut differ = Vec::new();
+    let mut differences = Vec::new();
     for (key, at) in &said {
-        if !shown.contains_key(key) {
-            differ.push(difference(*at, key, "never"));
+        if !in_model.contains_key(key) {
+            differences.push(difference(*at, key, "never"));
         }
     }
-    let missing = shown.iter().filter(|(key, (times, latest))| {
+    let missing = in_model.iter().filter(|(key, (times, latest))| {
         let is_said = said.iter().any(|(said, _)| said == *key);
         *times == model.len() && !is_said && latest + SLACK + recorded.late < recorded.end
     });
-    differ.extend(missing.map(|(key, (_, latest))| {
+    differences.extend(missing.map(|(key, (_, latest))| {
         difference(
             *latest,
             format!("missing: {key}"),
             "in every run, by this time",
         )
     }));
-    observation("Sentinel events".to_owned(), said.len(), differ)
+    observation("Sentinel events".to_owned(), said.len(), differences)
 }
 
 fn compare_times(recorded: &SentinelHistory, model: &[SentinelHistory]) -> Observation {
-    let mut differ = Vec::new();
+    let mut differences = Vec::new();
     let mut compared = 0;
     for of in SentinelMilestone::ALL {
-        let Some(seen) = recorded.time(of) else {
+        let Some(real) = recorded.time(of) else {
             continue;
         };
-        let shown: Vec<Millis> = model.iter().filter_map(|run| run.time(of)).collect();
-        let Some((least, most)) = expected_range(&shown) else {
-            differ.push(difference(
-                seen,
-                format!("{} after {seen:.0} ms", of.name()),
+        let in_model: Vec<Millis> = model.iter().filter_map(|run| run.time(of)).collect();
+        let Some((least, most)) = expected_range(&in_model) else {
+            differences.push(difference(
+                real,
+                format!("{} after {real:.0} ms", of.name()),
                 "never",
             ));
             continue;
         };
         compared += 1;
         let slack = SLACK + recorded.late;
-        if seen < least - slack || seen > most + slack {
-            let shown = format!("after {least:.0} to {most:.0} ms");
-            differ.push(difference(
-                seen,
-                format!("{} after {seen:.0} ms", of.name()),
-                shown,
+        if real < least - slack || real > most + slack {
+            let in_model = format!("after {least:.0} to {most:.0} ms");
+            differences.push(difference(
+                real,
+                format!("{} after {real:.0} ms", of.name()),
+                in_model,
             ));
         }
     }
-    observation("when".to_owned(), compared, differ)
+    observation("when".to_owned(), compared, differences)
 }
 
 /// Compares the distribution of each milestone's time over several runs of one script. Milestones
@@ -93,23 +93,24 @@ pub fn compare_distributions(
         let times = |runs: &[SentinelHistory]| -> Vec<Millis> {
             runs.iter().filter_map(|run| run.time(of)).collect()
         };
-        let (seen, shown) = (times(recorded), times(model));
-        if 2 * seen.len() < recorded.len() {
+        let (real, in_model) = (times(recorded), times(model));
+        if 2 * real.len() < recorded.len() {
             return None;
         }
-        let p_value = if shown.is_empty() {
+        let p_value = if in_model.is_empty() {
             0.0
         } else {
-            kuiper_p_value(&seen, &shown, SLACK)
+            kuiper_p_value(&real, &in_model, SLACK)
         };
         let describe = |times: &[Millis]| match min_median_max(times) {
             Some([first, median, last]) => format!("{median:.0} ms ({first:.0} to {last:.0})"),
             None => "never".to_owned(),
         };
-        let differ = p_value < SIGNIFICANCE;
-        let differ = differ.then(|| difference(0.0, describe(&seen), describe(&shown)));
-        let what = format!("{} recordings: {}", seen.len(), of.name());
-        Some(observation(what, seen.len(), Vec::from_iter(differ)))
+        let differences = p_value < SIGNIFICANCE;
+        let differences =
+            differences.then(|| difference(0.0, describe(&real), describe(&in_model)));
+        let what = format!("{} recordings: {}", real.len(), of.name());
+        Some(observation(what, real.len(), Vec::from_iter(differences)))
     };
     SentinelMilestone::ALL
         .into_iter()

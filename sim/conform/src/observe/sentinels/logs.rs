@@ -94,8 +94,8 @@ impl InstanceNames {
         let first = words.next()?;
         let what = Note::events().find(|note| note.name() == first)?;
         let words: Vec<&str> = words.collect();
-        let at = |place: usize| {
-            let port = words.get(place)?.parse().ok()?;
+        let at = |index: usize| {
+            let port = words.get(index)?.parse().ok()?;
             self.ports.get(&port).cloned()
         };
         let about = if what == Note::SwitchPrimary {

@@ -88,8 +88,8 @@ impl SentinelScript {
             .iter()
             .find(|line| line.event == LineEvent::Paired);
         let paired = paired.map_or(0.0, |line| line.t);
-        for (place, line) in recording.iter().enumerate() {
-            script.read(recording, place, line.t >= paired)?;
+        for (index, line) in recording.iter().enumerate() {
+            script.read(recording, index, line.t >= paired)?;
         }
         Ok(script)
     }
@@ -101,10 +101,10 @@ impl SentinelScript {
     fn read(
         &mut self,
         recording: &[RecordedLine],
-        place: usize,
+        index: usize,
         running: bool,
     ) -> Result<(), RecordingError> {
-        let line = &recording[place];
+        let line = &recording[index];
         let at = line.t - self.began;
         match &line.event {
             LineEvent::Meta { label, .. } => self.sentinel = json!({"version": release(label)}),
@@ -144,13 +144,13 @@ impl SentinelScript {
                 self.add_step(at, json!({"restart": {"node": self.model_name(node)}}))
             }
             LineEvent::Signal { node, sig } if running => {
-                self.add_signal(recording, place, node, sig)?
+                self.add_signal(recording, index, node, sig)?
             }
             LineEvent::Tx { node, cmd } if running && line.who == "admin" => {
                 self.add_command(at, node, cmd)?;
             }
             LineEvent::PxHold { dirs, from } if running => {
-                self.add_clog(recording, place, dirs, from.as_deref());
+                self.add_clog(recording, index, dirs, from.as_deref());
             }
             LineEvent::Op { t0, .. } => {
                 let begun = self.clients.entry(line.who.clone());
@@ -183,18 +183,18 @@ impl SentinelScript {
     fn add_signal(
         &mut self,
         recording: &[RecordedLine],
-        place: usize,
+        index: usize,
         node: &str,
         sig: &str,
     ) -> Result<(), RecordingError> {
-        let line = &recording[place];
+        let line = &recording[index];
         let at = line.t - self.began;
         let mut name = self.model_name(node);
-        let lately = recording[..place]
+        let recent = recording[..index]
             .iter()
             .rev()
             .take_while(|before| line.t - before.t < REACTION_TIME);
-        let mut said = lately.filter_map(|before| {
+        let mut said = recent.filter_map(|before| {
             let LineEvent::Log { line: text } = &before.event else {
                 return None;
             };
@@ -213,8 +213,8 @@ impl SentinelScript {
                 json!({"crash": {"node": name}})
             }
             "SIGSTOP" => {
-                let going_on = |line: &&RecordedLine| matches!(&line.event, LineEvent::Signal { node: of, sig } if of == node && sig == "SIGCONT");
-                let until = recording[place..].iter().find(going_on);
+                let resumes = |line: &&RecordedLine| matches!(&line.event, LineEvent::Signal { node: of, sig } if of == node && sig == "SIGCONT");
+                let until = recording[index..].iter().find(resumes);
                 let lasts = until.map_or(1_000.0, |until| until.t - line.t);
                 json!({"pause": {"node": name, "lasts": format!("{lasts:.0}ms")}})
             }
@@ -225,7 +225,7 @@ impl SentinelScript {
             }
         };
         // The recorder kills the old primary as soon as it sees another one.
-        let hands_over = recording[..place].iter().rev().find(|before| {
+        let hands_over = recording[..index].iter().rev().find(|before| {
             let promoted =
                 |d: &serde_json::Map<String, Value>| d.get("role") == Some(&json!("master"));
             matches!(&before.event, LineEvent::Info { d } if promoted(d) && before.who != node)
@@ -297,11 +297,11 @@ impl SentinelScript {
     /// Replaces the addresses in a command's words by node names.
     fn renamed(&self, words: &[&str]) -> Vec<String> {
         let mut renamed: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        for (place, word) in words.iter().enumerate().skip(1) {
+        for (index, word) in words.iter().enumerate().skip(1) {
             let port = word.parse().ok();
             if let Some(name) = port.and_then(|port| self.names.ports.get(&port)) {
-                renamed[place - 1].clone_from(name);
-                "6379".clone_into(&mut renamed[place]);
+                renamed[index - 1].clone_from(name);
+                "6379".clone_into(&mut renamed[index]);
             }
         }
         renamed
@@ -311,18 +311,18 @@ impl SentinelScript {
     fn add_clog(
         &mut self,
         recording: &[RecordedLine],
-        place: usize,
+        index: usize,
         dirs: &[ProxyDirection],
         from: Option<&str>,
     ) {
-        let line = &recording[place];
+        let line = &recording[index];
         let Some(to) = line.who.strip_prefix('P').filter(|to| self.is_sentinel(to)) else {
             return;
         };
         let released = |later: &&RecordedLine| {
             later.who == line.who && matches!(later.event, LineEvent::PxRelease { .. })
         };
-        let until = recording[place..].iter().find(released);
+        let until = recording[index..].iter().find(released);
         let until = until.or(recording.last()).map_or(line.t, |until| until.t);
         let mut clog = json!({
             "from": from.map_or_else(|| "sentinel".to_owned(), |from| self.model_name(from)),

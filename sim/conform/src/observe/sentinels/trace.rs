@@ -30,14 +30,14 @@ impl SentinelHistory {
     /// Builds the history from `begins` on. Nodes are named by letters, as in recordings.
     pub(crate) fn from_trace(plan: &Plan, begins: Time, records: &[Record]) -> SentinelHistory {
         let millis = |at: Time| (at.nanos() as Millis - begins.nanos() as Millis) / 1e6;
-        let called = |party: Party| match party {
+        let name_of = |party: Party| match party {
             Party::Node(NodeId(node)) => char::from(b'a' + node as u8).to_string(),
             Party::Sentinel(sentinel) => format!("s{}", sentinel.0 + 1),
         };
         let watched = plan.sentinel.as_ref().map(|sentinel| sentinel.primary);
         let mut history = SentinelHistory {
             end: millis(plan.limits.load_until),
-            primary: called(Party::Node(watched.unwrap_or(NodeId(0)))),
+            primary: name_of(Party::Node(watched.unwrap_or(NodeId(0)))),
             ..SentinelHistory::default()
         };
         for Record { at, event } in records {
@@ -46,12 +46,12 @@ impl SentinelHistory {
                 by, what, about, ..
             } = *event
             {
-                let by = called(Party::Sentinel(by));
+                let by = name_of(Party::Sentinel(by));
                 // The log line of a new epoch has no subject.
                 let about = if what == Note::NewEpoch {
                     by.clone()
                 } else {
-                    called(about)
+                    name_of(about)
                 };
                 let said = SentinelLogEntry {
                     at,
@@ -71,7 +71,7 @@ impl SentinelHistory {
                 let client = history.clients.entry(name).or_default();
                 if outcome == CommandOutcome::Served {
                     let by = plan.addresses.node(from);
-                    let by = by.map(|node| called(Party::Node(node)));
+                    let by = by.map(|node| name_of(Party::Node(node)));
                     client.served.push((at, by.unwrap_or_default()));
                     // These clients only write.
                     history.writes.0 += 1;

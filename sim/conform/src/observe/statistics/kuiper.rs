@@ -29,7 +29,7 @@ pub(crate) fn probability(real: &[BoundedValue], model: &[u64]) -> f64 {
     pooled.extend(model);
     pooled.sort_unstable();
     let next = pooled.iter().skip(1).map(Some).chain([None]);
-    let dealt = PooledSample {
+    let sample = PooledSample {
         real: real.len() as i64,
         model: model.len() as i64,
         ends: pooled
@@ -38,16 +38,16 @@ pub(crate) fn probability(real: &[BoundedValue], model: &[u64]) -> f64 {
             .map(|(v, next)| Some(v) != next)
             .collect(),
     };
-    let (k, n) = (dealt.real as f64, dealt.model as f64);
+    let (k, n) = (sample.real as f64, sample.model as f64);
     let beyond = MAX_STATISTIC * (k * n * (k + n)).sqrt();
     let differ = statistic(real, model).min(beyond as i64);
     // The difference of the distribution functions is a multiple of this.
-    let step = gcd(dealt.real, dealt.model).max(1);
+    let step = gcd(sample.real, sample.model).max(1);
     let mut less = 0.0;
     let mut high = 0;
     while high < differ {
         // Add the assignments whose largest difference is exactly `high`.
-        less += dealt.between(high - differ, high) - dealt.between(high - differ, high - step);
+        less += sample.between(high - differ, high) - sample.between(high - differ, high - step);
         high += step;
     }
     (1.0 - less).clamp(0.0, 1.0)
@@ -96,26 +96,26 @@ impl PooledSample {
     fn between(&self, low: i64, high: i64) -> f64 {
         let (k, n) = (self.real, self.model);
         // Indexed by the number of values assigned to the real sample so far.
-        let mut chances = vec![0.0; k as usize + 1];
-        chances[0] = 1.0;
-        for (dealt, ends) in (0..).zip(&self.ends) {
-            let left = (k + n - dealt) as f64;
-            for real in (0..=k.min(dealt)).rev() {
-                let here = chances[real as usize];
+        let mut probabilities = vec![0.0; k as usize + 1];
+        probabilities[0] = 1.0;
+        for (assigned, ends) in (0..).zip(&self.ends) {
+            let left = (k + n - assigned) as f64;
+            for real in (0..=k.min(assigned)).rev() {
+                let here = probabilities[real as usize];
                 if real < k {
-                    chances[real as usize + 1] += here * (k - real) as f64 / left;
+                    probabilities[real as usize + 1] += here * (k - real) as f64 / left;
                 }
-                chances[real as usize] = here * (n - dealt + real).max(0) as f64 / left;
+                probabilities[real as usize] = here * (n - assigned + real).max(0) as f64 / left;
             }
             if *ends {
-                for (real, chance) in (0..).zip(&mut chances) {
-                    let differ = (k + n) * real - k * (dealt + 1);
+                for (real, mass) in (0..).zip(&mut probabilities) {
+                    let differ = (k + n) * real - k * (assigned + 1);
                     if differ <= low || differ > high {
-                        *chance = 0.0;
+                        *mass = 0.0;
                     }
                 }
             }
         }
-        chances[k as usize]
+        probabilities[k as usize]
     }
 }

@@ -42,15 +42,17 @@ pub(crate) fn kuiper_p_value(real: &[f64], model: &[f64], blur: f64) -> f64 {
     probability(&real.collect::<Vec<_>>(), &model)
 }
 
-/// Returns the two-sided p-value of a binomial test: `seen` successes in `all` trials with
+/// Returns the two-sided p-value of a binomial test: `successes` successes in `trials` trials with
 /// probability `share`.
-pub(crate) fn binomial_p_value(seen: usize, all: usize, share: f64) -> f64 {
-    let chance = |times: usize| {
-        let ways = (0..times).map(|i| (all - i) as f64 / (i + 1) as f64);
-        ways.product::<f64>() * share.powi(times as i32) * (1.0 - share).powi((all - times) as i32)
+pub(crate) fn binomial_p_value(successes: usize, trials: usize, share: f64) -> f64 {
+    let mass = |times: usize| {
+        let ways = (0..times).map(|i| (trials - i) as f64 / (i + 1) as f64);
+        ways.product::<f64>()
+            * share.powi(times as i32)
+            * (1.0 - share).powi((trials - times) as i32)
     };
-    let at_most: f64 = (0..=seen).map(chance).sum();
-    let at_least: f64 = (seen..=all).map(chance).sum();
+    let at_most: f64 = (0..=successes).map(mass).sum();
+    let at_least: f64 = (successes..=trials).map(mass).sum();
     2.0 * at_most.min(at_least)
 }
 

@@ -308,8 +308,8 @@ fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
         Some(Value::String(who)) => format!("a line \"{named}\" of {}", quoted(who)),
         _ => format!("a line \"{named}\""),
     };
-    let said = phrase(error);
-    if let Some(name) = said.strip_prefix("missing field ") {
+    let message = phrase(error);
+    if let Some(name) = message.strip_prefix("missing field ") {
         return (format!("{here} without {name}"), format!("field {name}"));
     }
     // serde does not name the faulty field, so find the one whose removal changes the error.
@@ -325,13 +325,16 @@ fn explain_error(fields: &Map<String, Value>, error: &str) -> (String, String) {
         deserialize(&rest).err().is_none_or(|other| other != error)
     });
     let at = fault.map_or(String::new(), |name| format!("\"{name}\": "));
-    match said
+    match message
         .strip_prefix("found ")
-        .and_then(|said| said.rsplit_once(", expected "))
+        .and_then(|message| message.rsplit_once(", expected "))
     {
         Some((found, "f64")) => (format!("{at}{found} in {here}"), "a number".to_owned()),
         Some((found, expected)) => (format!("{at}{found} in {here}"), expected.to_owned()),
-        None => (format!("{at}{said} in {here}"), "a valid value".to_owned()),
+        None => (
+            format!("{at}{message} in {here}"),
+            "a valid value".to_owned(),
+        ),
     }
 }
 

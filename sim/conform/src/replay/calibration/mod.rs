@@ -9,7 +9,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
 use crate::recording::node_table::NodeTable;
-use crate::recording::traffic::{ProxyChunk, openers, proxy_chunks};
+use crate::recording::traffic::{ProxyChunk, proxy_chunks};
 use crate::recording::{LineEvent, ProxyDirection, RecordedLine, instant};
 use clocks::cron_timing;
 
@@ -82,9 +82,9 @@ impl Calibration {
         let clocks = nodes
             .iter()
             .map(|of| cron_timing(recording, node_table, *of, role_change, stops));
-        let said = |line: &RecordedLine| matches!(line.event, LineEvent::PxDelay { .. });
+        let is_stated = |line: &RecordedLine| matches!(line.event, LineEvent::PxDelay { .. });
         let mut delays = Vec::new();
-        if !recording.iter().any(said) {
+        if !recording.iter().any(is_stated) {
             for of in &nodes {
                 delays.extend(infer_delays(recording, node_table, *of));
             }
@@ -147,19 +147,19 @@ fn unexplained_getacks(
     node_table: &NodeTable,
     of: NodeId,
 ) -> Vec<(Time, NodeId)> {
-    let told = recording
+    let waits = recording
         .iter()
         .filter(|line| matches!(&line.event, LineEvent::Tx { cmd, .. } if cmd.starts_with("WAIT")));
-    let told = told.map(|line| instant(line.t));
-    let told: Vec<Time> = told.collect();
+    let waits = waits.map(|line| instant(line.t));
+    let waits: Vec<Time> = waits.collect();
     let chunks = proxy_chunks(recording, node_table, of);
     let asked =
         chunks.filter(|s| s.incoming && s.way == ProxyDirection::S2c && s.data.contains(GETACK));
-    let silent = asked.filter(|s| {
+    let unexplained = asked.filter(|s| {
         let near = |at: &Time| *at <= s.at && s.at.since(*at) < Duration::millis(50);
-        !told.iter().any(near)
+        !waits.iter().any(near)
     });
-    silent.map(|s| (s.at, of)).collect()
+    unexplained.map(|s| (s.at, of)).collect()
 }
 
 fn loading(recording: &[RecordedLine], node_table: &NodeTable) -> Vec<(NodeId, Time, Time)> {
@@ -347,6 +347,7 @@ fn sync_delay(recording: &[RecordedLine], node_table: &NodeTable) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::recording::traffic::openers;
 
     fn lines(text: &str) -> Vec<RecordedLine> {
         let parse = |line| serde_json::from_str(line).expect("a line");

@@ -26,7 +26,7 @@ impl UnmatchedCommands {
         let ops = comparison.plan.clients.ops.iter().enumerate();
         let supported = ops.filter(|(_, op)| op.command.is_ok());
         UnmatchedCommands {
-            open: supported.map(|(place, _)| place).collect(),
+            open: supported.map(|(index, _)| index).collect(),
             first: BTreeMap::new(),
         }
     }
@@ -43,10 +43,10 @@ impl UnmatchedCommands {
     ) {
         let ops = &comparison.plan.clients.ops;
         let mut open = std::mem::take(&mut self.open);
-        open.retain(|place| !agrees(comparison, run, &ops[*place], &run.playback.ops[*place]));
-        for place in &open {
-            let text = || describe_modelled(comparison, &run.playback.ops[*place]);
-            self.first.entry(*place).or_insert_with(text);
+        open.retain(|index| !agrees(comparison, run, &ops[*index], &run.playback.ops[*index]));
+        for index in &open {
+            let text = || describe_modelled(comparison, &run.playback.ops[*index]);
+            self.first.entry(*index).or_insert_with(text);
         }
         self.open = open;
     }
@@ -55,7 +55,7 @@ impl UnmatchedCommands {
     pub(super) fn observations(self, comparison: &ReplayComparison<'_>) -> Vec<Observation> {
         let mut groups: BTreeMap<&str, ObservationBuilder> = BTreeMap::new();
         let mut unsupported: BTreeMap<&str, (u32, &str)> = BTreeMap::new();
-        for (place, op) in comparison.plan.clients.ops.iter().enumerate() {
+        for (index, op) in comparison.plan.clients.ops.iter().enumerate() {
             if let Err(why) = &op.command {
                 unsupported
                     .entry(client_group(&op.who))
@@ -71,7 +71,7 @@ impl UnmatchedCommands {
                     ))
                 });
             builder.compared += 1;
-            if self.open.contains(&place) {
+            if self.open.contains(&index) {
                 let who = format!(
                     "{} {} at {}: ",
                     op.who,
@@ -81,11 +81,11 @@ impl UnmatchedCommands {
                 builder.differ(
                     op.issued,
                     who + &describe_recorded(comparison, op),
-                    self.first[&place].clone(),
+                    self.first[&index].clone(),
                 );
             }
         }
-        let compared = groups.into_values().map(ObservationBuilder::observation);
+        let compared = groups.into_values().map(ObservationBuilder::finish);
         let unsupported = unsupported.into_iter().map(|(group, (count, why))| {
             not_compared(format!("clients {group}*: {count} commands"), why)
         });

@@ -22,7 +22,7 @@ struct RecordedReplIds {
     first: String,
 }
 
-fn require(comparison: &ReplayComparison<'_>, name: &str) -> RecordedReplIds {
+fn recorded_ids_of(comparison: &ReplayComparison<'_>, name: &str) -> RecordedReplIds {
     let mut ids = RecordedReplIds::default();
     for line in comparison.recording.iter().filter(|line| line.who == name) {
         let LineEvent::Info { d } = &line.event else {
@@ -44,12 +44,12 @@ fn require(comparison: &ReplayComparison<'_>, name: &str) -> RecordedReplIds {
 
 /// Names an ID by its order of first appearance, adding it to `ids` if it is new.
 fn name_id<Id: PartialEq + Clone>(ids: &mut Vec<Id>, id: &Id) -> String {
-    let place = ids.iter().position(|other| other == id);
-    let place = place.unwrap_or_else(|| {
+    let index = ids.iter().position(|other| other == id);
+    let index = index.unwrap_or_else(|| {
         ids.push(id.clone());
         ids.len() - 1
     });
-    match place {
+    match index {
         0 => "the first id".to_owned(),
         n => format!("new id {n}"),
     }
@@ -115,11 +115,11 @@ fn compare_offsets(
     builder: &mut ObservationBuilder,
 ) {
     let steps = &comparison.plan.script.steps;
-    let asked = steps.iter().enumerate().filter_map(|(place, step)| {
+    let asked = steps.iter().enumerate().filter_map(|(index, step)| {
         let Some(ScriptAction::Command { node, text, .. }) = step.act() else {
             return None;
         };
-        (text == "ROLE").then_some((place, *node))
+        (text == "ROLE").then_some((index, *node))
     });
     let asked: Vec<(usize, NodeId)> = asked.collect();
     for pair in asked.windows(2).filter(|pair| pair[0].1 != pair[1].1) {
@@ -138,7 +138,7 @@ fn compare_offsets(
         let (Some(one), Some(other), false) = (recorded.0, recorded.1, busy) else {
             continue;
         };
-        let model = [pair[0].0, pair[1].0].map(|place| run.playback.offsets[place]);
+        let model = [pair[0].0, pair[1].0].map(|index| run.playback.offsets[index]);
         let equal = |equal| if equal { "equal" } else { "not equal" };
         let (recorded, model) = (equal(one == other), equal(model[0] == model[1]));
         builder.compare_texts(second.at, "offsets ", recorded, model);
@@ -148,9 +148,9 @@ fn compare_offsets(
 /// Returns the offset in the reply to the `ROLE` command on `line`.
 fn reported_offset(comparison: &ReplayComparison<'_>, line: usize) -> Option<String> {
     let (_, reply) = operator::reply_after(comparison.recording, line)?;
-    let place = match reply.get(0)?.as_str()? {
+    let index = match reply.get(0)?.as_str()? {
         "$master" => 1,
         _ => 4,
     };
-    Some(reply.get(place)?.as_str()?.to_owned())
+    Some(reply.get(index)?.as_str()?.to_owned())
 }

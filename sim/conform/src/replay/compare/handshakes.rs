@@ -71,12 +71,12 @@ fn compare_handshakes(
         handshakes
     };
     let (recorded, model) = (distinct(recorded), distinct(model));
-    for place in 0..recorded.len().max(model.len()) {
-        let at = recorded.get(place).or(recorded.last());
+    for index in 0..recorded.len().max(model.len()) {
+        let at = recorded.get(index).or(recorded.last());
         let nothing = HandshakeLog::default();
         let handshake = |handshakes: &[(Time, HandshakeLog)]| {
             let handshake = handshakes
-                .get(place)
+                .get(index)
                 .map_or(&nothing, |(_, handshake)| handshake);
             handshake.clone()
         };

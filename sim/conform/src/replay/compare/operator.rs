@@ -9,9 +9,9 @@ use crate::recording::{LineEvent, RecordedLine, instant};
 use crate::replay::replies;
 use crate::replay::script::{ScriptAction, StepKind};
 
-/// Returns the reply to the operator's command on the line at `place`.
-pub(super) fn reply_after(recording: &[RecordedLine], place: usize) -> Option<(Time, &Value)> {
-    let after = recording[place + 1..].iter();
+/// Returns the reply to the operator's command on the line at `index`.
+pub(super) fn reply_after(recording: &[RecordedLine], index: usize) -> Option<(Time, &Value)> {
+    let after = recording[index + 1..].iter();
     let mut after = after.filter(|line| line.who == "admin");
     let next =
         after.find(|line| matches!(line.event, LineEvent::Rx { .. } | LineEvent::Tx { .. }))?;
@@ -29,7 +29,7 @@ pub(super) fn compare_run(
     let mut replies = ObservationBuilder::new("operator: replies");
     let mut waits = ObservationBuilder::new("script: what it waited for");
     let mut others = Vec::new();
-    for (place, step) in plan.script.steps.iter().enumerate() {
+    for (index, step) in plan.script.steps.iter().enumerate() {
         match &step.what {
             StepKind::Do(ScriptAction::Command {
                 text,
@@ -39,7 +39,7 @@ pub(super) fn compare_run(
                 let recorded = reply_after(comparison.recording, step.line);
                 let recorded =
                     recorded.map(|(_, reply)| replies::recorded(reply, text, &plan.node_table));
-                let model = run.playback.operator[place].as_ref();
+                let model = run.playback.operator[index].as_ref();
                 replies.compare_texts(
                     step.at,
                     &format!("{text}: "),
@@ -54,7 +54,7 @@ pub(super) fn compare_run(
             }) => others.push(not_compared(format!("operator: {text}"), why)),
             StepKind::Wait(wait) => {
                 waits.compared += 1;
-                if run.playback.timed_out.contains(&place) {
+                if run.playback.timed_out.contains(&index) {
                     let recorded = format!("reached {wait:?}");
                     waits.differ(step.at, recorded, "timed out waiting".to_owned());
                 }

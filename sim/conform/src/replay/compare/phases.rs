@@ -54,16 +54,16 @@ fn compare_order(
 ) {
     let recorded = of_node(&comparison.milestones, node);
     let model = of_node(&run.playback.milestones, node);
-    for place in 0..recorded.len().max(model.len()) {
-        let at = recorded.get(place).or(recorded.last()).map(|m| m.at);
+    for index in 0..recorded.len().max(model.len()) {
+        let at = recorded.get(index).or(recorded.last()).map(|m| m.at);
         let text = |milestone: Option<&FailoverMilestone>| {
             milestone.map_or("nothing more".to_owned(), |m| m.what.to_string())
         };
         builder.compare_texts(
             at.unwrap_or_default(),
             "",
-            &text(recorded.get(place)),
-            &text(model.get(place)),
+            &text(recorded.get(index)),
+            &text(model.get(index)),
         );
     }
 }

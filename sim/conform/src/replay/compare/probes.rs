@@ -22,9 +22,9 @@ pub(super) struct UnmatchedProbeFacts {
 impl UnmatchedProbeFacts {
     pub(super) fn new(comparison: &ReplayComparison<'_>) -> UnmatchedProbeFacts {
         let probes = comparison.plan.clients.probes.iter().enumerate();
-        let facts = probes.flat_map(|(place, probe)| {
+        let facts = probes.flat_map(|(index, probe)| {
             let end = probe.cut_short.is_none();
-            (0..probe.received.len() + usize::from(end)).map(move |fact| (place, fact))
+            (0..probe.received.len() + usize::from(end)).map(move |fact| (index, fact))
         });
         UnmatchedProbeFacts {
             open: facts.collect(),
@@ -43,14 +43,14 @@ impl UnmatchedProbeFacts {
         run: &AlignedPlayback,
     ) {
         let mut open = std::mem::take(&mut self.open);
-        open.retain(|(place, fact)| {
-            let probe = &comparison.plan.clients.probes[*place];
-            !agrees(comparison, run, probe, &run.playback.probes[*place], *fact)
+        open.retain(|(index, fact)| {
+            let probe = &comparison.plan.clients.probes[*index];
+            !agrees(comparison, run, probe, &run.playback.probes[*index], *fact)
         });
-        for (place, fact) in &open {
-            let probe = &comparison.plan.clients.probes[*place];
-            let text = || describe_modelled(probe, &run.playback.probes[*place], *fact);
-            self.first.entry((*place, *fact)).or_insert_with(text);
+        for (index, fact) in &open {
+            let probe = &comparison.plan.clients.probes[*index];
+            let text = || describe_modelled(probe, &run.playback.probes[*index], *fact);
+            self.first.entry((*index, *fact)).or_insert_with(text);
         }
         self.open = open;
     }
@@ -58,18 +58,18 @@ impl UnmatchedProbeFacts {
     /// Returns one observation for each probe, and one for each part of it that was skipped.
     pub(super) fn observations(self, comparison: &ReplayComparison<'_>) -> Vec<Observation> {
         let mut observations = Vec::new();
-        for (place, probe) in comparison.plan.clients.probes.iter().enumerate() {
+        for (index, probe) in comparison.plan.clients.probes.iter().enumerate() {
             let name = comparison.plan.node_table.name(probe.node);
             let what = format!("{} at {name}: replies", probe.who);
             let ended = usize::from(probe.cut_short.is_none());
             let mut builder = ObservationBuilder::new(what.clone());
             builder.compared = (probe.received.len() + ended) as u32;
-            for (_, fact) in self.open.iter().filter(|(of, _)| *of == place) {
+            for (_, fact) in self.open.iter().filter(|(of, _)| *of == index) {
                 let at = probe.received.get(*fact).or(probe.received.last());
                 builder.differ(
                     at.map_or(probe.opened_at, |received| received.at),
                     describe_recorded(probe, *fact),
-                    self.first[&(place, *fact)].clone(),
+                    self.first[&(index, *fact)].clone(),
                 );
             }
             observations.push(builder.finish());

@@ -83,10 +83,10 @@ fn compare_states(
     model: &[(Time, NodeState)],
     builder: &mut ObservationBuilder,
 ) {
-    let lasting = |place: usize| -> bool {
-        let until = model.get(place + 1).map(|(at, _)| *at);
+    let lasting = |index: usize| -> bool {
+        let until = model.get(index + 1).map(|(at, _)| *at);
         let until = until.or(run.playback.steps.last().copied());
-        until.unwrap_or_default().since(model[place].0) > VISIBLE_DURATION + comparison.lag()
+        until.unwrap_or_default().since(model[index].0) > VISIBLE_DURATION + comparison.lag()
     };
     let matched = align(recorded, model, &lasting);
     for (at, state) in recorded.iter().zip(&matched).filter_map(|(r, m)| match m {
@@ -99,16 +99,16 @@ fn compare_states(
             "not at this point in the sequence".to_owned(),
         );
     }
-    for (place, (at, state)) in model.iter().enumerate() {
-        let seen = matched.contains(&Some(place)) || {
+    for (index, (at, state)) in model.iter().enumerate() {
+        let seen = matched.contains(&Some(index)) || {
             let seen = |other: &usize| matched.contains(&Some(*other)) && model[*other].1 == *state;
             let unseen = |other: &usize| !lasting(*other);
             // Equal states look like one if the states between them are too short to be seen.
-            let before = (0..place).rev().find(|other| !unseen(other));
-            let after = (place + 1..model.len()).find(|other| !unseen(other));
+            let before = (0..index).rev().find(|other| !unseen(other));
+            let after = (index + 1..model.len()).find(|other| !unseen(other));
             before.as_ref().is_some_and(seen) || after.as_ref().is_some_and(seen)
         };
-        if lasting(place) && !seen {
+        if lasting(index) && !seen {
             let recorded = "not at this point in the sequence".to_owned();
             builder.differ(*at, recorded, state.to_string());
         }

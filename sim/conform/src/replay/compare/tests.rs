@@ -30,7 +30,7 @@ const REST: &str = r#"{"t":2000.2,"who":"PB","ev":"px","link":1,"dir":"s2c","n":
 {"t":2000.6,"who":"PB","ev":"px","link":1,"dir":"s2c","n":15,"data":"+OK\r\n+OK\r\n+OK\r\n"}
 {"t":2000.7,"who":"PB","ev":"px","link":1,"dir":"c2s","n":49,"data":"*4\r\n$5\r\nPSYNC\r\n$4\r\nabcd\r\n$4\r\n1001\r\n$8\r\nFAILOVER\r\n"}"#;
 
-fn lines(parts: &[&str]) -> Vec<Line> {
+fn lines(parts: &[&str]) -> Vec<RecordedLine> {
     let text = parts.join("\n");
     let lines = text.lines().filter(|line| !line.is_empty());
     lines
@@ -40,8 +40,8 @@ fn lines(parts: &[&str]) -> Vec<Line> {
 
 fn playback(parts: &[&str]) -> (ReplayPlan, Playback) {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
-    let plan = plan(&lines(parts), behaviour).expect("a script");
-    let run = run(&plan, &[], &TimeMap::default(), ClientShift::default());
+    let plan = read_plan(&lines(parts), behaviour).expect("a script");
+    let run = play_aligned(&plan, &[], &TimeMap::default(), ClientShift::default());
     (plan, run.playback)
 }
 
@@ -225,7 +225,8 @@ fn data_missing_from_a_recording_is_no_difference() {
 {"t":502,"who":"admin","ev":"tx","node":"B","cmd":"ROLE"}
 {"t":503,"who":"admin","ev":"rx","node":"B","reply":["$slave","$127.0.0.1",":7011","$connected",":70"]}"#;
     let behaviour = Behaviour::named("8.0.1").expect("a version");
-    let observed = compare_run(&lines(&[PAIR, rest, &end(1000)]), behaviour).expect("a script");
+    let observed =
+        replay_and_compare(&lines(&[PAIR, rest, &end(1000)]), behaviour).expect("a script");
     assert!(!observed.iter().any(Observation::differs), "{observed:#?}");
     let compared: u32 = observed.iter().map(|one| one.compared).sum();
     assert!(compared > 5, "{observed:#?}");

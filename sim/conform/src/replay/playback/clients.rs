@@ -104,7 +104,7 @@ impl<'a> ClientDriver<'a> {
             ops: vec![CommandReplies::default(); plan.clients.ops.len()],
             probes: vec![ProbeReplies::default(); plan.clients.probes.len()],
         };
-        for (place, op) in plan.clients.ops.iter().enumerate() {
+        for (index, op) in plan.clients.ops.iter().enumerate() {
             if op.command.is_ok() {
                 let issued = match shift.pace {
                     RedirectPace::AsRecorded | RedirectPace::AtOnce => op.issued,
@@ -113,15 +113,15 @@ impl<'a> ClientDriver<'a> {
                 let at = clients.at(issued);
                 clients
                     .tasks
-                    .insert((at, ClientTask::Issue(place, op.start.0)));
+                    .insert((at, ClientTask::Issue(index, op.start.0)));
             }
         }
-        for (place, probe) in plan.clients.probes.iter().enumerate() {
+        for (index, probe) in plan.clients.probes.iter().enumerate() {
             let at = clients.at(probe.opened_at);
-            clients.tasks.insert((at, ClientTask::Connect(place)));
+            clients.tasks.insert((at, ClientTask::Connect(index)));
             if let Some(left) = probe.left {
                 let at = clients.at(left).max(at);
-                clients.tasks.insert((at, ClientTask::Leave(place)));
+                clients.tasks.insert((at, ClientTask::Leave(index)));
             }
         }
         clients
@@ -167,58 +167,58 @@ impl<'a> ClientDriver<'a> {
         }
     }
 
-    fn issue(&mut self, place: usize, node: NodeId, harness: &mut Harness) {
-        let op = &self.plan.clients.ops[place];
+    fn issue(&mut self, index: usize, node: NodeId, harness: &mut Harness) {
+        let op = &self.plan.clients.ops[index];
         let Ok(command) = op.command else { return };
-        self.ops[place].sent = harness.now;
+        self.ops[index].sent = harness.now;
         let op_who = op.who.as_str();
         if self.lost.get(op_who) == Some(&node) {
             // The client notices the closed connection only by using it.
             self.lost.remove(op_who);
-            self.retry_elsewhere(place, node, harness.now);
+            self.retry_elsewhere(index, node, harness.now);
             return;
         }
         let Some(client) = harness.try_connect(node) else {
-            self.retry_elsewhere(place, node, harness.now);
+            self.retry_elsewhere(index, node, harness.now);
             return;
         };
         let preamble = op.kind.preamble();
-        for said in preamble {
-            harness.submit(client, *said);
+        for setup in preamble {
+            harness.submit(client, *setup);
         }
         harness.submit(client, command);
-        let owner = (ConnectionOwner::Op(place, preamble.len()), node);
+        let owner = (ConnectionOwner::Op(index, preamble.len()), node);
         self.owners.insert(client, owner);
     }
 
-    fn retry_elsewhere(&mut self, place: usize, node: NodeId, now: Time) {
-        self.ops[place].failures += 1;
+    fn retry_elsewhere(&mut self, index: usize, node: NodeId, now: Time) {
+        self.ops[index].failures += 1;
         let to = self.plan.node_table.next_node(node);
         self.tasks
-            .insert((now + AFTER_FAILURE, ClientTask::Issue(place, to.0)));
+            .insert((now + AFTER_FAILURE, ClientTask::Issue(index, to.0)));
     }
 
     /// Schedules a probe's next command, once it has as many replies as it had at that point of the
     /// recording.
-    fn schedule_next(&mut self, place: usize, now: Time) {
-        let state = &self.probe_states[place];
-        let next = self.plan.clients.probes[place]
+    fn schedule_next(&mut self, index: usize, now: Time) {
+        let state = &self.probe_states[index];
+        let next = self.plan.clients.probes[index]
             .requests
             .get(state.sent_count);
         if let Some(send) = next.filter(|send| send.after <= state.answers) {
             let at = self.at(send.at).max(now);
-            self.tasks.insert((at, ClientTask::SendNext(place)));
+            self.tasks.insert((at, ClientTask::SendNext(index)));
         }
     }
 
-    fn send_next(&mut self, place: usize, harness: &mut Harness) {
-        let state = &mut self.probe_states[place];
-        let send = &self.plan.clients.probes[place].requests[state.sent_count];
+    fn send_next(&mut self, index: usize, harness: &mut Harness) {
+        let state = &mut self.probe_states[index];
+        let send = &self.plan.clients.probes[index].requests[state.sent_count];
         state.sent_count += 1;
         if let (Some(client), Ok(command)) = (state.client, &send.command) {
             harness.submit(client, *command);
         }
-        self.schedule_next(place, harness.now);
+        self.schedule_next(index, harness.now);
     }
 
     /// Handles the replies and closes on these connections.
@@ -230,17 +230,17 @@ impl<'a> ClientDriver<'a> {
             let replies = harness.replies(*client);
             let open = harness.is_open(*client);
             match owner {
-                ConnectionOwner::Op(place, before) => {
-                    self.handle_command_replies(place, before, node, *client, &replies, harness);
+                ConnectionOwner::Op(index, before) => {
+                    self.handle_command_replies(index, before, node, *client, &replies, harness);
                     if !open && self.owners.remove(client).is_some() {
-                        self.retry_elsewhere(place, node, harness.now);
+                        self.retry_elsewhere(index, node, harness.now);
                     }
                 }
-                ConnectionOwner::Probe(place) => {
-                    self.handle_probe_replies(place, &replies, harness.now);
+                ConnectionOwner::Probe(index) => {
+                    self.handle_probe_replies(index, &replies, harness.now);
                     if !open {
-                        self.probes[place].closed = Some(harness.now);
-                        self.probe_states[place].client = None;
+                        self.probes[index].closed = Some(harness.now);
+                        self.probe_states[index].client = None;
                         self.owners.remove(client);
                     }
                 }
@@ -250,7 +250,7 @@ impl<'a> ClientDriver<'a> {
 
     fn handle_command_replies(
         &mut self,
-        place: usize,
+        index: usize,
         mut before: usize,
         node: NodeId,
         client: ClientHandle,
@@ -261,20 +261,20 @@ impl<'a> ClientDriver<'a> {
             if before > 0 {
                 before -= 1;
                 self.owners
-                    .insert(client, (ConnectionOwner::Op(place, before), node));
+                    .insert(client, (ConnectionOwner::Op(index, before), node));
                 continue;
             }
             self.owners.remove(&client);
             if !harness.is_open(client) {
-                let who = &self.plan.clients.ops[place].who;
+                let who = &self.plan.clients.ops[index].who;
                 self.lost.insert(who, node);
             }
             harness.hang_up(client);
             let text = replies::modelled(reply, &self.plan.words, &self.plan.node_table);
-            let received = &mut self.ops[place];
+            let received = &mut self.ops[index];
             match replies::target(&text, &self.plan.node_table) {
                 Some(to) => {
-                    let op = &self.plan.clients.ops[place];
+                    let op = &self.plan.clients.ops[index];
                     let pace = match self.shift.pace {
                         RedirectPace::AtOnce => IMMEDIATE_TURNAROUND,
                         RedirectPace::AsRecorded => op.pace(received.redirects.len()),
@@ -288,7 +288,7 @@ impl<'a> ClientDriver<'a> {
                     let most = MAX_REDIRECTS + 4 * op.count.min(MAX_PLAUSIBLE_REDIRECTS);
                     if received.redirects.len() < most as usize {
                         self.tasks
-                            .insert((harness.now + pace, ClientTask::Issue(place, to.0)));
+                            .insert((harness.now + pace, ClientTask::Issue(index, to.0)));
                     }
                 }
                 None => received.answer = Some((node, harness.now, text)),
@@ -297,24 +297,24 @@ impl<'a> ClientDriver<'a> {
         }
     }
 
-    fn handle_probe_replies(&mut self, place: usize, replies: &[Reply], now: Time) {
+    fn handle_probe_replies(&mut self, index: usize, replies: &[Reply], now: Time) {
         for reply in replies {
             let answers = !matches!(reply, Reply::Published(_));
-            let requests = &self.plan.clients.probes[place].requests;
-            let asked = requests.get(self.probe_states[place].answers);
+            let requests = &self.plan.clients.probes[index].requests;
+            let asked = requests.get(self.probe_states[index].answers);
             let kind = asked.and_then(|send| send.command.as_ref().ok());
             let kind = kind.map_or(CommandKind::Ping, |command| command.kind());
             let text = replies::answer(reply, kind, &self.plan.words, &self.plan.node_table);
-            self.probes[place].received.push((now, text, answers));
+            self.probes[index].received.push((now, text, answers));
             if answers {
-                let state = &mut self.probe_states[place];
+                let state = &mut self.probe_states[index];
                 state.answers += 1;
-                let next = self.plan.clients.probes[place]
+                let next = self.plan.clients.probes[index]
                     .requests
                     .get(state.sent_count);
                 // A command that did not wait for this reply is scheduled already.
                 if next.is_some_and(|send| send.after == state.answers) {
-                    self.schedule_next(place, now);
+                    self.schedule_next(index, now);
                 }
             }
         }

@@ -252,8 +252,8 @@ fn is_met(wait: ScriptCondition, harness: &Harness, handshakes: &HandshakeProgre
             asked,
             answered,
         } => {
-            let (said, heard) = handshakes.of(from, to);
-            said >= asked && heard >= answered
+            let (requests, replies) = handshakes.of(from, to);
+            requests >= asked && replies >= answered
         }
         ScriptCondition::PsyncFailover => handshakes.asked_failover,
     }

@@ -118,30 +118,35 @@ pub fn compare_manual_failovers(
     let one = coverage == SampleCoverage::OneRun;
     let when = recorded.first().map_or(0.0, |run| run.start);
     let mut rows = Vec::new();
-    let [seen, modelled] = both(facts);
-    let differ = compare_sets(&seen, &modelled, SetMatch::Equal);
-    rows.push(row("facts of the failover", seen.len(), differ, when));
-    let [seen, modelled] = both(held_routes);
+    let [real, modelled] = both(facts);
+    let differences = compare_sets(&real, &modelled, SetMatch::Equal);
+    rows.push(row("facts of the failover", real.len(), differences, when));
+    let [real, modelled] = both(held_routes);
     let matching = if one {
         SetMatch::Within
     } else {
         SetMatch::Equal
     };
-    let differ = compare_sets(&seen, &modelled, matching);
+    let differences = compare_sets(&real, &modelled, matching);
     rows.push(row(
         "ways of writes that A held",
-        count(&seen),
-        differ,
+        count(&real),
+        differences,
         when,
     ));
-    let [seen, modelled] = both(ManualFailoverRun::answers);
+    let [real, modelled] = both(ManualFailoverRun::answers);
     let matching = match coverage {
         // Few requests reach a given node during a given phase.
         SampleCoverage::OneRun | SampleCoverage::UpperBounds => SetMatch::WithinWhereAsked,
         SampleCoverage::All => SetMatch::Equal,
     };
-    let differ = compare_sets(&seen, &modelled, matching);
-    rows.push(row("answers in each phase", count(&seen), differ, when));
+    let differences = compare_sets(&real, &modelled, matching);
+    rows.push(row(
+        "answers in each phase",
+        count(&real),
+        differences,
+        when,
+    ));
     rows.push(compare_chains(recorded, model, coverage, when));
     rows.push(compare_order(recorded, model, coverage, when));
     for (from, to, packets) in STEPS {
@@ -183,14 +188,19 @@ fn count(sets: &FactSets) -> usize {
     sets.values().map(BTreeSet::len).sum()
 }
 
-fn row(what: &str, compared: usize, differ: Vec<(String, String)>, at_ms: Millis) -> Observation {
-    if compared == 0 && differ.is_empty() {
+fn row(
+    what: &str,
+    compared: usize,
+    differences: Vec<(String, String)>,
+    at_ms: Millis,
+) -> Observation {
+    if compared == 0 && differences.is_empty() {
         return not_compared(what, "the recording has no data for it");
     }
-    let differ = differ
+    let differences = differences
         .into_iter()
         .map(|(recorded, model)| difference(at_ms, recorded, model));
-    observation(what.to_owned(), compared, differ.collect())
+    observation(what.to_owned(), compared, differences.collect())
 }
 
 /// The rule by which a recorded set of values matches the model's.
@@ -210,13 +220,13 @@ fn compare_sets(
     matching: SetMatch,
 ) -> Vec<(String, String)> {
     let nothing = BTreeSet::new();
-    let mut differ = Vec::new();
-    for (key, seen) in recorded {
+    let mut differences = Vec::new();
+    for (key, real) in recorded {
         let modelled = model.get(key).unwrap_or(&nothing);
         let same = match matching {
-            SetMatch::Within => seen.is_subset(modelled),
-            SetMatch::WithinWhereAsked => modelled.is_empty() || seen.is_subset(modelled),
-            SetMatch::Equal => seen == modelled,
+            SetMatch::Within => real.is_subset(modelled),
+            SetMatch::WithinWhereAsked => modelled.is_empty() || real.is_subset(modelled),
+            SetMatch::Equal => real == modelled,
         };
         if !same {
             let describe = |set: &BTreeSet<String>| {
@@ -226,10 +236,10 @@ fn compare_sets(
                     Vec::from_iter(set.iter().map(String::as_str)).join(" | ")
                 }
             };
-            differ.push((format!("{key}: {}", describe(seen)), describe(modelled)));
+            differences.push((format!("{key}: {}", describe(real)), describe(modelled)));
         }
     }
-    differ
+    differences
 }
 
 /// Returns the longest redirect chain of any command, capped at three.
@@ -245,28 +255,28 @@ fn compare_chains(
     when: Millis,
 ) -> Observation {
     let most = |runs: &[ManualFailoverRun]| runs.iter().map(longest_chain).max().unwrap_or(0);
-    let (seen, modelled) = (most(recorded), most(model));
+    let (real, modelled) = (most(recorded), most(model));
     // Few commands can meet the longest chain, so a single run may miss it.
     let same = match coverage {
-        SampleCoverage::OneRun => (seen..=seen.max(2)).contains(&modelled),
-        SampleCoverage::UpperBounds | SampleCoverage::All => seen == modelled,
+        SampleCoverage::OneRun => (real..=real.max(2)).contains(&modelled),
+        SampleCoverage::UpperBounds | SampleCoverage::All => real == modelled,
     };
     let describe = |most: usize| match most {
         3 => "three redirects or more in a row".to_owned(),
         _ => format!("{most} redirects in a row at most"),
     };
-    let differ = (!same).then(|| (describe(seen), describe(modelled)));
+    let differences = (!same).then(|| (describe(real), describe(modelled)));
     row(
         "redirects in a row",
         recorded.len(),
-        Vec::from_iter(differ),
+        Vec::from_iter(differences),
         when,
     )
 }
 
 /// Returns the pairs of events that have the same order in every run, by more than the timestamp
 /// error. For a single run only the causal chain counts, because any other order may be accidental.
-fn ordered(recorded: &[ManualFailoverRun], coverage: SampleCoverage) -> Vec<(&str, &str)> {
+fn stable_orders(recorded: &[ManualFailoverRun], coverage: SampleCoverage) -> Vec<(&str, &str)> {
     let mut kinds: BTreeSet<&str> = BTreeSet::new();
     if let Some(run) = recorded.first() {
         kinds.extend(run.marks.iter().map(|mark| &*mark.what));
@@ -292,21 +302,21 @@ fn compare_order(
     when: Millis,
 ) -> Observation {
     let mut compared = 0;
-    let mut differ = Vec::new();
-    for (first, then) in ordered(recorded, coverage) {
+    let mut differences = Vec::new();
+    for (first, then) in stable_orders(recorded, coverage) {
         let mut both = model.iter().filter_map(|run| {
             let apart = run.between(first, then)?;
             compared += 1;
             Some((run, apart))
         });
         if let Some((run, apart)) = both.find(|(_, apart)| *apart < 0.0) {
-            differ.push((
+            differences.push((
                 format!("`{then}` after `{first}`"),
                 format!("`{then}` {:.2} ms before it ({})", -apart, run.name),
             ));
         }
     }
-    row("order of the failover's steps", compared, differ, when)
+    row("order of the failover's steps", compared, differences, when)
 }
 
 /// The tolerance between recorded and modelled durations, in milliseconds.
@@ -328,12 +338,12 @@ fn compare_durations(
     tolerance: Tolerance,
     when: Millis,
 ) -> Observation {
-    let [seen, modelled] = [recorded, model].map(|runs| range(runs.iter().filter_map(&of)));
+    let [real, modelled] = [recorded, model].map(|runs| range(runs.iter().filter_map(&of)));
     let describe = |spread: Option<(Millis, Millis)>| match spread {
         Some((low, high)) => format!("{low:.1} to {high:.1} ms"),
         None => "never".to_owned(),
     };
-    let same = match (seen, modelled) {
+    let same = match (real, modelled) {
         (Some((least, most)), Some((low, high))) => match tolerance {
             Tolerance::Within(slower) => low <= least + PER_PACKET && most <= high + slower,
             Tolerance::NotLater(slack) => high <= most + slack,
@@ -342,7 +352,7 @@ fn compare_durations(
         (None, _) => true,
         (Some(_), None) => false,
     };
-    let differ = (!same).then(|| (describe(seen), describe(modelled)));
+    let differences = (!same).then(|| (describe(real), describe(modelled)));
     let compared = recorded.iter().filter_map(&of).count();
-    row(what, compared, Vec::from_iter(differ), when)
+    row(what, compared, Vec::from_iter(differences), when)
 }
