@@ -24,17 +24,12 @@ impl Harness {
     /// process, but a recording shows only its later ticks.
     pub(crate) fn launch(&mut self, node: NodeId, phase: Duration, clock: Clock) {
         self.nodes[usize::from(node.0)].running = true;
-        self.with_turn(node, |server, turn, primary| {
-            server.boot(
-                primary,
-                Start::Earlier {
-                    phase,
-                    clock,
-                    in_turn: false,
-                },
-                turn,
-            );
-        });
+        let start = Start::Earlier {
+            phase,
+            clock,
+            in_turn: false,
+        };
+        self.boot(node, start);
     }
 
     /// Returns whether the node's process exists.

@@ -13,7 +13,6 @@ use rebound_engine::{Calm, Duration, Time};
 use rebound_sim::valkey::{
     Addr, AddressBook, Behaviour, Chance, Clock, Command, Config, ConnSlot, Effect, FailoverState,
     Input, Message, NodeId, Note, Payloads, Reply, Request, Server, Start, Tag, Topologies, Turn,
-    WriteId,
 };
 
 use links::ServerLink;
@@ -125,15 +124,7 @@ impl Harness {
     fn begin(&mut self) {
         for n in 0..self.nodes.len() as u16 {
             let phase = Duration::millis(100 + 137 * u64::from(n));
-            let clock = Clock::default();
-            self.boot(
-                NodeId(n),
-                Start::Earlier {
-                    phase,
-                    clock,
-                    in_turn: false,
-                },
-            );
+            self.launch(NodeId(n), phase, Clock::default());
         }
         self.settle();
         self.advance(Duration::millis(2_500));
@@ -344,16 +335,7 @@ impl Harness {
         let end = self.now + span;
         loop {
             self.settle();
-            let up = self
-                .nodes
-                .iter()
-                .filter(|node| node.running && !node.stopped);
-            let next = up
-                .map(|node| node.server.next_wake())
-                .min()
-                .unwrap_or(Time::NEVER)
-                .min(self.next_on_bus())
-                .min(self.next_on_wire());
+            let next = self.next_instant();
             if next > end {
                 break;
             }
@@ -406,10 +388,7 @@ impl Harness {
 
     /// Sends a command, then runs [`Harness::settle`].
     pub fn send(&mut self, client: ClientHandle, command: Command) {
-        let (node, slot) = (
-            self.connections[client.0].node,
-            self.connections[client.0].slot,
-        );
+        let HarnessConnection { node, slot, .. } = self.connections[client.0];
         let request = Request {
             tag: Tag::own(0),
             command,
@@ -436,8 +415,7 @@ impl Harness {
 
     /// Returns a `SET` of key 1 with a fresh value.
     pub fn set(&mut self) -> Command {
-        self.writes += 1;
-        Command::Set(1, WriteId(self.writes))
+        self.set_key(1)
     }
 
     /// Sends `FAILOVER TO` [`B`] to [`A`] on a new connection, and returns the reply.

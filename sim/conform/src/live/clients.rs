@@ -44,7 +44,7 @@ struct LiveConnection {
 struct LiveClient {
     client: Client,
     group: usize,
-    open_connections: BTreeMap<u32, LiveConnection>,
+    slots: BTreeMap<u32, LiveConnection>,
     streams: ClientStreams,
 }
 
@@ -80,7 +80,7 @@ impl LiveClients {
             LiveClient {
                 client,
                 group,
-                open_connections: BTreeMap::new(),
+                slots: BTreeMap::new(),
                 streams: ClientStreams::new(&plan.client_name(ClientId(number)), &mut chooser),
             }
         });
@@ -253,16 +253,13 @@ impl LiveClients {
             open: std::collections::VecDeque::new(),
         };
         self.shared.borrow_mut().ports[id.0 as usize]
-            .open_connections
+            .slots
             .insert(slot.0, connection);
     }
 
     fn send(&self, id: ClientId, slot: ConnSlot, asked: Request) {
         let shared = &mut *self.shared.borrow_mut();
-        let Some(connection) = shared.ports[id.0 as usize]
-            .open_connections
-            .get_mut(&slot.0)
-        else {
+        let Some(connection) = shared.ports[id.0 as usize].slots.get_mut(&slot.0) else {
             return;
         };
         let cluster = self.context.plan.cluster.as_ref();
@@ -288,14 +285,14 @@ impl LiveClients {
 
     fn forget(&self, id: ClientId, slot: ConnSlot) -> Option<LiveConnection> {
         self.shared.borrow_mut().ports[id.0 as usize]
-            .open_connections
+            .slots
             .remove(&slot.0)
     }
 
     /// Returns whether the connection still occupies its slot.
     fn is_current(&self, ConnectionKey { id, slot, number }: ConnectionKey) -> bool {
         let shared = self.shared.borrow();
-        let connection = shared.ports[id.0 as usize].open_connections.get(&slot.0);
+        let connection = shared.ports[id.0 as usize].slots.get(&slot.0);
         connection.is_some_and(|connection| connection.number == number)
     }
 
@@ -324,10 +321,7 @@ impl LiveClients {
             && matches!(items[0].text().as_deref(), Some("message" | "pmessage")));
         let (asked, to) = {
             let mut shared = self.shared.borrow_mut();
-            let Some(connection) = shared.ports[id.0 as usize]
-                .open_connections
-                .get_mut(&slot.0)
-            else {
+            let Some(connection) = shared.ports[id.0 as usize].slots.get_mut(&slot.0) else {
                 return;
             };
             let asked = if pushed {

@@ -116,27 +116,27 @@ struct LastClusterPoll {
 
 /// Polls a node until the run ends.
 pub(super) async fn poll(context: Rc<LiveContext>, node: NodeId) {
-    let mut connection: Option<DirectConnection> = None;
+    let mut conn: Option<DirectConnection> = None;
     let mut last = LastClusterPoll::default();
     loop {
         tokio::time::sleep(PERIOD).await;
         if !context.node(node).server.borrow_mut().is_running() {
-            connection = None;
+            conn = None;
             // A restarted process begins in `cluster_state:fail`, which must show as a change.
             last.health = ClusterHealth::Ok;
             continue;
         }
-        if connection.is_none() {
-            connection = DirectConnection::open(context.node(node).ports.own)
+        if conn.is_none() {
+            conn = DirectConnection::open(context.node(node).ports.own)
                 .await
                 .ok();
         }
-        let Some(open) = &mut connection else {
+        let Some(open) = &mut conn else {
             continue;
         };
         // A stopped process replies when it resumes, but a dead one fails here.
         let Ok(answers) = ask(open).await else {
-            connection = None;
+            conn = None;
             continue;
         };
         if context.node(node).server.borrow_mut().is_running() {
@@ -145,10 +145,10 @@ pub(super) async fn poll(context: Rc<LiveContext>, node: NodeId) {
     }
 }
 
-async fn ask(connection: &mut DirectConnection) -> std::io::Result<[String; 2]> {
+async fn ask(conn: &mut DirectConnection) -> std::io::Result<[String; 2]> {
     let mut texts = [String::new(), String::new()];
     for (text, what) in texts.iter_mut().zip(["CLUSTER NODES", "CLUSTER INFO"]) {
-        if let Resp::Bulk(bytes) = connection.request(what).await? {
+        if let Resp::Bulk(bytes) = conn.request(what).await? {
             *text = String::from_utf8_lossy(&bytes).into_owned();
         }
     }

@@ -148,16 +148,14 @@ async fn attempt(
     let context = LiveContext::new(plan.clone(), (nodes, sentinels), due, origin);
     let timeline = LiveTimeline::new(context.clone());
     let clients = LiveClients::new(context.clone(), seed);
-    context.record_line(
-        "lab",
-        LineEvent::Meta {
-            label: binary.label.clone(),
-            version: binary.version.clone(),
-            scenario: DRIVEN.to_owned(),
-            variant: plan.name.clone(),
-            n,
-        },
-    );
+    let event = LineEvent::Meta {
+        label: binary.label.clone(),
+        version: binary.version.clone(),
+        scenario: DRIVEN.to_owned(),
+        variant: plan.name.clone(),
+        n,
+    };
+    context.record_line("lab", event);
     let stagger = Stagger::of(plan, &binary.label, u64::from(n) ^ seed.rotate_left(32));
     for (after, node) in stagger.starts {
         tokio::time::sleep_until((origin + after).into()).await;
@@ -375,12 +373,10 @@ async fn finish(
     let until = context.now();
     // Take the observations first, because reading the keys is not part of the run.
     let mut seen = context.observed.borrow().clone();
-    context.record_line(
-        "lab",
-        LineEvent::End {
-            loop_maxlag_ms: late.as_secs_f64() * 1e3,
-        },
-    );
+    let event = LineEvent::End {
+        loop_maxlag_ms: late.as_secs_f64() * 1e3,
+    };
+    context.record_line("lab", event);
     let final_data = clients.surviving_writes().await;
     let mut records = context.take_records();
     records.retain(|record| record.at <= until);

@@ -135,20 +135,20 @@ async fn values(
     node: NodeId,
     keys: &BTreeSet<u32>,
 ) -> std::io::Result<KeyValues> {
-    let mut connection = DirectConnection::open(context.node(node).ports.own).await?;
+    let mut conn = DirectConnection::open(context.node(node).ports.own).await?;
     let cluster = context.plan.cluster.as_ref();
     if cluster.is_some() {
         // Otherwise a replica would redirect the reads.
-        connection.request("READONLY").await?;
+        conn.request("READONLY").await?;
     }
     let asked: Vec<Vec<String>> = keys
         .iter()
         .map(|number| vec!["GET".to_owned(), key(*number, cluster)])
         .collect();
-    connection.send(&asked).await?;
+    conn.send(&asked).await?;
     let mut values = KeyValues::new();
     for key in keys {
-        values.insert(*key, connection.read_reply().await?);
+        values.insert(*key, conn.read_reply().await?);
     }
     Ok(values)
 }

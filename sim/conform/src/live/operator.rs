@@ -80,7 +80,7 @@ fn succeeded_commands<'a>(asked: &'a PendingOperatorCommand, reply: &Resp) -> Ve
 struct LiveOperator {
     timeline: Rc<LiveTimeline>,
     node: NodeId,
-    connection: Option<DirectConnection>,
+    conn: Option<DirectConnection>,
     open: VecDeque<PendingOperatorCommand>,
     transaction: QueuedCommands,
 }
@@ -94,7 +94,7 @@ pub async fn run(
     let mut operator = LiveOperator {
         timeline,
         node,
-        connection: None,
+        conn: None,
         open: VecDeque::new(),
         transaction: QueuedCommands::default(),
     };
@@ -102,7 +102,7 @@ pub async fn run(
         tokio::select! {
             // Notice a closed connection before sending on it.
             biased;
-            reply = next_reply(&mut operator.connection) => operator.handle_reply(reply),
+            reply = next_reply(&mut operator.conn) => operator.handle_reply(reply),
             batch = batches.recv() => match batch {
                 Some(batch) => operator.send(batch).await,
                 None => return,
@@ -112,9 +112,9 @@ pub async fn run(
 }
 
 /// Waits for a reply, or forever if there is no connection.
-async fn next_reply(connection: &mut Option<DirectConnection>) -> std::io::Result<Resp> {
-    match connection {
-        Some(connection) => connection.read_reply().await,
+async fn next_reply(conn: &mut Option<DirectConnection>) -> std::io::Result<Resp> {
+    match conn {
+        Some(conn) => conn.read_reply().await,
         None => std::future::pending().await,
     }
 }
@@ -146,8 +146,8 @@ impl LiveOperator {
             context.record_line("admin", LineEvent::Tx { node, cmd });
             pipeline.push(words);
         }
-        let sent = match &self.connection {
-            Some(connection) => connection.send(&pipeline).await.is_ok(),
+        let sent = match &self.conn {
+            Some(conn) => conn.send(&pipeline).await.is_ok(),
             None => false,
         };
         if !sent {
@@ -182,18 +182,18 @@ impl LiveOperator {
         let context = self.timeline.context.clone();
         let node = context.node(self.node);
         while node.server.borrow_mut().is_running() {
-            if self.connection.is_some() {
+            if self.conn.is_some() {
                 return true;
             }
             match DirectConnection::open(node.ports.own).await {
-                Ok(connection) => {
+                Ok(conn) => {
                     let event = LineEvent::Connect {
                         node: node_letter(self.node),
                         port: node.ports.own,
-                        lport: connection.local_port(),
+                        lport: conn.local_port(),
                     };
                     context.record_line("admin", event);
-                    self.connection = Some(connection);
+                    self.conn = Some(conn);
                 }
                 Err(_) => tokio::time::sleep(RECONNECT_DELAY).await,
             }
@@ -203,7 +203,7 @@ impl LiveOperator {
     }
 
     fn forget(&mut self) {
-        self.connection = None;
+        self.conn = None;
         self.open.clear();
         self.transaction = QueuedCommands::default();
     }

@@ -40,23 +40,23 @@ const FIELDS: [&str; 11] = [
 /// Polls a node until the run ends.
 pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
     let context = timeline.context.clone();
-    let mut connection: Option<DirectConnection> = None;
+    let mut conn: Option<DirectConnection> = None;
     let mut known = Map::new();
     let mut last: Option<Belief> = None;
     let (mut asked_before, mut noted) = (Time::ZERO, Time::ZERO);
     loop {
         record_log(&context, node);
         if !context.node(node).server.borrow_mut().is_running() {
-            (connection, last) = (None, None);
+            (conn, last) = (None, None);
             tokio::time::sleep(PERIOD).await;
             continue;
         }
-        if connection.is_none() {
-            connection = DirectConnection::open(context.node(node).ports.own)
+        if conn.is_none() {
+            conn = DirectConnection::open(context.node(node).ports.own)
                 .await
                 .ok();
         }
-        let Some(open) = &mut connection else {
+        let Some(open) = &mut conn else {
             tokio::time::sleep(PERIOD).await;
             continue;
         };
@@ -66,13 +66,11 @@ pub async fn poll(timeline: Rc<LiveTimeline>, node: NodeId) {
             Ok(Resp::Bulk(bytes)) => String::from_utf8_lossy(&bytes).into_owned(),
             Ok(_) => String::new(),
             Err(error) => {
-                connection = None;
-                context.record_line(
-                    node_letter(node),
-                    LineEvent::InfoErr {
-                        err: error.to_string(),
-                    },
-                );
+                conn = None;
+                let event = LineEvent::InfoErr {
+                    err: error.to_string(),
+                };
+                context.record_line(node_letter(node), event);
                 tokio::time::sleep(PERIOD).await;
                 continue;
             }
@@ -128,9 +126,9 @@ fn record_log(context: &LiveContext, node: NodeId) {
 async fn ask(
     timeline: &LiveTimeline,
     node: NodeId,
-    connection: &mut DirectConnection,
+    conn: &mut DirectConnection,
 ) -> std::io::Result<Resp> {
-    let mut answer = std::pin::pin!(connection.request("INFO replication"));
+    let mut answer = std::pin::pin!(conn.request("INFO replication"));
     loop {
         if let Ok(reply) = tokio::time::timeout(TIMEOUT, &mut answer).await {
             return reply;

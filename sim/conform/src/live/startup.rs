@@ -83,26 +83,21 @@ pub(super) async fn wait_until_synced(
 async fn ready(
     context: &LiveContext,
     node: NodeId,
-    connection: &mut Option<DirectConnection>,
+    conn: &mut Option<DirectConnection>,
     wanted: &mut Option<u64>,
 ) -> Option<bool> {
-    if connection.is_none() {
-        *connection = DirectConnection::open(context.node(node).ports.own)
+    if conn.is_none() {
+        *conn = DirectConnection::open(context.node(node).ports.own)
             .await
             .ok();
     }
-    let Resp::Bulk(info) = connection
-        .as_mut()?
-        .request("INFO replication")
-        .await
-        .ok()?
-    else {
+    let Resp::Bulk(info) = conn.as_mut()?.request("INFO replication").await.ok()? else {
         return None;
     };
     let info = String::from_utf8_lossy(&info);
     let plan = &context.plan.nodes;
     let in_cluster = context.plan.cluster.is_some();
-    if in_cluster && !sees_cluster(context, node, connection.as_mut()?).await? {
+    if in_cluster && !sees_cluster(context, node, conn.as_mut()?).await? {
         return Some(false);
     }
     if plan[usize::from(node.0)].replica_of.is_some() {
@@ -119,7 +114,7 @@ async fn ready(
         } else {
             "PUBLISH rebound begins"
         };
-        connection.as_mut()?.request(written).await.ok()?;
+        conn.as_mut()?.request(written).await.ok()?;
         return Some(false);
     }
     acknowledged(&info, replicas, wanted)
@@ -130,17 +125,14 @@ async fn ready(
 async fn sees_cluster(
     context: &LiveContext,
     node: NodeId,
-    connection: &mut DirectConnection,
+    conn: &mut DirectConnection,
 ) -> Option<bool> {
     let text = |reply| match reply {
         Resp::Bulk(bytes) => Some(String::from_utf8_lossy(&bytes).into_owned()),
         Resp::Simple(_) | Resp::Error(_) | Resp::Int(_) | Resp::Nil | Resp::Array(_) => None,
     };
-    let info = text(connection.request("CLUSTER INFO").await.ok()?)?;
-    let seen = cluster_poll::nodes(
-        context,
-        &text(connection.request("CLUSTER NODES").await.ok()?)?,
-    );
+    let info = text(conn.request("CLUSTER INFO").await.ok()?)?;
+    let seen = cluster_poll::nodes(context, &text(conn.request("CLUSTER NODES").await.ok()?)?);
     let cluster = context.plan.cluster.as_ref()?;
     let mut known = context
         .ids()
@@ -194,8 +186,8 @@ async fn apply_settings(
     lines: Vec<Option<DirectConnection>>,
     limit: Instant,
 ) -> Result<(), AttemptError> {
-    for (node, connection) in context.plan.nodes.iter().zip(lines) {
-        let Some(mut connection) = connection else {
+    for (node, conn) in context.plan.nodes.iter().zip(lines) {
+        let Some(mut conn) = conn else {
             continue;
         };
         let delay = node.config.repl_diskless_sync_delay.as_nanos() / 1_000_000_000;
@@ -207,7 +199,7 @@ async fn apply_settings(
             asked.push("SAVE".to_owned());
         }
         for text in asked {
-            if let Err(found) = expect_ok(&mut connection, &text, limit).await {
+            if let Err(found) = expect_ok(&mut conn, &text, limit).await {
                 let why = format!(
                     "server {} answers {text} with {found}, expected OK",
                     node.name
@@ -221,13 +213,9 @@ async fn apply_settings(
 
 /// Sends a command and expects `OK`. Retries while the snapshot for a resync is being written,
 /// because a server writes only one at a time.
-async fn expect_ok(
-    connection: &mut DirectConnection,
-    text: &str,
-    limit: Instant,
-) -> Result<(), String> {
+async fn expect_ok(conn: &mut DirectConnection, text: &str, limit: Instant) -> Result<(), String> {
     loop {
-        match connection.request(text).await {
+        match conn.request(text).await {
             Ok(Resp::Simple(ok)) if ok == "OK" => return Ok(()),
             Ok(Resp::Error(why))
                 if why.contains("save already in progress") && Instant::now() < limit =>
@@ -289,9 +277,9 @@ mod tests {
             }
         };
         let client = async {
-            let mut connection = DirectConnection::open(port).await.expect("a connection");
+            let mut conn = DirectConnection::open(port).await.expect("a connection");
             let limit = Instant::now() + Duration::from_secs(60);
-            expect_ok(&mut connection, "SAVE", limit).await
+            expect_ok(&mut conn, "SAVE", limit).await
         };
         tokio::join!(server, client).1
     }

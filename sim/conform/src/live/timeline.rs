@@ -113,12 +113,10 @@ impl LiveTimeline {
     fn perform(&self, item: usize) -> Option<ReplySignal> {
         let context = &self.context;
         let action = &context.plan.timeline[item].action;
-        context.record_line(
-            "lab",
-            LineEvent::Mark {
-                what: format!("timeline[{item}]"),
-            },
-        );
+        let event = LineEvent::Mark {
+            what: format!("timeline[{item}]"),
+        };
+        context.record_line("lab", event);
         if let Action::Operator(node, commands) = action {
             let (answered, waits) = oneshot::channel();
             let commands = commands.clone();
@@ -242,22 +240,18 @@ impl LiveTimeline {
         }
         resume_sentinels(&self.context);
         self.context.healed.set(true);
-        self.context.record_line(
-            "lab",
-            LineEvent::Mark {
-                what: "healed".to_owned(),
-            },
-        );
+        let event = LineEvent::Mark {
+            what: "healed".to_owned(),
+        };
+        self.context.record_line("lab", event);
     }
 
     fn signal(&self, node: NodeId, sig: &str) {
-        self.context.record_line(
-            "lab",
-            LineEvent::Signal {
-                node: node_letter(node),
-                sig: sig.to_owned(),
-            },
-        );
+        let event = LineEvent::Signal {
+            node: node_letter(node),
+            sig: sig.to_owned(),
+        };
+        self.context.record_line("lab", event);
     }
 
     /// Records the start or end of a path fault for each replication and bus proxy that it affects.

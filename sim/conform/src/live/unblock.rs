@@ -33,13 +33,12 @@ pub(crate) async fn unblock_pops(context: &LiveContext) {
 }
 
 async fn unblock(context: &LiveContext, node: NodeId) -> std::io::Result<()> {
-    let mut connection = DirectConnection::open(context.node(node).ports.own).await?;
-    let Resp::Bulk(clients) = connection.request("CLIENT LIST").await? else {
+    let mut conn = DirectConnection::open(context.node(node).ports.own).await?;
+    let Resp::Bulk(clients) = conn.request("CLIENT LIST").await? else {
         return Ok(());
     };
     for id in popping(&String::from_utf8_lossy(&clients)) {
-        connection
-            .request(&format!("CLIENT UNBLOCK {id} TIMEOUT"))
+        conn.request(&format!("CLIENT UNBLOCK {id} TIMEOUT"))
             .await?;
     }
     Ok(())

@@ -50,17 +50,17 @@ impl std::fmt::Display for HandshakeLog {
 /// Returns the start time and handshake of each connection through a server's proxy.
 pub(crate) fn handshakes(
     recording: &[RecordedLine],
-    node_table: &NodeTable,
+    servers: &NodeTable,
     to: NodeId,
 ) -> BTreeMap<u32, (Time, HandshakeLog)> {
     let mut links: BTreeMap<u32, (Time, String, String)> = BTreeMap::new();
-    let proxied = |line: &&RecordedLine| node_table.behind_proxy(&line.who) == Some(to);
+    let proxied = |line: &&RecordedLine| servers.behind_proxy(&line.who) == Some(to);
     for line in recording.iter().filter(proxied) {
         if let LineEvent::PxAccept { link, .. } = &line.event {
             links.insert(*link, (instant(line.t), String::new(), String::new()));
         }
     }
-    for chunk in proxy_chunks(recording, node_table, to) {
+    for chunk in proxy_chunks(recording, servers, to) {
         if let Some((_, requests, replies)) = links.get_mut(&chunk.link)
             && chunk.incoming
         {
@@ -79,13 +79,13 @@ pub(crate) fn handshakes(
     let links = links.into_iter();
     links
         .map(|(link, (at, requests, replies))| {
-            (link, (at, parse_handshake(&requests, &replies, node_table)))
+            (link, (at, parse_handshake(&requests, &replies, servers)))
         })
         .collect()
 }
 
 /// Parses both directions of a connection up to `PSYNC` and its reply.
-fn parse_handshake(requests: &str, replies: &str, node_table: &NodeTable) -> HandshakeLog {
+fn parse_handshake(requests: &str, replies: &str, servers: &NodeTable) -> HandshakeLog {
     let mut handshake = HandshakeLog::default();
     let mut answers = replies.split("\r\n").map(str::trim_start);
     for words in scan_commands(requests) {
@@ -96,8 +96,8 @@ fn parse_handshake(requests: &str, replies: &str, node_table: &NodeTable) -> Han
         }
         let text = match words[..] {
             ["REPLCONF", "listening-port", port] => {
-                let node = port.parse().ok().and_then(|port| node_table.at_port(port));
-                let name = node.map_or("somebody else", |node| node_table.name(node));
+                let node = port.parse().ok().and_then(|port| servers.at_port(port));
+                let name = node.map_or("somebody else", |node| servers.name(node));
                 format!("REPLCONF listening-port of {name}")
             }
             ["REPLCONF", "version", _] => "REPLCONF version".to_owned(),
@@ -182,17 +182,14 @@ pub(crate) struct ProxyChunk<'a> {
 }
 
 /// Returns the chunks that the proxy in front of `of` recorded.
-#[expect(
-    clippy::wildcard_enum_match_arm,
-    reason = "only a few of the many variants matter here"
-)]
+#[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
 pub(crate) fn proxy_chunks<'a>(
     recording: &'a [RecordedLine],
-    node_table: &'a NodeTable,
+    servers: &'a NodeTable,
     of: NodeId,
 ) -> impl Iterator<Item = ProxyChunk<'a>> {
     let lines = recording.iter();
-    let lines = lines.filter(move |line| node_table.behind_proxy(&line.who) == Some(of));
+    let lines = lines.filter(move |line| servers.behind_proxy(&line.who) == Some(of));
     lines.filter_map(|line| {
         let (link, dir, data, bytes, incoming) = match &line.event {
             LineEvent::Px { link, dir, data, n } => (link, dir, data, n, true),
@@ -214,21 +211,21 @@ pub(crate) fn proxy_chunks<'a>(
 /// `px_accept` line, or the only other server, or else the port in the replica's handshake.
 pub(crate) fn openers(
     recording: &[RecordedLine],
-    node_table: &NodeTable,
+    servers: &NodeTable,
     of: NodeId,
 ) -> BTreeMap<u32, NodeId> {
     let mut openers = BTreeMap::new();
     for line in recording {
-        if node_table.behind_proxy(&line.who) == Some(of)
+        if servers.behind_proxy(&line.who) == Some(of)
             && let LineEvent::PxAccept { link, from } = &line.event
-            && let Some(from) = node_table.opener(from.as_deref(), of)
+            && let Some(from) = servers.opener(from.as_deref(), of)
         {
             openers.insert(*link, from);
         }
     }
-    for chunk in proxy_chunks(recording, node_table, of) {
+    for chunk in proxy_chunks(recording, servers, of) {
         if chunk.way == ProxyDirection::C2s
-            && let Some(from) = announced_node(chunk.data, node_table)
+            && let Some(from) = announced_node(chunk.data, servers)
         {
             openers.entry(chunk.link).or_insert(from);
         }
@@ -237,13 +234,13 @@ pub(crate) fn openers(
 }
 
 /// Returns the node whose port `REPLCONF listening-port` names.
-fn announced_node(data: &str, node_table: &NodeTable) -> Option<NodeId> {
+fn announced_node(data: &str, servers: &NodeTable) -> Option<NodeId> {
     let commands = scan_commands(data);
     let port = commands.iter().find_map(|words| match &words[..] {
         [_, what, port] if what == "listening-port" => port.parse().ok(),
         _ => None,
     });
-    node_table.at_port(port?)
+    servers.at_port(port?)
 }
 
 #[cfg(test)]

@@ -111,7 +111,8 @@ impl RecordedCommand {
         }
     }
 
-    /// Like [`RecordedCommand::pace`], on the assumption that the server was slow to read the last attempt.
+    /// Like [`RecordedCommand::pace`], on the assumption that the server was slow to read the
+    /// last attempt.
     pub fn late(&self, redirect: usize) -> Duration {
         let last = self
             .redirects
@@ -187,13 +188,10 @@ impl ReplayClients {
     ///
     /// # Errors
     /// Fails if a line names a server that was not started, or an unknown kind of client.
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     pub fn of(
         recording: &[RecordedLine],
-        node_table: &NodeTable,
+        servers: &NodeTable,
         words: &mut Words,
     ) -> Result<ReplayClients, RecordingError> {
         let mut clients = ReplayClients::default();
@@ -205,15 +203,15 @@ impl ReplayClients {
             .collect();
         for (index, line) in recording.iter().enumerate() {
             let who = line.who.as_str();
-            if who == "lab" || who == "admin" || node_table.node(who).is_some() {
+            if who == "lab" || who == "admin" || servers.node(who).is_some() {
                 continue;
             }
             match &line.event {
-                LineEvent::Op { .. } => clients
-                    .ops
-                    .push(read_command(line, index, node_table, words)?),
+                LineEvent::Op { .. } => {
+                    clients.ops.push(read_command(line, index, servers, words)?)
+                }
                 LineEvent::Connect { node, .. } => {
-                    let node = node_table.require(node, index)?;
+                    let node = servers.require(node, index)?;
                     open.insert(who, clients.probes.len());
                     clients
                         .probes
@@ -222,14 +220,14 @@ impl ReplayClients {
                 // A `probe` line duplicates the client's `tx` and `rx` lines, unless those were
                 // dropped.
                 LineEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
-                    let node = node_table.require(node, index)?;
+                    let node = servers.require(node, index)?;
                     let mut probe = RecordedProbe::new(who, node, instant(line.t));
-                    read_probe(&mut probe, line, index, node_table, words)?;
+                    read_probe(&mut probe, line, index, servers, words)?;
                     clients.probes.push(probe);
                 }
                 event => {
                     if let Some(probe) = open.get(who) {
-                        clients.probes[*probe].read_line(event, instant(line.t), node_table, words);
+                        clients.probes[*probe].read_line(event, instant(line.t), servers, words);
                     }
                 }
             }
@@ -246,7 +244,7 @@ impl ReplayClients {
 fn read_command(
     line: &RecordedLine,
     index: usize,
-    node_table: &NodeTable,
+    servers: &NodeTable,
     words: &mut Words,
 ) -> Result<RecordedCommand, RecordingError> {
     let LineEvent::Op {
@@ -268,8 +266,8 @@ fn read_command(
     let redirect = |hop: &RecordedHop| {
         Ok(RedirectReply {
             at: instant(hop.1),
-            by: node_table.require(&hop.0, index)?,
-            text: node_table.with_names(&hop.2),
+            by: servers.require(&hop.0, index)?,
+            text: servers.with_names(&hop.2),
         })
     };
     Ok(RecordedCommand {
@@ -279,12 +277,12 @@ fn read_command(
         text: cmd.clone(),
         command: words.command(cmd),
         issued: instant(*t0),
-        start: node_table.require(start, index)?,
+        start: servers.require(start, index)?,
         redirects: hops.iter().map(redirect).collect::<Result<_, _>>()?,
         count: *red,
         failures: *nerr,
-        by: node_table.require(node, index)?,
-        last: replies::recorded(last, cmd, node_table),
+        by: servers.require(node, index)?,
+        last: replies::recorded(last, cmd, servers),
         ended: instant(*t0) + length(*lat),
     })
 }
@@ -293,7 +291,7 @@ fn read_probe(
     probe: &mut RecordedProbe,
     line: &RecordedLine,
     index: usize,
-    node_table: &NodeTable,
+    servers: &NodeTable,
     words: &mut Words,
 ) -> Result<(), RecordingError> {
     let LineEvent::Probe {
@@ -330,13 +328,13 @@ fn read_probe(
             cmd: cmd.clone(),
         },
         at,
-        node_table,
+        servers,
         words,
     );
     if !reply.is_null() {
         probe.received.push(ProbeItem {
             at: at + length(*lat),
-            text: replies::recorded(reply, cmd, node_table),
+            text: replies::recorded(reply, cmd, servers),
             answers: true,
         });
     }
@@ -359,17 +357,8 @@ impl RecordedProbe {
         }
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
-    fn read_line(
-        &mut self,
-        event: &LineEvent,
-        at: Time,
-        node_table: &NodeTable,
-        words: &mut Words,
-    ) {
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
+    fn read_line(&mut self, event: &LineEvent, at: Time, servers: &NodeTable, words: &mut Words) {
         let answers = self
             .received
             .iter()
@@ -384,7 +373,7 @@ impl RecordedProbe {
             }),
             LineEvent::Rx { reply, .. } => {
                 let cmd = self.requests.get(answers).map_or("", |send| &send.text);
-                let text = replies::recorded(reply, cmd, node_table);
+                let text = replies::recorded(reply, cmd, servers);
                 let answers = text != replies::MESSAGE;
                 self.duplicated_messages += usize::from(!answers);
                 self.received.push(ProbeItem { at, text, answers });
@@ -393,7 +382,7 @@ impl RecordedProbe {
             LineEvent::Push { .. } if self.duplicated_messages > 0 => self.duplicated_messages -= 1,
             LineEvent::Push { reply, .. } => self.received.push(ProbeItem {
                 at,
-                text: replies::recorded(reply, "", node_table),
+                text: replies::recorded(reply, "", servers),
                 answers: false,
             }),
             LineEvent::ClosedByServer { .. } => self.closed = Some(at),
@@ -471,8 +460,8 @@ mod tests {
             .chain(lines)
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
-        let node_table = NodeTable::of(&lines)?;
-        ReplayClients::of(&lines, &node_table, &mut Words::new(node_table.addresses()))
+        let servers = NodeTable::of(&lines)?;
+        ReplayClients::of(&lines, &servers, &mut Words::new(servers.addresses()))
     }
 
     #[test]

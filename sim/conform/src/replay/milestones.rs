@@ -59,11 +59,11 @@ pub struct FailoverMilestone {
 const ROUNDING: Duration = Duration::micros(500);
 
 /// Returns the milestones in a recording's logs.
-pub fn recorded(recording: &[RecordedLine], node_table: &NodeTable) -> Vec<FailoverMilestone> {
-    let mut in_progress = vec![false; node_table.nodes().count()];
+pub fn recorded(recording: &[RecordedLine], servers: &NodeTable) -> Vec<FailoverMilestone> {
+    let mut in_progress = vec![false; servers.nodes().count()];
     let mut found = Vec::new();
     for line in recording {
-        let (Some(node), LineEvent::Log { line: text }) = (node_table.node(&line.who), &line.event)
+        let (Some(node), LineEvent::Log { line: text }) = (servers.node(&line.who), &line.event)
         else {
             continue;
         };

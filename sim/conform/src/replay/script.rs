@@ -119,13 +119,10 @@ impl ReplayScript {
     ///
     /// # Errors
     /// Fails if a step cannot be played back.
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     pub fn of(
         recording: &[RecordedLine],
-        node_table: &NodeTable,
+        servers: &NodeTable,
         words: &mut Words,
     ) -> Result<ReplayScript, RecordingError> {
         let mut script = ReplayScript {
@@ -140,12 +137,12 @@ impl ReplayScript {
         let mut anew = true;
         for (index, line) in recording.iter().enumerate() {
             match line.who.as_str() {
-                "lab" => script.read_recorder_line(recording, index, node_table)?,
+                "lab" => script.read_recorder_line(recording, index, servers)?,
                 "admin" => match &line.event {
                     LineEvent::Connect { .. } => anew = true,
                     LineEvent::Tx { node, cmd } => {
                         let act = ScriptAction::Command {
-                            node: node_table.require(node, index)?,
+                            node: servers.require(node, index)?,
                             text: cmd.clone(),
                             command: words.command(cmd),
                             anew: anew || one_by_one,
@@ -156,8 +153,8 @@ impl ReplayScript {
                     _ => {}
                 },
                 proxy => {
-                    if let Some(node) = node_table.behind_proxy(proxy) {
-                        script.read_proxy_line(recording, index, node_table, node);
+                    if let Some(node) = servers.behind_proxy(proxy) {
+                        script.read_proxy_line(recording, index, servers, node);
                     }
                 }
             }
@@ -180,27 +177,24 @@ impl ReplayScript {
         });
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_recorder_line(
         &mut self,
         recording: &[RecordedLine],
         index: usize,
-        node_table: &NodeTable,
+        servers: &NodeTable,
     ) -> Result<(), RecordingError> {
         let line = &recording[index];
         let what = match &line.event {
             LineEvent::Start { node, .. } => {
-                let node = node_table.require(node, index)?;
+                let node = servers.require(node, index)?;
                 let same = |step: &ScriptStep| {
                     let act = step.act();
                     matches!(act, Some(ScriptAction::Start { node: other, .. }) if *other == node)
                 };
                 StepKind::Do(ScriptAction::Start {
                     node,
-                    primary: configured_primary(&recording[index + 1..], node_table, node),
+                    primary: configured_primary(&recording[index + 1..], servers, node),
                     again: self.steps.iter().any(same),
                 })
             }
@@ -210,7 +204,7 @@ impl ReplayScript {
             }
             LineEvent::Mark { what } => match what.strip_suffix(" listens again") {
                 Some(proxy) => {
-                    let node = node_table.behind_proxy(proxy).ok_or_else(|| {
+                    let node = servers.behind_proxy(proxy).ok_or_else(|| {
                         RecordingError::at(index, quoted(what), "a proxy's name in it")
                     })?;
                     StepKind::Do(ScriptAction::Refuse(node, false))
@@ -219,7 +213,7 @@ impl ReplayScript {
                 None => return Ok(()),
             },
             LineEvent::Reached { node, what } => {
-                match parse_condition(node, what, index, node_table)? {
+                match parse_condition(node, what, index, servers)? {
                     Some(wait) => StepKind::Wait(wait),
                     None => {
                         self.unknown.push(what.clone());
@@ -228,7 +222,7 @@ impl ReplayScript {
                 }
             }
             LineEvent::Signal { node, sig } => {
-                let node = node_table.require(node, index)?;
+                let node = servers.require(node, index)?;
                 StepKind::Do(match sig.as_str() {
                     "SIGSTOP" => ScriptAction::Stop(node, true),
                     "SIGCONT" => ScriptAction::Stop(node, false),
@@ -252,21 +246,18 @@ impl ReplayScript {
         Ok(())
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_proxy_line(
         &mut self,
         recording: &[RecordedLine],
         index: usize,
-        node_table: &NodeTable,
+        servers: &NodeTable,
         node: NodeId,
     ) {
         let line = &recording[index];
         match &line.event {
             LineEvent::PxHold { dirs, .. } => {
-                let message = last_handshake_message(&recording[..index], node_table, node, None);
+                let message = last_handshake_message(&recording[..index], servers, node, None);
                 self.wait_for_message(message, recording, None);
                 self.push(
                     line,
@@ -283,14 +274,14 @@ impl ReplayScript {
             }
             LineEvent::PxCut { link, why } => {
                 let message =
-                    last_handshake_message(&recording[..index], node_table, node, Some(*link));
+                    last_handshake_message(&recording[..index], servers, node, Some(*link));
                 // With `cutbefore`, the message itself was not forwarded.
                 let withheld = message
                     .filter(|_| why == "cutbefore")
                     .map(|message| vec![message.way]);
                 let hold = withheld.clone().map(|ways| ScriptAction::Hold(node, ways));
                 self.wait_for_message(message, recording, hold);
-                let from = openers(recording, node_table, node).get(link).copied();
+                let from = openers(recording, servers, node).get(link).copied();
                 self.push(line, index, StepKind::Do(ScriptAction::Cut { node, from }));
                 if let Some(ways) = withheld {
                     self.push(line, index, StepKind::Do(ScriptAction::Release(node, ways)));
@@ -430,7 +421,7 @@ struct HandshakeMessage {
 /// triggers nothing.
 fn last_handshake_message(
     before: &[RecordedLine],
-    node_table: &NodeTable,
+    servers: &NodeTable,
     to: NodeId,
     of: Option<u32>,
 ) -> Option<HandshakeMessage> {
@@ -438,16 +429,15 @@ fn last_handshake_message(
         let LineEvent::Px { link, dir, .. } = &line.event else {
             return None;
         };
-        let mine =
-            node_table.behind_proxy(&line.who) == Some(to) && of.is_none_or(|of| of == *link);
+        let mine = servers.behind_proxy(&line.who) == Some(to) && of.is_none_or(|of| of == *link);
         mine.then_some((index, *link, *dir))
     });
     let (line, link, way) = message?;
-    let handshake = |lines| Some(handshakes(lines, node_table, to).remove(&link)?.1);
+    let handshake = |lines| Some(handshakes(lines, servers, to).remove(&link)?.1);
     if handshake(&before[..line])?.is_over() {
         return None;
     }
-    let from = *openers(before, node_table, to).get(&link)?;
+    let from = *openers(before, servers, to).get(&link)?;
     let handshake = handshake(&before[..=line])?;
     let condition = ScriptCondition::Handshake {
         from,
@@ -464,26 +454,22 @@ fn last_handshake_message(
 
 /// Infers the primary in a server's configuration file from its first connection attempt or its
 /// first `INFO`. Returns `None` if `REPLICAOF` or a failover comes first.
-fn configured_primary(
-    after: &[RecordedLine],
-    node_table: &NodeTable,
-    node: NodeId,
-) -> Option<NodeId> {
+fn configured_primary(after: &[RecordedLine], servers: &NodeTable, node: NodeId) -> Option<NodeId> {
     for line in after {
         if let LineEvent::Tx { node: to, cmd } = &line.event {
             let moves = ["REPLICAOF", "SLAVEOF", "FAILOVER"];
-            if node_table.node(to) == Some(node)
+            if servers.node(to) == Some(node)
                 && moves.iter().any(|message| cmd.starts_with(message))
             {
                 return None;
             }
         }
         if let LineEvent::Start { node: other, .. } = &line.event
-            && node_table.node(other) == Some(node)
+            && servers.node(other) == Some(node)
         {
             return None;
         }
-        if node_table.node(&line.who) != Some(node) {
+        if servers.node(&line.who) != Some(node) {
             continue;
         }
         if let LineEvent::Log { line } = &line.event {
@@ -492,14 +478,14 @@ fn configured_primary(
             }
             let to = line.strip_prefix("Connecting to ");
             if let Some((_, port)) = to.and_then(|to| to.rsplit_once(':')) {
-                return node_table.at_port(port.parse().ok()?);
+                return servers.at_port(port.parse().ok()?);
             }
         }
         if let LineEvent::Info { d } = &line.event
             && d.contains_key("role")
         {
             let port = d.get("master_port")?.as_str()?;
-            return node_table.at_port(port.parse().ok()?);
+            return servers.at_port(port.parse().ok()?);
         }
     }
     None
@@ -510,12 +496,12 @@ fn parse_condition(
     node: &str,
     what: &str,
     index: usize,
-    node_table: &NodeTable,
+    servers: &NodeTable,
 ) -> Result<Option<ScriptCondition>, RecordingError> {
-    let node = node_table.require(node, index)?;
+    let node = servers.require(node, index)?;
     // Some recordings repeat the node's name in the condition.
     let what = match what.split_once(' ') {
-        Some((name, rest)) if node_table.node(name) == Some(node) => rest,
+        Some((name, rest)) if servers.node(name) == Some(node) => rest,
         _ => what,
     };
     Ok(match what {
@@ -551,9 +537,9 @@ mod tests {
             .iter()
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
-        let node_table = NodeTable::of(&lines)?;
-        let mut words = Words::new(node_table.addresses());
-        ReplayScript::of(&lines, &node_table, &mut words)
+        let servers = NodeTable::of(&lines)?;
+        let mut words = Words::new(servers.addresses());
+        ReplayScript::of(&lines, &servers, &mut words)
     }
 
     const START: [&str; 2] = [

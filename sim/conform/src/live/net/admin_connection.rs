@@ -88,19 +88,12 @@ mod tests {
             write_all(&stream, replies).await.expect("a reader");
         };
         let client = async {
-            let mut connection = DirectConnection::open(port).await.expect("a connection");
+            let mut conn = DirectConnection::open(port).await.expect("a connection");
             let commands = ["MULTI", "FAILOVER", "EXEC"].map(|word| vec![word.to_owned()]);
-            connection.send(&commands).await.expect("a server");
+            conn.send(&commands).await.expect("a server");
             let mut replies = Vec::new();
             for _ in commands {
-                replies.push(
-                    connection
-                        .read_reply()
-                        .await
-                        .expect("a reply")
-                        .json()
-                        .to_string(),
-                );
+                replies.push(conn.read_reply().await.expect("a reply").json().to_string());
             }
             replies
         };

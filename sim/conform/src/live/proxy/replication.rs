@@ -117,13 +117,11 @@ fn open_connection(
 ) -> ReplicationConnection {
     let context = &timeline.context;
     let told_apart = context.node(from).ports.from.is_some();
-    context.record_line(
-        format!("P{}", node_letter(to)),
-        LineEvent::PxAccept {
-            link: number,
-            from: told_apart.then(|| node_letter(from)),
-        },
-    );
+    let event = LineEvent::PxAccept {
+        link: number,
+        from: told_apart.then(|| node_letter(from)),
+    };
+    context.record_line(format!("P{}", node_letter(to)), event);
     let own = context.node(from);
     let known = own.known.get();
     let hands_over = own.handing_over.get() && known.role == Some(Role::Primary)
@@ -170,18 +168,14 @@ async fn forward_connection(
 ) {
     let context = timeline.context.clone();
     let who = format!("P{}", node_letter(link.to));
+    let record = |event| context.record_line(&who, event);
+    let number = link.number;
     let ends = (context.host(link.from), context.host(link.to));
     let held = context.paths.open(ends.0, ends.1);
     await_replies(link.triggered.take()).await;
     let Some(first) = await_handshake(context.route(ends), &near).await else {
         let dir = ProxyDirection::C2s;
-        context.record_line(
-            &who,
-            LineEvent::PxClose {
-                link: link.number,
-                dir,
-            },
-        );
+        record(LineEvent::PxClose { link: number, dir });
         return;
     };
     let to = (Ipv4Addr::LOCALHOST, context.node(link.to).ports.own);
@@ -189,13 +183,7 @@ async fn forward_connection(
         Ok(far) => far,
         Err(error) => {
             let err = error.to_string();
-            context.record_line(
-                &who,
-                LineEvent::PxTargetError {
-                    link: link.number,
-                    err,
-                },
-            );
+            record(LineEvent::PxTargetError { link: number, err });
             // A reset is the closest that a proxy can come to refusing the connection.
             let _ = near.set_zero_linger();
             return;
@@ -214,11 +202,11 @@ async fn forward_connection(
         biased;
         () = reset => {
             let why = "cut".to_owned();
-            context.record_line(&who, LineEvent::PxCut { link: link.number, why });
+            record(LineEvent::PxCut { link: number, why });
             reset_both_ends(context.route(ends), near, far).await;
         }
         dir = done => {
-            context.record_line(&who, LineEvent::PxClose { link: link.number, dir });
+            record(LineEvent::PxClose { link: number, dir });
         }
     }
 }
@@ -266,15 +254,13 @@ async fn forward_lane(
     };
     let (sender, receiver) = mpsc::unbounded_channel();
     let collected = collect(lane, from, sender, async |bytes| {
-        context.record_line(
-            who,
-            LineEvent::Px {
-                link: link.number,
-                dir,
-                n: bytes.len() as u64,
-                data: recorded_prefix(bytes),
-            },
-        );
+        let event = LineEvent::Px {
+            link: link.number,
+            dir,
+            n: bytes.len() as u64,
+            data: recorded_prefix(bytes),
+        };
+        context.record_line(who, event);
         let items = match lane.way {
             Direction::Forward => parse_requests(link, bytes),
             Direction::Backward => parse_replies(link, bytes),
@@ -296,15 +282,13 @@ async fn forward_lane(
     let handed = deliver(lane, receiver, async |chunk, late| {
         write_all(to, &chunk.bytes).await?;
         if late {
-            context.record_line(
-                who,
-                LineEvent::PxFwd {
-                    link: link.number,
-                    dir,
-                    n: chunk.bytes.len() as u64,
-                    data: recorded_prefix(&chunk.bytes),
-                },
-            );
+            let event = LineEvent::PxFwd {
+                link: link.number,
+                dir,
+                n: chunk.bytes.len() as u64,
+                data: recorded_prefix(&chunk.bytes),
+            };
+            context.record_line(who, event);
         }
         // A dead process's socket still accepts data for a moment.
         if target.server.borrow_mut().is_running() {

@@ -28,8 +28,8 @@ pub fn compare_histories(
     recorded: &[ClusterHistory],
     model: &[ClusterHistory],
 ) -> Vec<Observation> {
-    let model: Vec<IndexedHistory<'_>> = model.iter().map(IndexedHistory::of).collect();
-    let recorded: Vec<IndexedHistory<'_>> = recorded.iter().map(IndexedHistory::of).collect();
+    let model: Vec<KeyedRun<'_>> = model.iter().map(KeyedRun::of).collect();
+    let recorded: Vec<KeyedRun<'_>> = recorded.iter().map(KeyedRun::of).collect();
     vec![
         compare_events(&recorded, &model),
         compare_order(&recorded, &model),
@@ -50,8 +50,8 @@ pub fn compare_distributions(
     recorded: &[ClusterHistory],
     model: &[ClusterHistory],
 ) -> Vec<Observation> {
-    let model: Vec<IndexedHistory<'_>> = model.iter().map(IndexedHistory::of).collect();
-    let recorded: Vec<IndexedHistory<'_>> = recorded.iter().map(IndexedHistory::of).collect();
+    let model: Vec<KeyedRun<'_>> = model.iter().map(KeyedRun::of).collect();
+    let recorded: Vec<KeyedRun<'_>> = recorded.iter().map(KeyedRun::of).collect();
     let describe = |mut observation: Observation| {
         observation.what = format!("{} recordings: {}", recorded.len(), observation.what);
         observation
@@ -65,16 +65,16 @@ pub fn compare_distributions(
 }
 
 /// A history with its milestones indexed by description.
-struct IndexedHistory<'a> {
+struct KeyedRun<'a> {
     history: &'a ClusterHistory,
     keyed: Vec<(String, &'a ClusterMilestone)>,
     at: BTreeMap<String, &'a ClusterMilestone>,
 }
 
-impl IndexedHistory<'_> {
-    fn of(history: &ClusterHistory) -> IndexedHistory<'_> {
+impl KeyedRun<'_> {
+    fn of(history: &ClusterHistory) -> KeyedRun<'_> {
         let keyed = history.keyed();
-        IndexedHistory {
+        KeyedRun {
             history,
             at: keyed.iter().cloned().collect(),
             keyed,
@@ -83,7 +83,7 @@ impl IndexedHistory<'_> {
 }
 
 /// Reports recorded events that no model run has, and missing events that every model run has.
-fn compare_events(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+fn compare_events(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
     let in_model: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
     let always = in_model.iter().filter(|key| {
         let mut runs = model.iter();
@@ -117,12 +117,9 @@ fn compare_events(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>])
 }
 
 /// Compares the share of runs in which each event occurs.
-fn compare_frequencies(
-    recorded: &[IndexedHistory<'_>],
-    model: &[IndexedHistory<'_>],
-) -> Observation {
+fn compare_frequencies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
     let keys: BTreeSet<&String> = model.iter().flat_map(|run| run.at.keys()).collect();
-    let count = |runs: &[IndexedHistory<'_>], key: &String| {
+    let count = |runs: &[KeyedRun<'_>], key: &String| {
         let with = runs.iter().filter(|run| run.at.contains_key(key));
         with.count()
     };
@@ -153,14 +150,14 @@ fn order_tolerance(one: &ClusterMilestone, other: &ClusterMilestone, late: Milli
 }
 
 /// Reports pairs of events that were recorded in an order that no model run has.
-fn compare_order(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+fn compare_order(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
     let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {
         for (index, (then, later)) in run.keyed.iter().enumerate() {
             for (first, earlier) in &run.keyed[..index] {
                 let between =
-                    |run: &IndexedHistory<'_>| Some(run.at.get(then)?.at - run.at.get(first)?.at);
+                    |run: &KeyedRun<'_>| Some(run.at.get(then)?.at - run.at.get(first)?.at);
                 compared += 1;
                 // `then` was recorded this long after `first`. Some model run must have that order.
                 let recorded = later.at - earlier.at;
@@ -183,8 +180,8 @@ fn compare_order(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) 
 }
 
 /// Checks that each node's sequence of failover steps occurs in some model run.
-fn compare_takeovers(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
-    let steps = |run: &IndexedHistory<'_>, node: &str| {
+fn compare_takeovers(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+    let steps = |run: &KeyedRun<'_>, node: &str| {
         let steps = run
             .keyed
             .iter()
@@ -195,7 +192,7 @@ fn compare_takeovers(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_
     let (mut compared, mut differences) = (0, Vec::new());
     for run in recorded {
         for node in run.history.nodes.keys() {
-            let of = |run: &IndexedHistory<'_>| steps(run, node);
+            let of = |run: &KeyedRun<'_>| steps(run, node);
             let what = format!("{node} ");
             let (one, more) = compare_values(&what, std::slice::from_ref(run), model, of);
             compared += one;
@@ -215,7 +212,7 @@ struct StepDuration {
 }
 
 /// Returns the time from its cause for each milestone that has one.
-fn phases_of(run: &IndexedHistory<'_>) -> Vec<StepDuration> {
+fn phases_of(run: &KeyedRun<'_>) -> Vec<StepDuration> {
     let mut phases = Vec::new();
     for (index, (then, later)) in run.keyed.iter().enumerate() {
         let since = |cause: &dyn Fn(&ClusterMilestone) -> bool| {
@@ -291,7 +288,7 @@ fn phases_of(run: &IndexedHistory<'_>) -> Vec<StepDuration> {
     phases
 }
 
-fn compare_phases(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+fn compare_phases(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
     let mut modelled: BTreeMap<String, Vec<Millis>> = BTreeMap::new();
     for phase in model.iter().flat_map(phases_of) {
         modelled.entry(phase.what).or_default().push(phase.took);
@@ -319,7 +316,7 @@ fn compare_phases(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>])
 }
 
 /// Returns the election delays that replicas chose, by replica rank and failed primary rank.
-fn delays_of(runs: &[IndexedHistory<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
+fn delays_of(runs: &[KeyedRun<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
     let mut delays: BTreeMap<(u64, u64), Vec<Millis>> = BTreeMap::new();
     for milestone in runs.iter().flat_map(|run| &run.history.milestones) {
         if let MilestoneKind::Plans {
@@ -334,7 +331,7 @@ fn delays_of(runs: &[IndexedHistory<'_>]) -> BTreeMap<(u64, u64), Vec<Millis>> {
     delays
 }
 
-fn compare_delays(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+fn compare_delays(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
     let modelled = delays_of(model);
     let mut differences = Vec::new();
     let mut compared = 0;
@@ -370,9 +367,9 @@ fn compare_delays(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>])
 /// Checks that the value of `of` for each recorded run is also its value for some model run.
 fn compare_values(
     what: &str,
-    recorded: &[IndexedHistory<'_>],
-    model: &[IndexedHistory<'_>],
-    of: impl Fn(&IndexedHistory<'_>) -> String,
+    recorded: &[KeyedRun<'_>],
+    model: &[KeyedRun<'_>],
+    of: impl Fn(&KeyedRun<'_>) -> String,
 ) -> (usize, Vec<Difference>) {
     let in_model: BTreeSet<String> = model.iter().map(&of).collect();
     let differences = recorded.iter().filter_map(|run| {
@@ -384,17 +381,17 @@ fn compare_values(
     (recorded.len(), differences.collect())
 }
 
-fn compare_owners(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
-    let owners = |run: &IndexedHistory<'_>| Vec::from_iter(run.history.owners()).join(", ");
+fn compare_owners(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+    let owners = |run: &KeyedRun<'_>| Vec::from_iter(run.history.owners()).join(", ");
     let (one, mut differences) = compare_values("", recorded, model, owners);
-    let winners = |run: &IndexedHistory<'_>| run.history.winners();
+    let winners = |run: &KeyedRun<'_>| run.history.winners();
     let (other, more) = compare_values("by epoch: ", recorded, model, winners);
     differences.extend(more);
     observation("final slot owners".to_owned(), one + other, differences)
 }
 
-fn compare_replies(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
-    let replies = |run: &IndexedHistory<'_>| {
+fn compare_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+    let replies = |run: &KeyedRun<'_>| {
         let replies = run.history.replies.iter();
         Vec::from_iter(replies.map(|(node, reply)| format!("{node}: {reply}"))).join(", ")
     };
@@ -406,10 +403,7 @@ fn compare_replies(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]
     )
 }
 
-fn compare_client_replies(
-    recorded: &[IndexedHistory<'_>],
-    model: &[IndexedHistory<'_>],
-) -> Observation {
+fn compare_client_replies(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
     let in_model = model.iter().flat_map(|run| &run.history.words);
     let in_model: BTreeSet<&(String, String)> = in_model.collect();
     let real = recorded.iter().flat_map(|run| &run.history.words);
@@ -426,8 +420,8 @@ fn compare_client_replies(
     )
 }
 
-fn compare_redirects(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
-    let most = |runs: &[IndexedHistory<'_>]| runs.iter().map(|run| run.history.redirects).max();
+fn compare_redirects(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
+    let most = |runs: &[KeyedRun<'_>]| runs.iter().map(|run| run.history.redirects).max();
     let (real, in_model) = (most(recorded).unwrap_or(0), most(model).unwrap_or(0));
     let describe = |most: u32| format!("{most} at most");
     let differences =
@@ -436,7 +430,7 @@ fn compare_redirects(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_
     observation("redirects in a row".to_owned(), recorded.len(), differences)
 }
 
-fn compare_outages(recorded: &[IndexedHistory<'_>], model: &[IndexedHistory<'_>]) -> Observation {
+fn compare_outages(recorded: &[KeyedRun<'_>], model: &[KeyedRun<'_>]) -> Observation {
     let mut differences = Vec::new();
     let mut compared = 0;
     for run in recorded {

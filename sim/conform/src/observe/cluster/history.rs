@@ -155,30 +155,18 @@ impl ClusterMilestone {
 
     /// Returns whether the milestone is a step in the node's own promotion or demotion.
     pub(super) fn is_takeover_step(&self) -> bool {
-        match self.what {
+        matches!(
+            self.what,
             MilestoneKind::Plans { .. }
-            | MilestoneKind::Asks(_)
-            | MilestoneKind::Wins(_)
-            | MilestoneKind::GivesUp(_)
-            | MilestoneKind::Expires
-            | MilestoneKind::Accepts
-            | MilestoneKind::TimesOut
-            | MilestoneKind::Promoted
-            | MilestoneKind::Demoted => true,
-            MilestoneKind::Suspects(_)
-            | MilestoneKind::Fails(_)
-            | MilestoneKind::TakesBack(_)
-            | MilestoneKind::Down
-            | MilestoneKind::Up
-            | MilestoneKind::Moves
-            | MilestoneKind::Votes(..)
-            | MilestoneKind::Refuses(..)
-            | MilestoneKind::TakesEpoch(_)
-            | MilestoneKind::Pauses(_)
-            | MilestoneKind::GoesOn
-            | MilestoneKind::StartsOver
-            | MilestoneKind::Learns(_) => false,
-        }
+                | MilestoneKind::Asks(_)
+                | MilestoneKind::Wins(_)
+                | MilestoneKind::GivesUp(_)
+                | MilestoneKind::Expires
+                | MilestoneKind::Accepts
+                | MilestoneKind::TimesOut
+                | MilestoneKind::Promoted
+                | MilestoneKind::Demoted
+        )
     }
 }
 
@@ -264,31 +252,10 @@ impl ClusterHistory {
     /// being replaced. Linux may delay the request until that primary knows the result, and no
     /// majority needs its vote.
     fn is_timing_dependent(&self, milestone: &ClusterMilestone) -> bool {
-        match &milestone.what {
-            MilestoneKind::Votes(to, _) | MilestoneKind::Refuses(to, _) => {
-                shard(&self.nodes, to) == shard(&self.nodes, &milestone.node)
-            }
-            MilestoneKind::Suspects(_)
-            | MilestoneKind::Fails(_)
-            | MilestoneKind::TakesBack(_)
-            | MilestoneKind::Down
-            | MilestoneKind::Up
-            | MilestoneKind::Plans { .. }
-            | MilestoneKind::Moves
-            | MilestoneKind::Asks(_)
-            | MilestoneKind::Wins(_)
-            | MilestoneKind::TakesEpoch(_)
-            | MilestoneKind::GivesUp(_)
-            | MilestoneKind::Expires
-            | MilestoneKind::Accepts
-            | MilestoneKind::Pauses(_)
-            | MilestoneKind::TimesOut
-            | MilestoneKind::Promoted
-            | MilestoneKind::Demoted
-            | MilestoneKind::GoesOn
-            | MilestoneKind::StartsOver
-            | MilestoneKind::Learns(_) => false,
-        }
+        let (MilestoneKind::Votes(to, _) | MilestoneKind::Refuses(to, _)) = &milestone.what else {
+            return false;
+        };
+        shard(&self.nodes, to) == shard(&self.nodes, &milestone.node)
     }
 
     /// Returns the milestones with their descriptions. Repeated descriptions are numbered.

@@ -185,10 +185,7 @@ impl ClusterHistory {
                     what,
                 });
             };
-            #[expect(
-                clippy::wildcard_enum_match_arm,
-                reason = "only a few of the many variants matter here"
-            )]
+            #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
             match &line.event {
                 LineEvent::Log { line: text } if at > -CLOCK_SKEW => {
                     // Logs before 8.0 say "master".

@@ -95,10 +95,7 @@ impl ClusterScript {
         Ok(script)
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read(&mut self, recording: &[RecordedLine], index: usize, running: bool) {
         let line = &recording[index];
         let at = line.t - self.begins;

@@ -86,10 +86,7 @@ impl ClusterHistory {
         let mut traced = TracedNodes::default();
         for record in records {
             let at = (record.at.0 as f64 - since.0 as f64) / 1e6;
-            #[expect(
-                clippy::wildcard_enum_match_arm,
-                reason = "only a few of the many variants matter here"
-            )]
+            #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
             match record.event {
                 Event::Node(node, note) => {
                     let what = history.read_server_event(plan, &mut traced, at, node, note);
@@ -161,10 +158,7 @@ impl ClusterHistory {
     }
 
     /// Handles a server's trace event, and returns the milestone if it is one of that server.
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read_server_event(
         &mut self,
         plan: &Plan,

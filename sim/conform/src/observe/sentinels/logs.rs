@@ -14,10 +14,7 @@ const CLOCK: Millis = 10.0;
 
 impl SentinelHistory {
     /// Reads the history of a recording from the first action of its script on.
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     pub(super) fn recorded(recording: &[RecordedLine], script: &SentinelScript) -> SentinelHistory {
         let mut history = SentinelHistory {
             primary: "a".to_owned(),

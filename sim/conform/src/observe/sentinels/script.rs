@@ -94,10 +94,7 @@ impl SentinelScript {
         Ok(script)
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "only a few of the many variants matter here"
-    )]
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
     fn read(
         &mut self,
         recording: &[RecordedLine],

@@ -32,7 +32,7 @@ pub(crate) fn cron_second(late: Duration) -> Duration {
 
 pub(super) fn cron_timing(
     recording: &[RecordedLine],
-    node_table: &NodeTable,
+    servers: &NodeTable,
     of: NodeId,
     role_change: Time,
     stops: &[ProcessStop],
@@ -40,11 +40,11 @@ pub(super) fn cron_timing(
     let mut load = Duration::millis(1);
     let mut ticks = Vec::new();
     let mut dials = Vec::new();
-    for (primary, _) in node_table.nodes().filter(|(id, _)| *id != of) {
-        let openers = openers(recording, node_table, primary);
+    for (primary, _) in servers.nodes().filter(|(id, _)| *id != of) {
+        let openers = openers(recording, servers, primary);
         let mut asked = None;
         let mut resyncing: Option<Time> = None;
-        for s in proxy_chunks(recording, node_table, primary) {
+        for s in proxy_chunks(recording, servers, primary) {
             if openers.get(&s.link) != Some(&of) || !s.incoming {
                 continue;
             }
@@ -64,7 +64,7 @@ pub(super) fn cron_timing(
             }
         }
         for line in recording {
-            if node_table.behind_proxy(&line.who) == Some(primary)
+            if servers.behind_proxy(&line.who) == Some(primary)
                 && let LineEvent::PxAccept { link, .. } = &line.event
                 && openers.get(link) == Some(&of)
             {
@@ -73,7 +73,7 @@ pub(super) fn cron_timing(
         }
     }
     // A restarted process has another cron phase.
-    let died = killed_at(recording, node_table, of);
+    let died = killed_at(recording, servers, of);
     ticks.retain(|at| *at < died);
     dials.retain(|at| *at < died);
     ticks.sort_unstable();
@@ -88,9 +88,9 @@ pub(super) fn cron_timing(
         }
         (tick, _) => tick,
     };
-    let asked = node_table.nodes().filter(|(id, _)| *id != of);
+    let asked = servers.nodes().filter(|(id, _)| *id != of);
     let asked: Vec<Time> = asked
-        .flat_map(|(primary, _)| getack_times(recording, node_table, primary))
+        .flat_map(|(primary, _)| getack_times(recording, servers, primary))
         .collect();
     let tick = tick.map(|tick| move_before_getack(tick, late, &asked, &ticks));
     // A failover's second connection attempt is the first that the cron times.
@@ -103,23 +103,23 @@ pub(super) fn cron_timing(
         },
         late,
         load,
-        persistence: persistence(recording, node_table, of),
+        persistence: persistence(recording, servers, of),
     }
 }
 
 /// Returns the time at which the server's first process was killed.
-fn killed_at(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Time {
+fn killed_at(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Time {
     let killed = recording.iter().find(|line| {
         matches!(&line.event, LineEvent::Signal { node, sig }
-            if sig == "SIGKILL" && node_table.node(node) == Some(of))
+            if sig == "SIGKILL" && servers.node(node) == Some(of))
     });
     killed.map_or(Time::NEVER, |line| instant(line.t))
 }
 
-fn persistence(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Persistence {
-    let died = killed_at(recording, node_table, of);
+fn persistence(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Persistence {
+    let died = killed_at(recording, servers, of);
     let loaded = recording.iter().any(|line| {
-        let of_later = node_table.node(&line.who) == Some(of) && instant(line.t) > died;
+        let of_later = servers.node(&line.who) == Some(of) && instant(line.t) > died;
         of_later
             && matches!(&line.event, LineEvent::Log { line } if line.starts_with("DB loaded from"))
     });
@@ -174,8 +174,8 @@ fn align_tick(tick: Time, again: Time) -> Time {
     }
 }
 
-fn getack_times(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Vec<Time> {
-    let chunks = proxy_chunks(recording, node_table, of);
+fn getack_times(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<Time> {
+    let chunks = proxy_chunks(recording, servers, of);
     let asked =
         chunks.filter(|s| s.incoming && s.way == ProxyDirection::S2c && s.data.contains(GETACK));
     asked.map(|s| s.at).collect()

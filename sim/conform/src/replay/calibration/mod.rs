@@ -71,22 +71,20 @@ impl Calibration {
     /// Calibrates from a recording whose first role change was requested at `role_change`.
     pub fn of(
         recording: &[RecordedLine],
-        node_table: &NodeTable,
+        servers: &NodeTable,
         role_change: Time,
         stops: &[ProcessStop],
     ) -> Calibration {
-        let nodes: Vec<NodeId> = node_table.nodes().map(|(id, _)| id).collect();
-        let paths = nodes
-            .iter()
-            .map(|of| proxy_timing(recording, node_table, *of));
+        let nodes: Vec<NodeId> = servers.nodes().map(|(id, _)| id).collect();
+        let paths = nodes.iter().map(|of| proxy_timing(recording, servers, *of));
         let clocks = nodes
             .iter()
-            .map(|of| cron_timing(recording, node_table, *of, role_change, stops));
+            .map(|of| cron_timing(recording, servers, *of, role_change, stops));
         let is_stated = |line: &RecordedLine| matches!(line.event, LineEvent::PxDelay { .. });
         let mut delays = Vec::new();
         if !recording.iter().any(is_stated) {
             for of in &nodes {
-                delays.extend(infer_delays(recording, node_table, *of));
+                delays.extend(infer_delays(recording, servers, *of));
             }
         }
         Calibration {
@@ -95,14 +93,14 @@ impl Calibration {
             delays,
             rejections: nodes
                 .iter()
-                .flat_map(|of| rejections(recording, node_table, *of))
+                .flat_map(|of| rejections(recording, servers, *of))
                 .collect(),
             asked: nodes
                 .iter()
-                .flat_map(|of| unexplained_getacks(recording, node_table, *of))
+                .flat_map(|of| unexplained_getacks(recording, servers, *of))
                 .collect(),
-            loading: loading(recording, node_table),
-            sync_delay: sync_delay(recording, node_table),
+            loading: loading(recording, servers),
+            sync_delay: sync_delay(recording, servers),
         }
     }
 }
@@ -115,8 +113,8 @@ pub struct ProcessStop {
     pub to: Time,
 }
 
-fn proxy_timing(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> ProxyTiming {
-    let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, node_table, of).collect();
+fn proxy_timing(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> ProxyTiming {
+    let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, servers, of).collect();
     let latency = half_round_trip(&chunks).unwrap_or(Duration::micros(300));
     ProxyTiming {
         // An outlier comes from a busy machine and is not part of the script.
@@ -144,7 +142,7 @@ fn is_early(chunks: &[ProxyChunk<'_>]) -> bool {
 
 fn unexplained_getacks(
     recording: &[RecordedLine],
-    node_table: &NodeTable,
+    servers: &NodeTable,
     of: NodeId,
 ) -> Vec<(Time, NodeId)> {
     let waits = recording
@@ -152,7 +150,7 @@ fn unexplained_getacks(
         .filter(|line| matches!(&line.event, LineEvent::Tx { cmd, .. } if cmd.starts_with("WAIT")));
     let waits = waits.map(|line| instant(line.t));
     let waits: Vec<Time> = waits.collect();
-    let chunks = proxy_chunks(recording, node_table, of);
+    let chunks = proxy_chunks(recording, servers, of);
     let asked =
         chunks.filter(|s| s.incoming && s.way == ProxyDirection::S2c && s.data.contains(GETACK));
     let unexplained = asked.filter(|s| {
@@ -162,12 +160,11 @@ fn unexplained_getacks(
     unexplained.map(|s| (s.at, of)).collect()
 }
 
-fn loading(recording: &[RecordedLine], node_table: &NodeTable) -> Vec<(NodeId, Time, Time)> {
+fn loading(recording: &[RecordedLine], servers: &NodeTable) -> Vec<(NodeId, Time, Time)> {
     let mut all = Vec::new();
     let mut since: BTreeMap<NodeId, Time> = BTreeMap::new();
     for line in recording {
-        if let (Some(node), LineEvent::Log { line: text }) =
-            (node_table.node(&line.who), &line.event)
+        if let (Some(node), LineEvent::Log { line: text }) = (servers.node(&line.who), &line.event)
         {
             // From 9.0 on, a thread downloads the snapshot while the server keeps serving.
             if text.starts_with("Full resync from") || text.contains("detected RDB download") {
@@ -201,11 +198,11 @@ fn half_round_trip(chunks: &[ProxyChunk<'_>]) -> Option<Duration> {
 }
 
 /// Returns the periods in which a proxy held data.
-fn holds(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
+fn holds(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<(Time, Time)> {
     let mut holds = Vec::new();
     let mut since = None;
     for line in recording {
-        if node_table.behind_proxy(&line.who) != Some(of) {
+        if servers.behind_proxy(&line.who) != Some(of) {
             continue;
         }
         match (&line.event, since) {
@@ -223,13 +220,9 @@ fn holds(recording: &[RecordedLine], node_table: &NodeTable, of: NodeId) -> Vec<
 
 /// Infers a proxy's delays from the bytes that it forwarded late outside of holds. The delay is
 /// taken to be their median, and to change halfway between a late chunk and a prompt one.
-fn infer_delays(
-    recording: &[RecordedLine],
-    node_table: &NodeTable,
-    of: NodeId,
-) -> Vec<InferredDelay> {
-    let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, node_table, of).collect();
-    let holds = holds(recording, node_table, of);
+fn infer_delays(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<InferredDelay> {
+    let chunks: Vec<ProxyChunk<'_>> = proxy_chunks(recording, servers, of).collect();
+    let holds = holds(recording, servers, of);
     let mut delays = Vec::new();
     for way in [ProxyDirection::C2s, ProxyDirection::S2c] {
         let gaps = forward_gaps(&chunks, way, &holds);
@@ -260,15 +253,11 @@ fn infer_delays(
 
 /// Infers the periods in which a proxy reset connections. Each boundary lies halfway between a
 /// connection that it reset and one that it accepted.
-fn rejections(
-    recording: &[RecordedLine],
-    node_table: &NodeTable,
-    of: NodeId,
-) -> Vec<RejectionChange> {
+fn rejections(recording: &[RecordedLine], servers: &NodeTable, of: NodeId) -> Vec<RejectionChange> {
     let mut rejections = Vec::new();
     let (mut before, mut last) = (false, Time::ZERO);
     for line in recording {
-        if node_table.behind_proxy(&line.who) != Some(of) {
+        if servers.behind_proxy(&line.who) != Some(of) {
             continue;
         }
         let rejects = matches!(line.event, LineEvent::PxReject { .. });
@@ -323,10 +312,10 @@ fn forward_gaps(
     gaps
 }
 
-fn sync_delay(recording: &[RecordedLine], node_table: &NodeTable) -> Duration {
-    for (of, _) in node_table.nodes() {
+fn sync_delay(recording: &[RecordedLine], servers: &NodeTable) -> Duration {
+    for (of, _) in servers.nodes() {
         let mut asked = None;
-        for s in proxy_chunks(recording, node_table, of) {
+        for s in proxy_chunks(recording, servers, of) {
             match (s.way, asked) {
                 (ProxyDirection::C2s, _) if s.data.contains("PSYNC") => asked = Some(s.at),
                 (ProxyDirection::S2c, Some(at)) if s.data.starts_with("+FULLRESYNC") => {
@@ -365,8 +354,8 @@ mod tests {
 {"t":2,"who":"PA","ev":"px_accept","link":3}
 {"t":3,"who":"PA","ev":"px","link":1,"dir":"c2s","n":49,"data":"*3\r\n$8\r\nREPLCONF\r\n$14\r\nlistening-port\r\n$4\r\n7013\r\n"}"#,
         );
-        let node_table = NodeTable::of(&recording).expect("three servers");
-        let openers = openers(&recording, &node_table, NodeId(0));
+        let servers = NodeTable::of(&recording).expect("three servers");
+        let openers = openers(&recording, &servers, NodeId(0));
         let expected = [(1, NodeId(2)), (2, NodeId(1))];
         assert_eq!(openers, BTreeMap::from(expected));
     }
@@ -387,8 +376,8 @@ mod tests {
 {"t":900,"who":"PB","ev":"px","link":1,"dir":"c2s","n":34,"data":"*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$1\r\n0\r\n"}
 {"t":1050,"who":"PB","ev":"px_fwd","link":1,"dir":"c2s","n":34,"data":"*3"}"#,
         );
-        let node_table = NodeTable::of(&recording).expect("two servers");
-        let calibration = Calibration::of(&recording, &node_table, Time::ZERO, &[]);
+        let servers = NodeTable::of(&recording).expect("two servers");
+        let calibration = Calibration::of(&recording, &servers, Time::ZERO, &[]);
         let (at, way) = (Time(7_000_000), ProxyDirection::C2s);
         let node = NodeId(1);
         let there = InferredDelay {

@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use rebound_engine::{Duration, Time};
 
-use super::{AlignedPlayback, ObservationBuilder, ReplayComparison};
+use super::{AlignedRun, CompareContext, ObservationBuilder};
 use crate::agreement::{Observation, not_compared};
 use crate::recording::client_group;
 use crate::replay::clients::{RecordedCommand, RedirectReply};
@@ -22,8 +22,8 @@ pub(super) struct UnmatchedCommands {
 }
 
 impl UnmatchedCommands {
-    pub(super) fn new(comparison: &ReplayComparison<'_>) -> UnmatchedCommands {
-        let ops = comparison.plan.clients.ops.iter().enumerate();
+    pub(super) fn new(cx: &CompareContext<'_>) -> UnmatchedCommands {
+        let ops = cx.plan.clients.ops.iter().enumerate();
         let supported = ops.filter(|(_, op)| op.command.is_ok());
         UnmatchedCommands {
             open: supported.map(|(index, _)| index).collect(),
@@ -36,26 +36,22 @@ impl UnmatchedCommands {
     }
 
     /// Removes the commands that `run` reproduces.
-    pub(super) fn remove_matches(
-        &mut self,
-        comparison: &ReplayComparison<'_>,
-        run: &AlignedPlayback,
-    ) {
-        let ops = &comparison.plan.clients.ops;
+    pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &AlignedRun) {
+        let ops = &cx.plan.clients.ops;
         let mut open = std::mem::take(&mut self.open);
-        open.retain(|index| !agrees(comparison, run, &ops[*index], &run.playback.ops[*index]));
+        open.retain(|index| !agrees(cx, run, &ops[*index], &run.playback.ops[*index]));
         for index in &open {
-            let text = || describe_modelled(comparison, &run.playback.ops[*index]);
+            let text = || describe_modelled(cx, &run.playback.ops[*index]);
             self.first.entry(*index).or_insert_with(text);
         }
         self.open = open;
     }
 
     /// Returns one observation for each group of clients whose names differ only in a number.
-    pub(super) fn observations(self, comparison: &ReplayComparison<'_>) -> Vec<Observation> {
+    pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<Observation> {
         let mut groups: BTreeMap<&str, ObservationBuilder> = BTreeMap::new();
         let mut unsupported: BTreeMap<&str, (u32, &str)> = BTreeMap::new();
-        for (index, op) in comparison.plan.clients.ops.iter().enumerate() {
+        for (index, op) in cx.plan.clients.ops.iter().enumerate() {
             if let Err(why) = &op.command {
                 unsupported
                     .entry(client_group(&op.who))
@@ -76,11 +72,11 @@ impl UnmatchedCommands {
                     "{} {} at {}: ",
                     op.who,
                     op.text,
-                    comparison.plan.node_table.name(op.start)
+                    cx.plan.servers.name(op.start)
                 );
                 builder.differ(
                     op.issued,
-                    who + &describe_recorded(comparison, op),
+                    who + &describe_recorded(cx, op),
                     self.first[&index].clone(),
                 );
             }
@@ -94,8 +90,8 @@ impl UnmatchedCommands {
 }
 
 fn agrees(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
+    cx: &CompareContext<'_>,
+    run: &AlignedRun,
     op: &RecordedCommand,
     model: &CommandReplies,
 ) -> bool {
@@ -105,23 +101,22 @@ fn agrees(
     if op.last == "no reply" {
         // The recorder stopped waiting, so the model's reply must come after that.
         let left = run.time_map.modelled(op.ended);
-        return *at + comparison.lag() >= left
-            && same_redirects(&op.redirects, &model.redirects, true);
+        return *at + cx.lag() >= left && same_redirects(&op.redirects, &model.redirects, true);
     }
     let class = |count: usize| count.min(3);
-    same_reply(comparison, last, &op.last)
+    same_reply(cx, last, &op.last)
         && *by == op.by
         && class(model.redirects.len()) == class(op.count as usize)
         && same_redirects(&op.redirects, &model.redirects, op.count >= 3)
         && (model.failures > 0) == (op.failures > 0)
-        && waits_agree(comparison, run, op, model.sent, *at)
+        && waits_agree(cx, run, op, model.sent, *at)
 }
 
 /// Compares final replies. If compaction dropped commands that may have set a key, a value also
 /// matches nil.
-fn same_reply(comparison: &ReplayComparison<'_>, model: &str, recorded: &str) -> bool {
+fn same_reply(cx: &CompareContext<'_>, model: &str, recorded: &str) -> bool {
     let read = |reply| matches!(reply, "a value" | "$-1");
-    model == recorded || comparison.compacted && read(model) && read(recorded)
+    model == recorded || cx.compacted && read(model) && read(recorded)
 }
 
 /// Compares redirect chains. For a `bounce`, only the part that both sides have counts.
@@ -131,8 +126,8 @@ fn same_redirects(recorded: &[RedirectReply], model: &[RedirectReply], bounce: b
 }
 
 fn waits_agree(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
+    cx: &CompareContext<'_>,
+    run: &AlignedRun,
     op: &RecordedCommand,
     sent: Time,
     answered: Time,
@@ -141,13 +136,13 @@ fn waits_agree(
         // The time of the last attempt was not recorded.
         return true;
     }
-    let mut loading = comparison.plan.calibration.loading.iter();
+    let mut loading = cx.plan.calibration.loading.iter();
     if loading.any(|(node, from, to)| *node == op.by && op.issued < *to && *from < op.ended) {
         // Loading time depends on the machine and is no rule of the server.
         return true;
     }
     let (recorded, model) = (op.waited(), answered.since(sent));
-    let lag = comparison.lag();
+    let lag = cx.lag();
     if recorded >= WAITED + lag && model < Duration(WAITED.0 / 2) {
         return false;
     }
@@ -157,18 +152,18 @@ fn waits_agree(
     if recorded < Duration(WAITED.0 / 2) && model < Duration(WAITED.0 / 2) {
         return true;
     }
-    reply_came_in_phase(comparison, run, op.ended, answered)
+    reply_came_in_phase(cx, run, op.ended, answered)
 }
 
 /// Returns whether a reply came between the same milestones on both sides, allowing for the
 /// recorder to have read it late.
 pub(super) fn reply_came_in_phase(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
+    cx: &CompareContext<'_>,
+    run: &AlignedRun,
     recorded: Time,
     model: Time,
 ) -> bool {
-    let late = comparison.lag().max(Duration::millis(50));
+    let late = cx.lag().max(Duration::millis(50));
     let earliest = Time(recorded.0.saturating_sub(late.0));
     let from = run.time_map.recorded_segment(earliest);
     let to = run
@@ -178,18 +173,14 @@ pub(super) fn reply_came_in_phase(
 }
 
 fn describe_redirects(
-    comparison: &ReplayComparison<'_>,
+    cx: &CompareContext<'_>,
     redirects: &[RedirectReply],
     count: usize,
 ) -> String {
     let mut text = String::new();
     for redirect in redirects.iter().take(3) {
         let to = redirect.text.trim_start_matches("-REDIRECT ");
-        let _ = write!(
-            text,
-            "{}→{to} ",
-            comparison.plan.node_table.name(redirect.by)
-        );
+        let _ = write!(text, "{}→{to} ", cx.plan.servers.name(redirect.by));
     }
     match count {
         0..=3 => text,
@@ -197,9 +188,9 @@ fn describe_redirects(
     }
 }
 
-fn describe_recorded(comparison: &ReplayComparison<'_>, op: &RecordedCommand) -> String {
-    let way = describe_redirects(comparison, &op.redirects, op.count as usize);
-    let by = comparison.plan.node_table.name(op.by);
+fn describe_recorded(cx: &CompareContext<'_>, op: &RecordedCommand) -> String {
+    let way = describe_redirects(cx, &op.redirects, op.count as usize);
+    let by = cx.plan.servers.name(op.by);
     let waited = op.waited().0 as f64 / 1e6;
     let failures = match op.failures {
         0 => String::new(),
@@ -208,8 +199,8 @@ fn describe_recorded(comparison: &ReplayComparison<'_>, op: &RecordedCommand) ->
     format!("{way}{failures}{} from {by} after {waited:.1} ms", op.last)
 }
 
-fn describe_modelled(comparison: &ReplayComparison<'_>, model: &CommandReplies) -> String {
-    let way = describe_redirects(comparison, &model.redirects, model.redirects.len());
+fn describe_modelled(cx: &CompareContext<'_>, model: &CommandReplies) -> String {
+    let way = describe_redirects(cx, &model.redirects, model.redirects.len());
     let failures = match model.failures {
         0 => String::new(),
         n => format!("{n} failures, "),
@@ -218,7 +209,7 @@ fn describe_modelled(comparison: &ReplayComparison<'_>, model: &CommandReplies) 
         None => format!("{way}{failures}no reply"),
         Some((by, at, last)) => {
             let (by, waited) = (
-                comparison.plan.node_table.name(*by),
+                cx.plan.servers.name(*by),
                 at.since(model.sent).0 as f64 / 1e6,
             );
             format!("{way}{failures}{last} from {by} after {waited:.1} ms")

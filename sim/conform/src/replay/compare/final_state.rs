@@ -4,7 +4,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{NodeId, ReplId};
 
-use super::{AlignedPlayback, ObservationBuilder, ReplayComparison, operator, states};
+use super::{AlignedRun, CompareContext, ObservationBuilder, operator, states};
 use crate::agreement::Observation;
 use crate::recording::LineEvent;
 use crate::replay::script::ScriptAction;
@@ -22,9 +22,9 @@ struct RecordedReplIds {
     first: String,
 }
 
-fn recorded_ids_of(comparison: &ReplayComparison<'_>, name: &str) -> RecordedReplIds {
+fn recorded_ids_of(cx: &CompareContext<'_>, name: &str) -> RecordedReplIds {
     let mut ids = RecordedReplIds::default();
-    for line in comparison.recording.iter().filter(|line| line.who == name) {
+    for line in cx.recording.iter().filter(|line| line.who == name) {
         let LineEvent::Info { d } = &line.event else {
             continue;
         };
@@ -55,21 +55,15 @@ fn name_id<Id: PartialEq + Clone>(ids: &mut Vec<Id>, id: &Id) -> String {
     }
 }
 
-pub(super) fn compare_run(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
-) -> Vec<Observation> {
-    let plan = comparison.plan;
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+    let plan = cx.plan;
     let playback = &run.playback;
     let end = plan.script.steps.last().map_or(Time::ZERO, |step| step.at);
     let mut builder = ObservationBuilder::new("end: roles, links, replication ids, offsets");
     let mut recorded_ids: Vec<String> = Vec::new();
     let mut model_ids: Vec<ReplId> = vec![playback.first_replid];
-    for (NodeId(n), member) in plan.node_table.nodes() {
-        let Some(state) = states::recorded(comparison.recording, &member.name)
-            .last()
-            .copied()
-        else {
+    for (NodeId(n), member) in plan.servers.nodes() {
+        let Some(state) = states::recorded(cx.recording, &member.name).last().copied() else {
             continue;
         };
         let ending = &playback.final_states[usize::from(n)];
@@ -79,7 +73,7 @@ pub(super) fn compare_run(
         };
         let about = format!("{}: ", member.name);
         builder.compare_texts(end, &about, &state.1.to_string(), &modelled.to_string());
-        let ids = recorded_ids_of(comparison, &member.name);
+        let ids = recorded_ids_of(cx, &member.name);
         if recorded_ids.is_empty() {
             recorded_ids.push(ids.first.clone());
         }
@@ -103,18 +97,14 @@ pub(super) fn compare_run(
         };
         builder.compare_texts(end, &format!("{about}second id is "), &recorded, &model);
     }
-    compare_offsets(comparison, run, &mut builder);
+    compare_offsets(cx, run, &mut builder);
     vec![builder.finish()]
 }
 
 /// Compares whether two servers report equal offsets to consecutive `ROLE` commands while no client
 /// writes. Polls are no use here, because they record an offset only when another field changes.
-fn compare_offsets(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
-    builder: &mut ObservationBuilder,
-) {
-    let steps = &comparison.plan.script.steps;
+fn compare_offsets(cx: &CompareContext<'_>, run: &AlignedRun, builder: &mut ObservationBuilder) {
+    let steps = &cx.plan.script.steps;
     let asked = steps.iter().enumerate().filter_map(|(index, step)| {
         let Some(ScriptAction::Command { node, text, .. }) = step.act() else {
             return None;
@@ -125,15 +115,15 @@ fn compare_offsets(
     for pair in asked.windows(2).filter(|pair| pair[0].1 != pair[1].1) {
         let (first, second) = (&steps[pair[0].0], &steps[pair[1].0]);
         let since = Time(first.at.0.saturating_sub(QUIET_PERIOD.0));
-        let busy = comparison
+        let busy = cx
             .plan
             .clients
             .ops
             .iter()
             .any(|op| op.issued <= second.at && op.ended >= since);
         let recorded = (
-            reported_offset(comparison, first.line),
-            reported_offset(comparison, second.line),
+            reported_offset(cx, first.line),
+            reported_offset(cx, second.line),
         );
         let (Some(one), Some(other), false) = (recorded.0, recorded.1, busy) else {
             continue;
@@ -146,8 +136,8 @@ fn compare_offsets(
 }
 
 /// Returns the offset in the reply to the `ROLE` command on `line`.
-fn reported_offset(comparison: &ReplayComparison<'_>, line: usize) -> Option<String> {
-    let (_, reply) = operator::reply_after(comparison.recording, line)?;
+fn reported_offset(cx: &CompareContext<'_>, line: usize) -> Option<String> {
+    let (_, reply) = operator::reply_after(cx.recording, line)?;
     let index = match reply.get(0)?.as_str()? {
         "$master" => 1,
         _ => 4,

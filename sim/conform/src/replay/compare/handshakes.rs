@@ -9,42 +9,31 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
-use super::{AlignedPlayback, ObservationBuilder, ReplayComparison};
+use super::{AlignedRun, CompareContext, ObservationBuilder};
 use crate::agreement::{Observation, not_compared};
 use crate::harness::WireEvent;
 use crate::recording::traffic::{self, HandshakeLog, first_word, openers};
 use crate::recording::{LineEvent, RecordedLine};
 use crate::replay::replies;
 
-pub(super) fn compare_run(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
-) -> Vec<Observation> {
-    let proxied =
-        |line: &RecordedLine| comparison.plan.node_table.behind_proxy(&line.who).is_some();
-    if !comparison.recording.iter().any(proxied) {
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+    let proxied = |line: &RecordedLine| cx.plan.servers.behind_proxy(&line.who).is_some();
+    if !cx.recording.iter().any(proxied) {
         let why = "the recording has no proxy between the servers";
         return vec![not_compared("servers: handshakes", why)];
     }
     let mut observations = Vec::new();
-    for (to, member) in comparison.plan.node_table.nodes() {
-        for (from, other) in comparison
-            .plan
-            .node_table
-            .nodes()
-            .filter(|(from, _)| *from != to)
-        {
+    for (to, member) in cx.plan.servers.nodes() {
+        for (from, other) in cx.plan.servers.nodes().filter(|(from, _)| *from != to) {
             let (name, opener) = (&member.name, &other.name);
-            let recorded = recorded(comparison, from, to);
-            let (model, dials) = modelled(comparison, run, from, to);
+            let recorded = recorded(cx, from, to);
+            let (model, dials) = modelled(cx, run, from, to);
             if recorded.is_empty() && model.is_empty() {
                 continue;
             }
             let mut builder = ObservationBuilder::new(format!("{opener} to {name}: handshakes"));
             compare_handshakes(&recorded, &model, &mut builder);
-            let tries = recorded.len()
-                + count_refused(comparison, from, to)
-                + count_rejected(comparison, from, to);
+            let tries = recorded.len() + count_refused(cx, from, to) + count_rejected(cx, from, to);
             builder.compared += 1;
             if tries.abs_diff(dials) > (tries / 10).max(1) {
                 let at = recorded.first().map_or(Time::ZERO, |(at, _)| *at);
@@ -91,13 +80,13 @@ fn compare_handshakes(
 
 /// Counts refused connection attempts in the log of `from`. A proxy that is not listening cannot
 /// record them.
-fn count_refused(comparison: &ReplayComparison<'_>, from: NodeId, to: NodeId) -> usize {
-    let name = comparison.plan.node_table.name(from);
-    let port = comparison.plan.node_table.nodes().find(|(id, _)| *id == to);
+fn count_refused(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
+    let name = cx.plan.servers.name(from);
+    let port = cx.plan.servers.nodes().find(|(id, _)| *id == to);
     let port = format!(":{}", port.map_or(0, |(_, member)| member.announced));
     let mut towards = false;
     let mut count = 0;
-    for line in comparison.recording.iter().filter(|line| line.who == name) {
+    for line in cx.recording.iter().filter(|line| line.who == name) {
         if let LineEvent::Log { line } = &line.event {
             let dials = line.starts_with("Connecting to") || line.starts_with("Reconnecting to");
             if dials {
@@ -111,33 +100,28 @@ fn count_refused(comparison: &ReplayComparison<'_>, from: NodeId, to: NodeId) ->
 }
 
 /// Counts the connections that a proxy reset as soon as it had accepted them.
-fn count_rejected(comparison: &ReplayComparison<'_>, from: NodeId, to: NodeId) -> usize {
-    let node_table = &comparison.plan.node_table;
-    let rejected = comparison.recording.iter().filter(|line| {
+fn count_rejected(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> usize {
+    let servers = &cx.plan.servers;
+    let rejected = cx.recording.iter().filter(|line| {
         let LineEvent::PxReject { from: named } = &line.event else {
             return false;
         };
-        node_table.behind_proxy(&line.who) == Some(to)
-            && node_table.opener(named.as_deref(), to) == Some(from)
+        servers.behind_proxy(&line.who) == Some(to)
+            && servers.opener(named.as_deref(), to) == Some(from)
     });
     rejected.count()
 }
 
-fn recorded(
-    comparison: &ReplayComparison<'_>,
-    from: NodeId,
-    to: NodeId,
-) -> Vec<(Time, HandshakeLog)> {
-    let openers = openers(comparison.recording, &comparison.plan.node_table, to);
-    let handshakes =
-        traffic::handshakes(comparison.recording, &comparison.plan.node_table, to).into_iter();
+fn recorded(cx: &CompareContext<'_>, from: NodeId, to: NodeId) -> Vec<(Time, HandshakeLog)> {
+    let openers = openers(cx.recording, &cx.plan.servers, to);
+    let handshakes = traffic::handshakes(cx.recording, &cx.plan.servers, to).into_iter();
     let mine = handshakes.filter(|(link, _)| openers.get(link) == Some(&from));
     mine.map(|(_, handshake)| handshake).collect()
 }
 
 fn modelled(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
+    cx: &CompareContext<'_>,
+    run: &AlignedRun,
     from: NodeId,
     to: NodeId,
 ) -> (Vec<(Time, HandshakeLog)>, usize) {
@@ -156,18 +140,14 @@ fn modelled(
             }
             WireEvent::Sent(Message::Request(Request { command, .. })) => {
                 let (_, handshake) = link.or_default();
-                if let Some(text) = describe_request(command, comparison) {
+                if let Some(text) = describe_request(command, cx) {
                     handshake.requests.push(text);
                 }
             }
             WireEvent::Answered(Message::Reply { reply, .. }) => {
                 let (_, handshake) = link.or_default();
                 if handshake.replies.len() < handshake.requests.len() {
-                    let text = replies::modelled(
-                        &reply,
-                        &comparison.plan.words,
-                        &comparison.plan.node_table,
-                    );
+                    let text = replies::modelled(&reply, &cx.plan.words, &cx.plan.servers);
                     handshake.replies.push(first_word(&text));
                 }
             }
@@ -178,12 +158,10 @@ fn modelled(
 }
 
 /// Formats a handshake command as a recorded one is formatted. Returns `None` for `REPLCONF ACK`.
-fn describe_request(command: Command, comparison: &ReplayComparison<'_>) -> Option<String> {
+fn describe_request(command: Command, cx: &CompareContext<'_>) -> Option<String> {
     let name = |addr| {
-        let node = comparison.plan.words.addresses.node(addr);
-        node.map_or("somebody else", |node| {
-            comparison.plan.node_table.name(node)
-        })
+        let node = cx.plan.words.addresses.node(addr);
+        node.map_or("somebody else", |node| cx.plan.servers.name(node))
     };
     if let Command::ReplConfAddress(addr) = command {
         return Some(format!("REPLCONF listening-port of {}", name(addr)));

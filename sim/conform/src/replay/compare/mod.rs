@@ -40,20 +40,20 @@ const SHIFTS: [i64; 20] = [
 const MIN_LAG: Duration = Duration::millis(5);
 
 /// One replay, with the mapping from recorded times to its own.
-struct AlignedPlayback {
+struct AlignedRun {
     playback: Playback,
     time_map: TimeMap,
 }
 
 /// A recording together with its baseline replay.
-struct ReplayComparison<'a> {
+struct CompareContext<'a> {
     recording: &'a [RecordedLine],
     plan: &'a ReplayPlan,
     milestones: Vec<FailoverMilestone>,
     /// True if compaction dropped client commands, so that a key may lack a value in the replay.
     compacted: bool,
     /// The replay without a client shift.
-    run: AlignedPlayback,
+    run: AlignedRun,
 }
 
 /// Replays a standalone recording in the model and compares the two.
@@ -63,7 +63,7 @@ pub(crate) fn replay_and_compare(
 ) -> Result<Vec<Observation>, RecordingError> {
     let plan = read_plan(recording, behaviour)?;
     let begin = plan.script.begin().map_or(Time::ZERO, |(at, _)| at);
-    let mut milestones = milestones::recorded(recording, &plan.node_table);
+    let mut milestones = milestones::recorded(recording, &plan.servers);
     milestones.retain(|milestone| milestone.at >= begin);
     let mut time_map = TimeMap::default();
     let mut run = play_aligned(&plan, &milestones, &time_map, ClientShift::default());
@@ -75,29 +75,29 @@ pub(crate) fn replay_and_compare(
         run = play_aligned(&plan, &milestones, &time_map, ClientShift::default());
     }
     let time_map = run.time_map.clone();
-    let comparison = ReplayComparison {
+    let cx = CompareContext {
         recording,
         plan: &plan,
         milestones,
         compacted: recording.iter().any(has_dropped_commands),
         run,
     };
-    let mut commands = commands::UnmatchedCommands::new(&comparison);
-    let mut probes = probes::UnmatchedProbeFacts::new(&comparison);
-    commands.remove_matches(&comparison, &comparison.run);
-    probes.remove_matches(&comparison, &comparison.run);
-    let mut servers = compare_servers(&comparison, &comparison.run);
-    for shift in shifts(comparison.lag()) {
+    let mut commands = commands::UnmatchedCommands::new(&cx);
+    let mut probes = probes::UnmatchedProbeFacts::new(&cx);
+    commands.remove_matches(&cx, &cx.run);
+    probes.remove_matches(&cx, &cx.run);
+    let mut servers = compare_servers(&cx, &cx.run);
+    for shift in shifts(cx.lag()) {
         let open = servers.iter().any(Observation::differs);
         if commands.is_empty() && probes.is_empty() && !open {
             break;
         }
-        let run = play_aligned(&plan, &comparison.milestones, &time_map, shift);
-        commands.remove_matches(&comparison, &run);
-        probes.remove_matches(&comparison, &run);
+        let run = play_aligned(&plan, &cx.milestones, &time_map, shift);
+        commands.remove_matches(&cx, &run);
+        probes.remove_matches(&cx, &run);
         if open {
             // The timing of a client's write also affects what happens between the servers.
-            let other = compare_servers(&comparison, &run);
+            let other = compare_servers(&cx, &run);
             for observation in servers.iter_mut().filter(|one| one.differs()) {
                 let same = |other: &&Observation| other.what == observation.what;
                 if let Some(other) = other.iter().find(same).filter(|other| !other.differs()) {
@@ -106,14 +106,14 @@ pub(crate) fn replay_and_compare(
             }
         }
     }
-    servers.extend(commands.observations(&comparison));
-    servers.extend(probes.observations(&comparison));
+    servers.extend(commands.observations(&cx));
+    servers.extend(probes.observations(&cx));
     Ok(servers)
 }
 
 /// Returns whether the failover at `role_change` had to wait for the replica to acknowledge writes.
-fn waited_for_sync(recording: &[RecordedLine], node_table: &NodeTable, role_change: Time) -> bool {
-    let milestones = milestones::recorded(recording, node_table);
+fn waited_for_sync(recording: &[RecordedLine], servers: &NodeTable, role_change: Time) -> bool {
+    let milestones = milestones::recorded(recording, servers);
     let mut after = milestones
         .iter()
         .skip_while(|m| m.at + Duration::millis(2) < role_change);
@@ -129,12 +129,12 @@ fn has_dropped_commands(line: &RecordedLine) -> bool {
 }
 
 /// Compares everything except the clients.
-fn compare_servers(comparison: &ReplayComparison<'_>, run: &AlignedPlayback) -> Vec<Observation> {
-    let mut observations = operator::compare_run(comparison, run);
-    observations.extend(phases::compare_run(comparison, run));
-    observations.extend(states::compare_run(comparison, run));
-    observations.extend(handshakes::compare_run(comparison, run));
-    observations.extend(final_state::compare_run(comparison, run));
+fn compare_servers(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+    let mut observations = operator::compare_run(cx, run);
+    observations.extend(phases::compare_run(cx, run));
+    observations.extend(states::compare_run(cx, run));
+    observations.extend(handshakes::compare_run(cx, run));
+    observations.extend(final_state::compare_run(cx, run));
     observations
 }
 
@@ -142,22 +142,22 @@ fn read_plan(
     recording: &[RecordedLine],
     behaviour: &'static Behaviour,
 ) -> Result<ReplayPlan, RecordingError> {
-    let node_table = NodeTable::of(recording)?;
-    let mut words = Words::new(node_table.addresses());
-    let mut script = ReplayScript::of(recording, &node_table, &mut words)?;
-    let clients = ReplayClients::of(recording, &node_table, &mut words)?;
+    let servers = NodeTable::of(recording)?;
+    let mut words = Words::new(servers.addresses());
+    let mut script = ReplayScript::of(recording, &servers, &mut words)?;
+    let clients = ReplayClients::of(recording, &servers, &mut words)?;
     let role_change = first_role_change(recording, &script);
-    let calibration = Calibration::of(recording, &node_table, role_change, &script.stops());
+    let calibration = Calibration::of(recording, &servers, role_change, &script.stops());
     script.delay(&calibration.delays);
     script.reject(&calibration.rejections);
     script.ask_for_acknowledgements(&calibration.asked, &mut words);
     if recording.iter().any(has_dropped_commands)
-        && waited_for_sync(recording, &node_table, role_change)
+        && waited_for_sync(recording, &servers, role_change)
     {
         script.write_before(role_change, &mut words);
     }
     Ok(ReplayPlan {
-        node_table,
+        servers,
         words,
         script,
         clients,
@@ -186,7 +186,7 @@ fn play_aligned(
     milestones: &[FailoverMilestone],
     time_map: &TimeMap,
     shift: ClientShift,
-) -> AlignedPlayback {
+) -> AlignedRun {
     let mut playback = play(plan, time_map, shift);
     // The setup before the script starts is not compared.
     let begin = plan.script.begin().map(|(_, index)| playback.steps[index]);
@@ -203,7 +203,7 @@ fn play_aligned(
             .iter()
             .map(|(recorded, model)| (recorded.at, model.at)),
     );
-    AlignedPlayback {
+    AlignedRun {
         time_map: TimeMap::through(knots),
         playback,
     }
@@ -226,7 +226,7 @@ fn shifts(lag: Duration) -> impl Iterator<Item = ClientShift> {
     moved.skip(1)
 }
 
-impl ReplayComparison<'_> {
+impl CompareContext<'_> {
     /// Returns the recorder's largest lag, but at least [`MIN_LAG`].
     fn lag(&self) -> Duration {
         self.plan.script.lag.max(MIN_LAG)

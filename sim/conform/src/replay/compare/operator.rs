@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use serde_json::Value;
 
-use super::{AlignedPlayback, ObservationBuilder, ReplayComparison};
+use super::{AlignedRun, CompareContext, ObservationBuilder};
 use crate::agreement::{Observation, not_compared};
 use crate::recording::{LineEvent, RecordedLine, instant};
 use crate::replay::replies;
@@ -21,11 +21,8 @@ pub(super) fn reply_after(recording: &[RecordedLine], index: usize) -> Option<(T
     Some((instant(next.t), reply))
 }
 
-pub(super) fn compare_run(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
-) -> Vec<Observation> {
-    let plan = comparison.plan;
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+    let plan = cx.plan;
     let mut replies = ObservationBuilder::new("operator: replies");
     let mut waits = ObservationBuilder::new("script: what it waited for");
     let mut others = Vec::new();
@@ -36,9 +33,9 @@ pub(super) fn compare_run(
                 command: Ok(_),
                 ..
             }) => {
-                let recorded = reply_after(comparison.recording, step.line);
+                let recorded = reply_after(cx.recording, step.line);
                 let recorded =
-                    recorded.map(|(_, reply)| replies::recorded(reply, text, &plan.node_table));
+                    recorded.map(|(_, reply)| replies::recorded(reply, text, &plan.servers));
                 let model = run.playback.operator[index].as_ref();
                 replies.compare_texts(
                     step.at,

@@ -1,14 +1,14 @@
 //! Comparison of each server's logged milestones and of the durations of failover phases.
 //!
 //! The tolerance comes from the spread of the recordings: an unhindered hand-over took 1 to 17 ms,
-//! and once 28. A phase may therefore differ by [`PHASE_TOLERANCE`], plus a tenth of its length, plus the
-//! recorder's lag. `waiting-for-sync` lasts until the replica's next periodic ACK arrives. If the
-//! recording does not show those ACKs, any duration up to [`MAX_ACK_INTERVAL`] matches.
+//! and once 28. A phase may therefore differ by [`PHASE_TOLERANCE`], plus a tenth of its length,
+//! plus the recorder's lag. `waiting-for-sync` lasts until the replica's next periodic ACK arrives.
+//! If the recording does not show those ACKs, any duration up to [`MAX_ACK_INTERVAL`] matches.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
-use super::{AlignedPlayback, ObservationBuilder, ReplayComparison};
+use super::{AlignedRun, CompareContext, ObservationBuilder};
 use crate::agreement::{Observation, not_compared};
 use crate::replay::milestones::{FailoverMark, FailoverMilestone};
 
@@ -18,23 +18,20 @@ const PHASE_TOLERANCE: Duration = Duration::millis(30);
 /// Upper bound on the interval between a replica's ACKs. The recordings have 941 to 1073 ms.
 const MAX_ACK_INTERVAL: Duration = Duration::millis(1_100);
 
-pub(super) fn compare_run(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
-) -> Vec<Observation> {
-    if comparison.milestones.is_empty() {
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+    if cx.milestones.is_empty() {
         let why = "the recording has no log lines with a milestone";
         return vec![not_compared("servers: milestones and phases", why)];
     }
     let mut all: Vec<Observation> = Vec::new();
-    for (node, member) in comparison.plan.node_table.nodes() {
+    for (node, member) in cx.plan.servers.nodes() {
         let mut builder =
             ObservationBuilder::new(format!("{}: milestones in its log", member.name));
-        compare_order(comparison, run, node, &mut builder);
+        compare_order(cx, run, node, &mut builder);
         all.push(builder.finish());
     }
     let mut builder = ObservationBuilder::new("phases: how long they last");
-    compare_durations(comparison, run, &mut builder);
+    compare_durations(cx, run, &mut builder);
     if builder.compared > 0 {
         all.push(builder.finish());
     }
@@ -47,12 +44,12 @@ fn of_node(milestones: &[FailoverMilestone], node: NodeId) -> Vec<FailoverMilest
 }
 
 fn compare_order(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
+    cx: &CompareContext<'_>,
+    run: &AlignedRun,
     node: NodeId,
     builder: &mut ObservationBuilder,
 ) {
-    let recorded = of_node(&comparison.milestones, node);
+    let recorded = of_node(&cx.milestones, node);
     let model = of_node(&run.playback.milestones, node);
     for index in 0..recorded.len().max(model.len()) {
         let at = recorded.get(index).or(recorded.last()).map(|m| m.at);
@@ -111,13 +108,9 @@ fn phases(all: &[FailoverMilestone], node: NodeId) -> Vec<TimedPhase> {
     phases
 }
 
-fn compare_durations(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
-    builder: &mut ObservationBuilder,
-) {
-    for (node, _) in comparison.plan.node_table.nodes() {
-        let recorded = phases(&comparison.milestones, node);
+fn compare_durations(cx: &CompareContext<'_>, run: &AlignedRun, builder: &mut ObservationBuilder) {
+    for (node, _) in cx.plan.servers.nodes() {
+        let recorded = phases(&cx.milestones, node);
         let model = phases(&run.playback.milestones, node);
         for (one, other) in recorded.iter().zip(&model) {
             if one.name != other.name {
@@ -125,12 +118,12 @@ fn compare_durations(
                 break;
             }
             builder.compared += 1;
-            let shown = one.name != "waiting for sync" || shows_periodic_acks(comparison);
+            let shown = one.name != "waiting for sync" || shows_periodic_acks(cx);
             let (least, most) = (one.length.min(other.length), one.length.max(other.length));
             let bound = if shown {
-                least + Duration(least.0 / 10) + PHASE_TOLERANCE + comparison.lag()
+                least + Duration(least.0 / 10) + PHASE_TOLERANCE + cx.lag()
             } else {
-                MAX_ACK_INTERVAL + PHASE_TOLERANCE + comparison.lag()
+                MAX_ACK_INTERVAL + PHASE_TOLERANCE + cx.lag()
             };
             if most > bound {
                 let text =
@@ -142,7 +135,7 @@ fn compare_durations(
 }
 
 /// Returns whether the recording shows the periodic ACKs of all replicas.
-fn shows_periodic_acks(comparison: &ReplayComparison<'_>) -> bool {
-    let replicas = comparison.plan.calibration.clocks.iter().skip(1);
+fn shows_periodic_acks(cx: &CompareContext<'_>) -> bool {
+    let replicas = cx.plan.calibration.clocks.iter().skip(1);
     replicas.into_iter().all(|clock| clock.tick.is_some())
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use rebound_engine::Time;
 
 use super::commands::reply_came_in_phase;
-use super::{AlignedPlayback, ObservationBuilder, ReplayComparison};
+use super::{AlignedRun, CompareContext, ObservationBuilder};
 use crate::agreement::{Observation, not_compared};
 use crate::recording::ms;
 use crate::replay::clients::RecordedProbe;
@@ -20,8 +20,8 @@ pub(super) struct UnmatchedProbeFacts {
 }
 
 impl UnmatchedProbeFacts {
-    pub(super) fn new(comparison: &ReplayComparison<'_>) -> UnmatchedProbeFacts {
-        let probes = comparison.plan.clients.probes.iter().enumerate();
+    pub(super) fn new(cx: &CompareContext<'_>) -> UnmatchedProbeFacts {
+        let probes = cx.plan.clients.probes.iter().enumerate();
         let facts = probes.flat_map(|(index, probe)| {
             let end = probe.cut_short.is_none();
             (0..probe.received.len() + usize::from(end)).map(move |fact| (index, fact))
@@ -37,18 +37,14 @@ impl UnmatchedProbeFacts {
     }
 
     /// Removes the facts that `run` reproduces.
-    pub(super) fn remove_matches(
-        &mut self,
-        comparison: &ReplayComparison<'_>,
-        run: &AlignedPlayback,
-    ) {
+    pub(super) fn remove_matches(&mut self, cx: &CompareContext<'_>, run: &AlignedRun) {
         let mut open = std::mem::take(&mut self.open);
         open.retain(|(index, fact)| {
-            let probe = &comparison.plan.clients.probes[*index];
-            !agrees(comparison, run, probe, &run.playback.probes[*index], *fact)
+            let probe = &cx.plan.clients.probes[*index];
+            !agrees(cx, run, probe, &run.playback.probes[*index], *fact)
         });
         for (index, fact) in &open {
-            let probe = &comparison.plan.clients.probes[*index];
+            let probe = &cx.plan.clients.probes[*index];
             let text = || describe_modelled(probe, &run.playback.probes[*index], *fact);
             self.first.entry((*index, *fact)).or_insert_with(text);
         }
@@ -56,10 +52,10 @@ impl UnmatchedProbeFacts {
     }
 
     /// Returns one observation for each probe, and one for each part of it that was skipped.
-    pub(super) fn observations(self, comparison: &ReplayComparison<'_>) -> Vec<Observation> {
+    pub(super) fn observations(self, cx: &CompareContext<'_>) -> Vec<Observation> {
         let mut observations = Vec::new();
-        for (index, probe) in comparison.plan.clients.probes.iter().enumerate() {
-            let name = comparison.plan.node_table.name(probe.node);
+        for (index, probe) in cx.plan.clients.probes.iter().enumerate() {
+            let name = cx.plan.servers.name(probe.node);
             let what = format!("{} at {name}: replies", probe.who);
             let ended = usize::from(probe.cut_short.is_none());
             let mut builder = ObservationBuilder::new(what.clone());
@@ -100,8 +96,8 @@ fn counterpart<'t>(
 }
 
 fn agrees(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
+    cx: &CompareContext<'_>,
+    run: &AlignedRun,
     probe: &RecordedProbe,
     model: &ProbeReplies,
     fact: usize,
@@ -114,7 +110,7 @@ fn agrees(
         return false;
     };
     let same = *text == received.text || received.text == "anything";
-    same && reply_came_in_phase(comparison, run, received.at, *at)
+    same && reply_came_in_phase(cx, run, received.at, *at)
 }
 
 fn request_text(probe: &RecordedProbe, fact: usize) -> &str {

@@ -6,7 +6,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverState, Role};
 
-use super::{AlignedPlayback, ObservationBuilder, ReplayComparison};
+use super::{AlignedRun, CompareContext, ObservationBuilder};
 use crate::agreement::Observation;
 use crate::recording::{LineEvent, RecordedLine, instant};
 use crate::replay::replies::NodeState;
@@ -51,16 +51,13 @@ pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, Nod
     states
 }
 
-pub(super) fn compare_run(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
-) -> Vec<Observation> {
-    let nodes = comparison.plan.node_table.nodes();
+pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Observation> {
+    let nodes = cx.plan.servers.nodes();
     nodes
         .map(|(node, member)| {
             let mut builder =
                 ObservationBuilder::new(format!("{}: role, failover state and link", member.name));
-            let recorded = recorded(comparison.recording, &member.name);
+            let recorded = recorded(cx.recording, &member.name);
             let all = &run.playback.states[usize::from(node.0)];
             // The recorder starts polling only after the initial sync.
             let begin = recorded.first().map_or(Time::ZERO, |(at, _)| *at);
@@ -70,15 +67,15 @@ pub(super) fn compare_run(
             if let Some((at, _)) = seen.first_mut() {
                 *at = begin.max(*at);
             }
-            compare_states(comparison, run, &recorded, &seen, &mut builder);
+            compare_states(cx, run, &recorded, &seen, &mut builder);
             builder.finish()
         })
         .collect()
 }
 
 fn compare_states(
-    comparison: &ReplayComparison<'_>,
-    run: &AlignedPlayback,
+    cx: &CompareContext<'_>,
+    run: &AlignedRun,
     recorded: &[(Time, NodeState)],
     model: &[(Time, NodeState)],
     builder: &mut ObservationBuilder,
@@ -86,7 +83,7 @@ fn compare_states(
     let lasting = |index: usize| -> bool {
         let until = model.get(index + 1).map(|(at, _)| *at);
         let until = until.or(run.playback.steps.last().copied());
-        until.unwrap_or_default().since(model[index].0) > VISIBLE_DURATION + comparison.lag()
+        until.unwrap_or_default().since(model[index].0) > VISIBLE_DURATION + cx.lag()
     };
     let matched = align(recorded, model, &lasting);
     for (at, state) in recorded.iter().zip(&matched).filter_map(|(r, m)| match m {

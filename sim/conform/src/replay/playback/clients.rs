@@ -193,7 +193,7 @@ impl<'a> ClientDriver<'a> {
 
     fn retry_elsewhere(&mut self, index: usize, node: NodeId, now: Time) {
         self.ops[index].failures += 1;
-        let to = self.plan.node_table.next_node(node);
+        let to = self.plan.servers.next_node(node);
         self.tasks
             .insert((now + AFTER_FAILURE, ClientTask::Issue(index, to.0)));
     }
@@ -270,9 +270,9 @@ impl<'a> ClientDriver<'a> {
                 self.lost.insert(who, node);
             }
             harness.hang_up(client);
-            let text = replies::modelled(reply, &self.plan.words, &self.plan.node_table);
+            let text = replies::modelled(reply, &self.plan.words, &self.plan.servers);
             let received = &mut self.ops[index];
-            match replies::target(&text, &self.plan.node_table) {
+            match replies::target(&text, &self.plan.servers) {
                 Some(to) => {
                     let op = &self.plan.clients.ops[index];
                     let pace = match self.shift.pace {
@@ -304,7 +304,7 @@ impl<'a> ClientDriver<'a> {
             let asked = requests.get(self.probe_states[index].answers);
             let kind = asked.and_then(|send| send.command.as_ref().ok());
             let kind = kind.map_or(CommandKind::Ping, |command| command.kind());
-            let text = replies::answer(reply, kind, &self.plan.words, &self.plan.node_table);
+            let text = replies::answer(reply, kind, &self.plan.words, &self.plan.servers);
             self.probes[index].received.push((now, text, answers));
             if answers {
                 let state = &mut self.probe_states[index];

@@ -26,7 +26,7 @@ pub use clients::{CommandReplies, ProbeReplies};
 
 /// Everything from a recording that its playback needs.
 pub struct ReplayPlan {
-    pub node_table: NodeTable,
+    pub servers: NodeTable,
     pub words: Words,
     pub script: ReplayScript,
     pub clients: ReplayClients,
@@ -65,7 +65,6 @@ pub struct FinalServerState {
     pub state: Option<NodeState>,
     /// `master_replid` and `master_replid2`.
     pub replids: (ReplId, Option<ReplId>),
-    pub offset: u64,
 }
 
 /// The result of one playback.
@@ -100,9 +99,9 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
         ..Config::default()
     };
     let mut harness = Harness::empty(plan.behaviour, config, plan.words.addresses.clone());
-    for (to, _) in plan.node_table.nodes() {
+    for (to, _) in plan.servers.nodes() {
         // A full resync from this node takes the recorded time, nearly all of it before the load.
-        let others = plan.node_table.nodes().filter(|(from, _)| *from != to);
+        let others = plan.servers.nodes().filter(|(from, _)| *from != to);
         let load = others.map(|(from, _)| plan.calibration.clocks[usize::from(from.0)].load);
         let load = match plan.behaviour.snapshot_reader {
             SnapshotReader::EventLoop => load.max().unwrap_or_default(),
@@ -116,7 +115,7 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
             config.persistence = persistence;
         });
         let path = &plan.calibration.paths[usize::from(to.0)];
-        for (from, _) in plan.node_table.nodes().filter(|(from, _)| *from != to) {
+        for (from, _) in plan.servers.nodes().filter(|(from, _)| *from != to) {
             for forward in [true, false] {
                 harness.delay(from, to, forward, path.latency);
             }
@@ -148,10 +147,9 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
         script.receive(&mut harness, &readable);
         clients.receive(&mut harness, &readable);
     }
-    let final_states = plan.node_table.nodes().map(|(node, _)| FinalServerState {
+    let final_states = plan.servers.nodes().map(|(node, _)| FinalServerState {
         state: state(&harness, node),
         replids: harness.server(node).replids(),
-        offset: harness.server(node).offset(),
     });
     Playback {
         final_states: final_states.collect(),
@@ -188,7 +186,7 @@ impl PlaybackTracker {
     fn new(plan: &ReplayPlan) -> PlaybackTracker {
         PlaybackTracker {
             passing: MilestoneTracker::default(),
-            states: plan.node_table.nodes().map(|_| Vec::new()).collect(),
+            states: plan.servers.nodes().map(|_| Vec::new()).collect(),
         }
     }
 

@@ -233,12 +233,7 @@ impl<'a> ScriptDriver<'a> {
         ways: &[ProxyDirection],
         mut act: impl FnMut(NodeId, bool),
     ) {
-        for (from, _) in self
-            .plan
-            .node_table
-            .nodes()
-            .filter(|(from, _)| *from != node)
-        {
+        for (from, _) in self.plan.servers.nodes().filter(|(from, _)| *from != node) {
             for way in ways {
                 act(from, *way == ProxyDirection::C2s);
             }
@@ -301,6 +296,6 @@ impl<'a> ScriptDriver<'a> {
     }
 
     fn text(&self, reply: &Reply) -> String {
-        replies::modelled(reply, &self.plan.words, &self.plan.node_table)
+        replies::modelled(reply, &self.plan.words, &self.plan.servers)
     }
 }

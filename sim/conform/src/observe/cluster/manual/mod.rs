@@ -1,5 +1,5 @@
-//! Comparison of the recordings of one fixed script: a manual failover from primary A to its replica B,
-//! beside primaries C and D.
+//! Comparison of the recordings of one fixed script: a manual failover from primary A to its
+//! replica B, beside primaries C and D.
 
 pub(super) mod compare;
 pub(super) mod model;
