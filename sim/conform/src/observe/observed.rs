@@ -15,8 +15,6 @@ use rebound_sim::valkey::{
 };
 use rebound_view::{Command as OpenCommand, Node, Run, Said};
 
-use crate::answer::reply_text;
-
 /// The occurrences of one command outcome.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Often {
@@ -224,7 +222,7 @@ impl ObservedRun {
         }
         let text = match incomparable_type(command, reply) {
             Some(kind) => kind.to_owned(),
-            None => reply_text(reply, |addr| self.node(addr)),
+            None => reply.summary(|addr| self.node(addr)),
         };
         let said = format!("{} {text}", command.name());
         self.operator.entry(node).or_default().push((at, said));
@@ -239,7 +237,7 @@ impl ObservedRun {
             }
             Message::Reply { reply, .. } => {
                 if reply != Reply::NewLine {
-                    let text = reply_text(reply, |addr| self.node(addr));
+                    let text = reply.summary(|addr| self.node(addr));
                     self.record_reply(at, (ends.1, ends.0), link, text);
                 }
             }

@@ -6,7 +6,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, NodeId};
 
-use super::command_parser::Words;
+use super::command_parser::CommandReader;
 use super::replies;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
@@ -192,7 +192,7 @@ impl ReplayClients {
     pub fn of(
         recording: &[RecordedLine],
         servers: &NodeTable,
-        words: &mut Words,
+        reader: &mut CommandReader,
     ) -> Result<ReplayClients, RecordingError> {
         let mut clients = ReplayClients::default();
         let mut open: BTreeMap<&str, usize> = BTreeMap::new();
@@ -207,9 +207,9 @@ impl ReplayClients {
                 continue;
             }
             match &line.event {
-                LineEvent::Op { .. } => {
-                    clients.ops.push(read_command(line, index, servers, words)?)
-                }
+                LineEvent::Op { .. } => clients
+                    .ops
+                    .push(read_command(line, index, servers, reader)?),
                 LineEvent::Connect { node, .. } => {
                     let node = servers.require(node, index)?;
                     open.insert(who, clients.probes.len());
@@ -222,12 +222,12 @@ impl ReplayClients {
                 LineEvent::Probe { node, .. } if !with_tx_lines.contains(&who) => {
                     let node = servers.require(node, index)?;
                     let mut probe = RecordedProbe::new(who, node, instant(line.t));
-                    read_probe(&mut probe, line, index, servers, words)?;
+                    read_probe(&mut probe, line, index, servers, reader)?;
                     clients.probes.push(probe);
                 }
                 event => {
                     if let Some(probe) = open.get(who) {
-                        clients.probes[*probe].read_line(event, instant(line.t), servers, words);
+                        clients.probes[*probe].read_line(event, instant(line.t), servers, reader);
                     }
                 }
             }
@@ -245,7 +245,7 @@ fn read_command(
     line: &RecordedLine,
     index: usize,
     servers: &NodeTable,
-    words: &mut Words,
+    reader: &mut CommandReader,
 ) -> Result<RecordedCommand, RecordingError> {
     let LineEvent::Op {
         kind,
@@ -275,7 +275,7 @@ fn read_command(
         who: line.who.clone(),
         kind: ClientSetup::of(kind, index)?,
         text: cmd.clone(),
-        command: words.command(cmd),
+        command: reader.command(cmd),
         issued: instant(*t0),
         start: servers.require(start, index)?,
         redirects: hops.iter().map(redirect).collect::<Result<_, _>>()?,
@@ -292,7 +292,7 @@ fn read_probe(
     line: &RecordedLine,
     index: usize,
     servers: &NodeTable,
-    words: &mut Words,
+    reader: &mut CommandReader,
 ) -> Result<(), RecordingError> {
     let LineEvent::Probe {
         kind,
@@ -329,7 +329,7 @@ fn read_probe(
         },
         at,
         servers,
-        words,
+        reader,
     );
     if !reply.is_null() {
         probe.received.push(ProbeItem {
@@ -358,7 +358,13 @@ impl RecordedProbe {
     }
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
-    fn read_line(&mut self, event: &LineEvent, at: Time, servers: &NodeTable, words: &mut Words) {
+    fn read_line(
+        &mut self,
+        event: &LineEvent,
+        at: Time,
+        servers: &NodeTable,
+        reader: &mut CommandReader,
+    ) {
         let answers = self
             .received
             .iter()
@@ -368,7 +374,7 @@ impl RecordedProbe {
             LineEvent::Tx { cmd, .. } => self.requests.push(ProbeRequest {
                 at,
                 text: cmd.clone(),
-                command: words.command(cmd),
+                command: reader.command(cmd),
                 after: answers,
             }),
             LineEvent::Rx { reply, .. } => {
@@ -461,7 +467,11 @@ mod tests {
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
         let servers = NodeTable::of(&lines)?;
-        ReplayClients::of(&lines, &servers, &mut Words::new(servers.addresses()))
+        ReplayClients::of(
+            &lines,
+            &servers,
+            &mut CommandReader::new(servers.addresses()),
+        )
     }
 
     #[test]

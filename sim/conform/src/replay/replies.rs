@@ -4,38 +4,38 @@
 use rebound_sim::valkey::{CommandKind, FailoverState, LinkState, NodeId, Reply, Role};
 use serde_json::Value;
 
-use super::command_parser::Words;
+use super::command_parser::CommandReader;
 use crate::recording::node_table::NodeTable;
 
 /// The canonical text of a message to a subscriber.
 pub(crate) const MESSAGE: &str = "a message";
 
 /// Returns the canonical text of a recorded reply to `cmd`.
-pub fn recorded(reply: &Value, cmd: &str, members: &NodeTable) -> String {
+pub fn recorded(reply: &Value, cmd: &str, servers: &NodeTable) -> String {
     match reply {
         Value::Null => "no reply".to_owned(),
         Value::String(text) => match text.as_bytes().first() {
-            Some(b'-') => members.with_names(text),
+            Some(b'-') => servers.with_names(text),
             Some(b'$') if text != "$-1" && !cmd.starts_with("OBJECT") => "a value".to_owned(),
             // The number of keys depends on which client commands the recording sampled.
             Some(b':') if cmd == "DBSIZE" => "a number".to_owned(),
             _ if text == "*-1" => "$-1".to_owned(),
             _ => text.clone(),
         },
-        Value::Array(parts) => array(parts, cmd, members),
+        Value::Array(parts) => array(parts, cmd, servers),
         Value::Bool(_) | Value::Number(_) | Value::Object(_) => reply.to_string(),
     }
 }
 
-fn array(parts: &[Value], cmd: &str, members: &NodeTable) -> String {
+fn array(parts: &[Value], cmd: &str, servers: &NodeTable) -> String {
     let text = |index: usize| parts.get(index).and_then(Value::as_str).unwrap_or("");
     match (text(0), cmd) {
         ("$subscribe", _) => "subscribed".to_owned(),
         ("$message", _) => MESSAGE.to_owned(),
         ("$slave", "ROLE") => {
             let port = text(2).trim_start_matches(':').parse().ok();
-            let primary = port.and_then(|port| members.at_port(port));
-            let primary = primary.map_or("somebody else", |node| members.name(node));
+            let primary = port.and_then(|port| servers.at_port(port));
+            let primary = primary.map_or("somebody else", |node| servers.name(node));
             let link = match text(3) {
                 "$connected" => "connected",
                 "$sync" => "sync",
@@ -49,10 +49,15 @@ fn array(parts: &[Value], cmd: &str, members: &NodeTable) -> String {
 }
 
 /// Returns the canonical text of the model's reply to `command`.
-pub fn answer(reply: &Reply, command: CommandKind, words: &Words, members: &NodeTable) -> String {
+pub fn answer(
+    reply: &Reply,
+    command: CommandKind,
+    reader: &CommandReader,
+    servers: &NodeTable,
+) -> String {
     match (reply, command) {
         (Reply::Int(_), CommandKind::DbSize) => "a number".to_owned(),
-        _ => modelled(reply, words, members),
+        _ => modelled(reply, reader, servers),
     }
 }
 
@@ -61,8 +66,8 @@ pub fn answer(reply: &Reply, command: CommandKind, words: &Words, members: &Node
     clippy::wildcard_enum_match_arm,
     reason = "other replies compare by their summary"
 )]
-pub(crate) fn modelled(reply: &Reply, words: &Words, members: &NodeTable) -> String {
-    let redirect = |to| members.with_names(&words.addresses.text(to));
+pub(crate) fn modelled(reply: &Reply, reader: &CommandReader, servers: &NodeTable) -> String {
+    let redirect = |to| servers.with_names(&reader.addresses.text(to));
     match *reply {
         Reply::Value(_) => "a value".to_owned(),
         Reply::Array(n) => format!("array of {n}"),
@@ -73,8 +78,8 @@ pub(crate) fn modelled(reply: &Reply, words: &Words, members: &NodeTable) -> Str
         } => match belief.role {
             Role::Primary => "primary".to_owned(),
             Role::Replica => {
-                let primary = primary.and_then(|addr| words.addresses.node(addr));
-                let primary = primary.map_or("somebody else", |node| members.name(node));
+                let primary = primary.and_then(|addr| reader.addresses.node(addr));
+                let primary = primary.map_or("somebody else", |node| servers.name(node));
                 let link = match belief.link {
                     LinkState::Up => "connected",
                     LinkState::Sync => "sync",
@@ -89,22 +94,20 @@ pub(crate) fn modelled(reply: &Reply, words: &Words, members: &NodeTable) -> Str
 }
 
 /// Returns the target of a redirect, given its canonical text.
-pub fn target(text: &str, members: &NodeTable) -> Option<NodeId> {
-    members.node(text.strip_prefix("-REDIRECT ")?)
+pub fn target(text: &str, servers: &NodeTable) -> Option<NodeId> {
+    servers.node(text.strip_prefix("-REDIRECT ")?)
 }
 
 /// A server's role, failover state and link, as `INFO replication` reports them.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct NodeState {
-    /// Its role.
+pub struct InfoState {
     pub role: Role,
-    /// Its part in a failover.
     pub failover: FailoverState,
     /// `true` if it is a replica whose link to its primary is up.
     pub linked: bool,
 }
 
-impl std::fmt::Display for NodeState {
+impl std::fmt::Display for InfoState {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let role = match (self.role, self.linked) {
             (Role::Primary, _) => "primary",

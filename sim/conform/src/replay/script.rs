@@ -9,7 +9,7 @@ use rebound_sim::scenario::quoted;
 use rebound_sim::valkey::{Command, FailoverState, NodeId, Role};
 
 use super::calibration::{InferredDelay, ProcessStop, RejectionChange};
-use super::command_parser::Words;
+use super::command_parser::CommandReader;
 use crate::recording::error::RecordingError;
 use crate::recording::node_table::NodeTable;
 use crate::recording::traffic::{handshakes, openers};
@@ -123,7 +123,7 @@ impl ReplayScript {
     pub fn of(
         recording: &[RecordedLine],
         servers: &NodeTable,
-        words: &mut Words,
+        reader: &mut CommandReader,
     ) -> Result<ReplayScript, RecordingError> {
         let mut script = ReplayScript {
             steps: Vec::new(),
@@ -144,7 +144,7 @@ impl ReplayScript {
                         let act = ScriptAction::Command {
                             node: servers.require(node, index)?,
                             text: cmd.clone(),
-                            command: words.command(cmd),
+                            command: reader.command(cmd),
                             anew: anew || one_by_one,
                         };
                         anew = false;
@@ -370,10 +370,14 @@ impl ReplayScript {
     }
 
     /// Inserts a write and a `WAIT` for each `REPLCONF GETACK` that no recorded command explains.
-    pub(crate) fn ask_for_acknowledgements(&mut self, asked: &[(Time, NodeId)], words: &mut Words) {
+    pub(crate) fn ask_for_acknowledgements(
+        &mut self,
+        asked: &[(Time, NodeId)],
+        reader: &mut CommandReader,
+    ) {
         for (at, node) in asked {
             let commands = ["SET seed again", "WAIT 1 1000"];
-            let commands = commands.map(|text| words.command(text));
+            let commands = commands.map(|text| reader.command(text));
             if let [Ok(set), Ok(wait)] = commands {
                 self.insert(*at, ScriptAction::Acknowledge(*node, [set, wait]));
             }
@@ -382,7 +386,7 @@ impl ReplayScript {
 
     /// Inserts a write just before the operator's command at `at`. It stands in for the dropped
     /// client writes that the replica had not yet acknowledged.
-    pub(crate) fn write_before(&mut self, at: Time, words: &mut Words) {
+    pub(crate) fn write_before(&mut self, at: Time, reader: &mut CommandReader) {
         let mut targets = self.steps.iter().filter_map(|step| {
             let Some(ScriptAction::Command { node, .. }) = step.act() else {
                 return None;
@@ -390,7 +394,7 @@ impl ReplayScript {
             (step.at == at).then_some(*node)
         });
         let targets = targets.next();
-        if let (Some(node), Ok(set)) = (targets, words.command("SET left out")) {
+        if let (Some(node), Ok(set)) = (targets, reader.command("SET left out")) {
             let before = Time(at.0.saturating_sub(Duration::millis(2).0));
             self.insert(before, ScriptAction::Write(node, set));
         }
@@ -538,8 +542,8 @@ mod tests {
             .map(|line| serde_json::from_str(line).expect("a line"))
             .collect();
         let servers = NodeTable::of(&lines)?;
-        let mut words = Words::new(servers.addresses());
-        ReplayScript::of(&lines, &servers, &mut words)
+        let mut reader = CommandReader::new(servers.addresses());
+        ReplayScript::of(&lines, &servers, &mut reader)
     }
 
     const START: [&str; 2] = [

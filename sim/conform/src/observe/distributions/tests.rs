@@ -117,7 +117,7 @@ fn few_runs_are_not_compared() {
     let plan = scenario("100ms");
     let behaviour = Behaviour::named("8.1").expect("a behaviour");
     let found = compare(&plan, behaviour, &runs(&plan, 0..4));
-    let why = "4 runs of 5 at least".to_owned();
+    let why = "only 4 of the 5 runs needed".to_owned();
     assert_eq!(found[0].outcome, ObservationOutcome::NotCompared { why });
     assert_eq!(found.len(), 1);
 }

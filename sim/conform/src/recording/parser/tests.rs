@@ -104,7 +104,10 @@ fn an_empty_file_is_rejected() {
 
 #[test]
 fn a_line_that_is_not_json_is_named() {
-    assert_says(&said_of("{\"t\":1.0,}"), &["line 2", "not JSON", "column"]);
+    assert_says(
+        &said_of("{\"t\":1.0,}"),
+        &["line 2", "invalid JSON", "column"],
+    );
     assert_says(&said_of("[1]"), &["line 2", "[1]", "a JSON object"]);
 }
 

@@ -147,7 +147,7 @@ fn modelled(
             WireEvent::Answered(Message::Reply { reply, .. }) => {
                 let (_, handshake) = link.or_default();
                 if handshake.replies.len() < handshake.requests.len() {
-                    let text = replies::modelled(&reply, &cx.plan.words, &cx.plan.servers);
+                    let text = replies::modelled(&reply, &cx.plan.reader, &cx.plan.servers);
                     handshake.replies.push(first_word(&text));
                 }
             }
@@ -160,7 +160,7 @@ fn modelled(
 /// Formats a handshake command as a recorded one is formatted. Returns `None` for `REPLCONF ACK`.
 fn describe_request(command: Command, cx: &CompareContext<'_>) -> Option<String> {
     let name = |addr| {
-        let node = cx.plan.words.addresses.node(addr);
+        let node = cx.plan.reader.addresses.node(addr);
         node.map_or("somebody else", |node| cx.plan.servers.name(node))
     };
     if let Command::ReplConfAddress(addr) = command {

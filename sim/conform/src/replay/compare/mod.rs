@@ -17,7 +17,7 @@ use rebound_sim::valkey::Behaviour;
 
 use super::calibration::Calibration;
 use super::clients::ReplayClients;
-use super::command_parser::Words;
+use super::command_parser::CommandReader;
 use super::milestones::{self, FailoverMilestone};
 use super::playback::{ClientShift, Playback, RedirectPace, ReplayPlan, play};
 use super::script::{ReplayScript, ScriptAction};
@@ -143,22 +143,22 @@ fn read_plan(
     behaviour: &'static Behaviour,
 ) -> Result<ReplayPlan, RecordingError> {
     let servers = NodeTable::of(recording)?;
-    let mut words = Words::new(servers.addresses());
-    let mut script = ReplayScript::of(recording, &servers, &mut words)?;
-    let clients = ReplayClients::of(recording, &servers, &mut words)?;
+    let mut reader = CommandReader::new(servers.addresses());
+    let mut script = ReplayScript::of(recording, &servers, &mut reader)?;
+    let clients = ReplayClients::of(recording, &servers, &mut reader)?;
     let role_change = first_role_change(recording, &script);
     let calibration = Calibration::of(recording, &servers, role_change, &script.stops());
     script.delay(&calibration.delays);
     script.reject(&calibration.rejections);
-    script.ask_for_acknowledgements(&calibration.asked, &mut words);
+    script.ask_for_acknowledgements(&calibration.asked, &mut reader);
     if recording.iter().any(has_dropped_commands)
         && waited_for_sync(recording, &servers, role_change)
     {
-        script.write_before(role_change, &mut words);
+        script.write_before(role_change, &mut reader);
     }
     Ok(ReplayPlan {
         servers,
-        words,
+        reader,
         script,
         clients,
         calibration,

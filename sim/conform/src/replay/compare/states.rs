@@ -9,17 +9,17 @@ use rebound_sim::valkey::{FailoverState, Role};
 use super::{AlignedRun, CompareContext, ObservationBuilder};
 use crate::agreement::Observation;
 use crate::recording::{LineEvent, RecordedLine, instant};
-use crate::replay::replies::NodeState;
+use crate::replay::replies::InfoState;
 
 /// A poll every 5 ms cannot miss a state that lasts longer than this plus the recorder's lag.
 const VISIBLE_DURATION: Duration = Duration::millis(40);
 
 /// Returns the recorded states of a server, each with its start time.
-pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, NodeState)> {
+pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, InfoState)> {
     let mut role = Role::Primary;
     let mut failover = FailoverState::NoFailover;
     let mut linked = false;
-    let mut states: Vec<(Time, NodeState)> = Vec::new();
+    let mut states: Vec<(Time, InfoState)> = Vec::new();
     for line in recording.iter().filter(|line| line.who == name) {
         let LineEvent::Info { d } = &line.event else {
             continue;
@@ -39,7 +39,7 @@ pub(super) fn recorded(recording: &[RecordedLine], name: &str) -> Vec<(Time, Nod
         if let Some(link) = field("master_link_status") {
             linked = link == "up";
         }
-        let state = NodeState {
+        let state = InfoState {
             role,
             failover,
             linked: linked && role == Role::Replica,
@@ -76,8 +76,8 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &AlignedRun) -> Vec<Obse
 fn compare_states(
     cx: &CompareContext<'_>,
     run: &AlignedRun,
-    recorded: &[(Time, NodeState)],
-    model: &[(Time, NodeState)],
+    recorded: &[(Time, InfoState)],
+    model: &[(Time, InfoState)],
     builder: &mut ObservationBuilder,
 ) {
     let lasting = |index: usize| -> bool {
@@ -116,8 +116,8 @@ fn compare_states(
 /// Returns each recorded state's index in `model`, by a longest common subsequence in which the
 /// model's lasting states weigh double.
 fn align(
-    recorded: &[(Time, NodeState)],
-    model: &[(Time, NodeState)],
+    recorded: &[(Time, InfoState)],
+    model: &[(Time, InfoState)],
     lasting: &impl Fn(usize) -> bool,
 ) -> Vec<Option<usize>> {
     let (rows, columns) = (recorded.len(), model.len());
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_state_that_a_poll_missed_is_skipped() {
-        let state = |failover| NodeState {
+        let state = |failover| InfoState {
             role: Role::Primary,
             failover,
             linked: false,
@@ -162,11 +162,11 @@ mod tests {
         let none = state(FailoverState::NoFailover);
         let wait = state(FailoverState::WaitForSync);
         let progress = state(FailoverState::InProgress);
-        let at = |states: &[NodeState]| -> Vec<(Time, NodeState)> {
+        let at = |states: &[InfoState]| -> Vec<(Time, InfoState)> {
             states.iter().map(|state| (Time::ZERO, *state)).collect()
         };
         let model = at(&[none, wait, progress, none]);
-        let places = |recorded: &[NodeState]| align(&at(recorded), &model, &|_| false);
+        let places = |recorded: &[InfoState]| align(&at(recorded), &model, &|_| false);
         assert_eq!(places(&[none, progress, none]), [Some(0), Some(2), Some(3)]);
         assert_eq!(places(&[none]).len(), 1);
         let wrong = places(&[progress, wait]);

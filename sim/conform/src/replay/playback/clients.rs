@@ -270,7 +270,7 @@ impl<'a> ClientDriver<'a> {
                 self.lost.insert(who, node);
             }
             harness.hang_up(client);
-            let text = replies::modelled(reply, &self.plan.words, &self.plan.servers);
+            let text = replies::modelled(reply, &self.plan.reader, &self.plan.servers);
             let received = &mut self.ops[index];
             match replies::target(&text, &self.plan.servers) {
                 Some(to) => {
@@ -304,7 +304,7 @@ impl<'a> ClientDriver<'a> {
             let asked = requests.get(self.probe_states[index].answers);
             let kind = asked.and_then(|send| send.command.as_ref().ok());
             let kind = kind.map_or(CommandKind::Ping, |command| command.kind());
-            let text = replies::answer(reply, kind, &self.plan.words, &self.plan.servers);
+            let text = replies::answer(reply, kind, &self.plan.reader, &self.plan.servers);
             self.probes[index].received.push((now, text, answers));
             if answers {
                 let state = &mut self.probe_states[index];

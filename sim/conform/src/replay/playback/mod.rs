@@ -11,9 +11,9 @@ use rebound_sim::valkey::{
 
 use super::calibration::Calibration;
 use super::clients::ReplayClients;
-use super::command_parser::Words;
+use super::command_parser::CommandReader;
 use super::milestones::{FailoverMilestone, MilestoneTracker};
-use super::replies::NodeState;
+use super::replies::InfoState;
 use super::script::{ReplayScript, ScriptCondition};
 use super::time_map::TimeMap;
 use crate::harness::{Harness, WireRecord};
@@ -27,7 +27,7 @@ pub use clients::{CommandReplies, ProbeReplies};
 /// Everything from a recording that its playback needs.
 pub struct ReplayPlan {
     pub servers: NodeTable,
-    pub words: Words,
+    pub reader: CommandReader,
     pub script: ReplayScript,
     pub clients: ReplayClients,
     pub calibration: Calibration,
@@ -62,7 +62,7 @@ pub enum RedirectPace {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct FinalServerState {
     /// `None` if the process is dead.
-    pub state: Option<NodeState>,
+    pub state: Option<InfoState>,
     /// `master_replid` and `master_replid2`.
     pub replids: (ReplId, Option<ReplId>),
 }
@@ -79,7 +79,7 @@ pub struct Playback {
     pub offsets: Vec<Option<u64>>,
     pub milestones: Vec<FailoverMilestone>,
     /// Each server's states, with their start times.
-    pub states: Vec<Vec<(Time, NodeState)>>,
+    pub states: Vec<Vec<(Time, InfoState)>>,
     pub wire: Vec<WireRecord>,
     pub ops: Vec<CommandReplies>,
     pub probes: Vec<ProbeReplies>,
@@ -98,7 +98,7 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
         snapshot_load: Duration::micros(200),
         ..Config::default()
     };
-    let mut harness = Harness::empty(plan.behaviour, config, plan.words.addresses.clone());
+    let mut harness = Harness::empty(plan.behaviour, config, plan.reader.addresses.clone());
     for (to, _) in plan.servers.nodes() {
         // A full resync from this node takes the recorded time, nearly all of it before the load.
         let others = plan.servers.nodes().filter(|(from, _)| *from != to);
@@ -167,9 +167,9 @@ pub fn play(plan: &ReplayPlan, time_map: &TimeMap, shift: ClientShift) -> Playba
 }
 
 /// Returns the state that `INFO` would report, or `None` for a dead process.
-fn state(harness: &Harness, node: NodeId) -> Option<NodeState> {
+fn state(harness: &Harness, node: NodeId) -> Option<InfoState> {
     let belief = harness.server(node).belief();
-    harness.is_running(node).then_some(NodeState {
+    harness.is_running(node).then_some(InfoState {
         role: belief.role,
         failover: belief.failover,
         linked: belief.link == LinkState::Up,
@@ -179,7 +179,7 @@ fn state(harness: &Harness, node: NodeId) -> Option<NodeState> {
 /// Collects the servers' milestones and states during a playback.
 struct PlaybackTracker {
     passing: MilestoneTracker,
-    states: Vec<Vec<(Time, NodeState)>>,
+    states: Vec<Vec<(Time, InfoState)>>,
 }
 
 impl PlaybackTracker {
@@ -198,7 +198,7 @@ impl PlaybackTracker {
                 && let Some((_, last)) = self.states[usize::from(node.0)].last().copied()
                 && last.failover != state
             {
-                let passing = NodeState {
+                let passing = InfoState {
                     failover: state,
                     ..last
                 };

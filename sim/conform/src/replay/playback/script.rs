@@ -296,6 +296,6 @@ impl<'a> ScriptDriver<'a> {
     }
 
     fn text(&self, reply: &Reply) -> String {
-        replies::modelled(reply, &self.plan.words, &self.plan.servers)
+        replies::modelled(reply, &self.plan.reader, &self.plan.servers)
     }
 }

@@ -43,17 +43,24 @@ impl Confirmed {
 }
 
 /// The tests, recordings and scenarios that exist.
-pub struct Known {
+pub struct ExistingEvidence {
     pub tests: BTreeSet<String>,
     pub recordings: BTreeSet<String>,
     pub live: BTreeSet<String>,
 }
 
-impl Known {
+impl ExistingEvidence {
     /// Collects the tests of this package and of the model, the recordings and the scenarios.
-    pub fn found(package: &Path) -> Known {
+    pub fn found(package: &Path) -> ExistingEvidence {
         let mut tests = BTreeSet::new();
-        for folder in ["tests", "src", "../model/tests", "../model/src"] {
+        for folder in [
+            "tests",
+            "src",
+            "../model",
+            "../server",
+            "../client",
+            "../scenario",
+        ] {
             functions(&package.join(folder), &mut tests);
         }
         let mut recordings = BTreeSet::new();
@@ -73,7 +80,7 @@ impl Known {
             file["live"] == true
         });
         let live = live.filter_map(|path| Some(path.file_stem()?.to_str()?.to_owned()));
-        Known {
+        ExistingEvidence {
             tests,
             recordings,
             live: live.collect(),
@@ -123,7 +130,7 @@ pub fn read(text: &str) -> BTreeMap<String, Confirmed> {
 pub fn mistakes(
     rules: &[super::rules::Rule],
     confirmed: &BTreeMap<String, Confirmed>,
-    known: &Known,
+    known: &ExistingEvidence,
 ) -> Vec<String> {
     let mut mistakes = Vec::new();
     for rule in rules {

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use rebound_conform::Agreement;
 
-use confirmed::Known;
+use confirmed::ExistingEvidence;
 
 const MODEL_PAGE: &str = "docs/reference/server-model.md";
 const REPORT: &str = "reports/recordings.md";
@@ -68,7 +68,11 @@ fn each_documented_rule_has_the_evidence_it_claims() {
     let package = Path::new(env!("CARGO_MANIFEST_DIR"));
     let page = std::fs::read_to_string(package.join("../..").join(MODEL_PAGE)).expect(MODEL_PAGE);
     let confirmed = confirmed::read(include_str!("confirmed.json"));
-    let mistakes = confirmed::mistakes(&rules::of(&page), &confirmed, &Known::found(package));
+    let mistakes = confirmed::mistakes(
+        &rules::of(&page),
+        &confirmed,
+        &ExistingEvidence::found(package),
+    );
     assert!(
         mistakes.is_empty(),
         "{MODEL_PAGE} and confirmed.json disagree:\n{}",

@@ -129,6 +129,7 @@ fn marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Option<u64>)> {
 }
 
 /// Converts a trace to the form in which recordings are read.
+#[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
 fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFailoverRun {
     let mut run = ManualFailoverRun {
         name,
@@ -145,34 +146,14 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
     let mut open = BTreeMap::new();
     for record in trace {
         let at = millis(record.at);
-        let mut mark = |node, what: &str, number| {
-            let what = format!("{} {what}", letter(node));
-            run.marks.push(ManualFailoverMark { at, what, number });
-        };
         match record.event {
             Event::Node(node, NodeNote::Cluster(what)) => {
                 for (what, number) in marks(node, what) {
-                    mark(node, what, number);
+                    add_mark(&mut run, at, letter(node), what, number);
                 }
             }
             Event::Node(node, NodeNote::Role { role, offset, .. }) if at > 0.0 => {
-                match (letter(node), role) {
-                    ('b', Role::Primary) => {
-                        if how == ClusterFailover::Takeover {
-                            mark(node, "won", None);
-                        }
-                        mark(node, "takes-over-from", Some(offset + 1));
-                    }
-                    ('a', Role::Replica) if !run.marks.iter().any(|m| m.what == "a demoted") => {
-                        run.marks
-                            .extend(["demoted", "asks-from"].map(|what| ManualFailoverMark {
-                                at,
-                                what: format!("a {what}"),
-                                number: (what == "asks-from").then_some(offset + 1),
-                            }));
-                    }
-                    _ => {}
-                }
+                add_role_marks(&mut run, at, (letter(node), role), offset);
             }
             Event::Node(_, NodeNote::Operator { reply, .. }) => {
                 run.reply = if reply == Reply::Ok {
@@ -234,28 +215,26 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
                     run.ops.push(op);
                 }
             }
-            Event::Net(_)
-            | Event::Node(
-                _,
-                NodeNote::Gate { .. }
-                | NodeNote::Released { .. }
-                | NodeNote::Role { .. }
-                | NodeNote::Process(_)
-                | NodeNote::Failover { .. }
-                | NodeNote::Repeated { .. }
-                | NodeNote::Published { .. }
-                | NodeNote::Resync { .. },
-            )
-            | Event::Sentinel { .. }
-            | Event::Client(
-                _,
-                ClientNote::Element { .. }
-                | ClientNote::Ignored { .. }
-                | ClientNote::Heard { .. }
-                | ClientNote::SubscriptionLost { .. },
-            )
-            | Event::Fault { .. } => {}
+            _ => {}
         }
     }
     run
+}
+
+fn add_mark(run: &mut ManualFailoverRun, at: f64, node: char, what: &str, number: Option<u64>) {
+    let what = format!("{node} {what}");
+    run.marks.push(ManualFailoverMark { at, what, number });
+}
+
+/// Adds the marks that a real log would yield for the promotion of `b` or the demotion of `a`.
+fn add_role_marks(run: &mut ManualFailoverRun, at: f64, change: (char, Role), offset: u64) {
+    if change == ('b', Role::Primary) {
+        if run.how == ClusterFailover::Takeover {
+            add_mark(run, at, 'b', "won", None);
+        }
+        add_mark(run, at, 'b', "takes-over-from", Some(offset + 1));
+    } else if change == ('a', Role::Replica) && run.at("a demoted").is_none() {
+        add_mark(run, at, 'a', "demoted", None);
+        add_mark(run, at, 'a', "asks-from", Some(offset + 1));
+    }
 }
