@@ -1,68 +1,100 @@
-//! What goes into a client and what comes out: it does no I/O, reads no clock and holds no
-//! random generator.
+//! A client's inputs, effects and context. A client does no I/O, reads no clock and owns no random
+//! generator.
 
-use super::note::Note;
-use rebound_engine::{Chooser, StreamId, Time};
+use crate::event::ClientEvent;
+use rebound_engine::{Chooser, StreamId, StreamName, Time, hashed};
 use rebound_net::{Closing, ConnectFailure};
 use rebound_server::valkey::{Addr, AddressBook, Reply, Request, Tag, Topologies, WriteId};
 
-/// One of a client's connections, by the client's own numbering.
+/// A client's index in its scenario.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ClientId(pub u32);
+
+hashed!(struct ClientId(number));
+
+/// An index into a client's own connection table.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnSlot(pub u32);
 
-/// What reaches a client.
+/// An input to a client.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
-#[repr(u8)] // A tag of its own is read faster than one in a niche.
+#[repr(u8)] // An explicit tag is faster to read than a niche.
 pub enum Input {
     /// The application starts.
     Start,
-    /// A time that was asked for has come. It may be stale.
+    /// A requested wake-up is due. It may no longer be needed.
     Wake,
     /// A connection attempt succeeded.
     Connected(ConnSlot),
     /// A connection attempt failed; the slot is free.
     ConnectFailed(ConnSlot, ConnectFailure),
-    /// A reply, with its request's mark.
+    /// A reply, with the tag of its request.
     Reply(ConnSlot, Tag, Reply),
-    /// A connection is over; the slot is free.
+    /// A connection has closed; the slot is free.
     Closed(ConnSlot, Closing),
-    /// No new work is to be begun; what was begun goes on.
+    /// The client must issue no new commands. Open commands continue.
     Drain,
 }
 
-/// What a client wants done.
+/// An action that a client asks its driver to perform.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-#[repr(u8)] // A tag of its own is read faster than one in a niche.
+#[repr(u8)] // An explicit tag is faster to read than a niche.
 pub enum Effect {
-    /// Open a connection and call it this.
+    /// Opens a connection in this slot.
     Dial(ConnSlot, Addr),
-    /// Send a request on an open connection.
+    /// Sends a request on an open connection.
     Send(ConnSlot, Request),
-    /// Close a connection, whether it is open or still being opened. Nothing more comes from
-    /// it, and the slot is free.
+    /// Closes a connection or cancels an attempt. The slot is free, and gets no further input.
     Close(ConnSlot),
-    /// Wake me then. Earlier wishes stand.
+    /// Requests an [`Input::Wake`] at this time. Earlier requests remain in force.
     WakeAt(Time),
-    /// Note this down.
-    Note(Note),
+    /// Records a trace event.
+    Note(ClientEvent),
 }
 
-/// What a client may use while it handles an input.
+/// The environment that a client borrows while it handles an input.
 pub struct Context<'a> {
-    /// The present.
+    /// The current virtual time.
     pub now: Time,
-    /// Answers questions of chance, on the client's own streams.
+    /// The source of random choices.
     pub chooser: &'a mut Chooser,
-    /// The application's stream: when it issues what.
+    /// The random stream for the application's commands and think times.
     pub workload_stream: StreamId,
-    /// The library's stream: jitter.
+    /// The random stream for the library's jitter.
     pub policy_stream: StreamId,
-    /// The number of the run's next write.
+    /// The ID of the run's next write.
     pub next_write: &'a mut WriteId,
-    /// Which node listens where.
+    /// The addresses of all nodes.
     pub addresses: &'a AddressBook,
-    /// What nodes of a cluster have answered to `CLUSTER SLOTS`.
+    /// The interned replies to `CLUSTER SLOTS`.
     pub topologies: &'a Topologies,
-    /// What the client wants done, in order.
+    /// The output: effects in the order in which they must be performed.
     pub effects: &'a mut Vec<Effect>,
+}
+
+/// A client's own random streams.
+#[derive(Copy, Clone, Debug)]
+pub struct ClientStreams {
+    /// The stream for the application's commands and think times.
+    pub workload: StreamId,
+    /// The stream for the library's jitter.
+    pub policy: StreamId,
+    arrival: StreamId,
+}
+
+impl ClientStreams {
+    /// Registers the streams of the client called `name`.
+    pub fn new(name: &str, chooser: &mut Chooser) -> ClientStreams {
+        let mut stream = |what| chooser.stream(StreamName::new("client", name, what));
+        ClientStreams {
+            workload: stream("workload"),
+            policy: stream("policy"),
+            arrival: stream("arrival"),
+        }
+    }
+
+    /// Draws the client's start time from the given interval.
+    pub fn arrival(&self, (earliest, latest): (Time, Time), chooser: &mut Chooser) -> Time {
+        chooser.time(self.arrival, "arrival", earliest, latest)
+    }
 }

@@ -1,62 +1,34 @@
-//! The clients: applications with the client library they use, as pure state machines.
+//! Valkey clients as pure state machines: an application together with its client library.
+//!
+//! A [`Policy`] describes a library, and a [`Preset`] is the policy of a real one. A [`Workload`]
+//! describes the application. [`ClientSpec`] validates the pair. A [`Client`] runs it, turning each
+//! [`Input`] into [`Effect`]s and [`ClientEvent`]s.
 
-use rebound_engine::hashed;
-
-mod alike;
-mod backoff;
-mod cluster_policy;
-mod commands;
-mod connections;
-mod derived;
-mod discover;
-mod epochs;
-mod flight;
-mod generate;
+mod compat;
+mod event;
 mod interface;
-mod note;
-mod numbers;
+mod machine;
 mod policy;
-mod pool;
-mod prefetch;
 mod presets;
-mod redirect;
-mod retries;
-mod routine;
-mod routing;
-mod sentinel_policy;
-mod sentinels;
-mod slot_cache;
 mod spec;
-mod state;
-mod streams;
-mod subscriptions;
+mod tables;
 #[cfg(test)]
 mod tests;
-mod timers;
-mod topology;
-mod tournament;
-mod units;
 mod workload;
 
-pub use backoff::Backoff;
-pub use cluster_policy::{AskWhom, ClusterPolicy, OwnAddress, ReadFrom, Refresh, SendTo, Trouble};
-pub use interface::{ConnSlot, Context, Effect, Input};
-pub use note::{CommandOutcome, Note, Saw, WriteRange, WrittenKeys};
+#[doc(hidden)]
+pub use compat::root::*;
+pub use event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
+pub use interface::{ClientId, ClientStreams, ConnSlot, Context, Effect, Input};
+#[doc(hidden)]
+pub use machine::PrefetchDepth;
+pub use machine::{Client, PendingCommand, WaitReason};
 pub use policy::{
-    Application, AskOver, Batch, DisconnectAction, Epochs, ErrorAction, Policy, Reach,
-    RedirectAction, Scope, TimeoutAction,
+    ApplicationAction, Backoff, ClusterPolicy, DisconnectAction, EpochPolicy, ErrorAction,
+    PipelineRetry, Policy, QueryConnection, ReadFrom, RedirectAction, RedirectConnection,
+    RedirectScope, RefreshPolicy, RefreshTarget, RefreshTrigger, SelfRedirectAction, SendTo,
+    SentinelOrder, SentinelPolicy, SentinelQuery, TimeoutAction,
 };
-pub use prefetch::Depth;
-pub use presets::{Origin, PRESETS, Parameter, Preset, policy, preset};
-pub use sentinel_policy::{SentinelOrder, SentinelPolicy, SentinelQuestion};
-pub use spec::ClientSpec;
-pub use spec::check_in_cluster;
-pub use state::{Client, Pending, Waits};
-pub use streams::ClientStreams;
+pub use presets::{PRESETS, ParameterOrigin, Preset, PresetParameter, policy, preset};
+pub use spec::{ClientSpec, check_in_cluster};
 pub use workload::{Mix, Pace, Workload};
-
-/// A client of the scenario, by its place there.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ClientId(pub u32);
-
-hashed!(struct ClientId(number));

@@ -1,43 +1,44 @@
-//! What the clients of a group have in common, checked once so that nothing can go wrong later.
+//! The validated configuration that the clients of a group share.
 
-use super::cluster_policy::{ClusterPolicy, Refresh};
-use super::generate::Shares;
-use super::policy::{Batch, ErrorAction, Policy, Reach, Scope};
-use super::workload::{Pace, Workload};
+use crate::policy::{
+    ClusterPolicy, ErrorAction, PipelineRetry, Policy, RedirectConnection, RedirectScope,
+    RefreshPolicy,
+};
+use crate::workload::{MixWeights, Pace, Workload};
 use rebound_engine::{Distribution, Duration};
 use rebound_server::valkey::Addr;
 
-/// The most commands that one client can have open: its marks on requests have 16 bits for them.
+/// The limit on a client's open commands, so that batch indexes fit in 16 bits.
 const MAX_OPEN: u32 = 32_768;
-/// The most nodes: the set of those that redirected a command is a word of bits.
+/// The limit on nodes, so that a set of nodes fits in a `u64`.
 const MAX_NODES: u16 = 64;
 
-/// What a group's clients do, ready to be run.
+/// A validated policy and workload, with the layout of the servers.
 #[derive(Clone, Debug)]
 pub struct ClientSpec {
-    /// The library.
+    /// The library's behaviour.
     pub policy: Policy,
-    /// The application.
+    /// The application's behaviour.
     pub workload: Workload,
-    /// Between commands: the closed loop's thinking, or the open one's intervals.
+    /// The think time of a closed loop, or the inter-arrival time of an open loop.
     pub think: Distribution,
-    /// How many servers there are; where rediscovery looks.
+    /// The number of servers, all of which rediscovery queries.
     pub nodes: u16,
-    /// Keys of one type that a key space holds: the most that any group of the run uses, so that
-    /// no group's strings are another's counters.
-    pub(super) key_space: u32,
-    /// Where Sentinels listen: the first address, and how many there are.
-    pub(super) sentinels: (Addr, u16),
-    /// How many neighbouring keys share a hash tag, if the servers are a cluster.
-    pub(super) keys_per_tag: Option<u32>,
-    pub(super) mix: Shares,
+    /// The size of each type's key space. It is the maximum over all groups, so that one group's
+    /// strings never overlap another's counters.
+    pub(crate) key_space: u32,
+    /// The address of the first Sentinel, and the number of Sentinels.
+    pub(crate) sentinels: (Addr, u16),
+    /// The number of consecutive keys that share a hash tag, in a cluster.
+    pub(crate) keys_per_tag: Option<u32>,
+    pub(crate) mix: MixWeights,
 }
 
 impl ClientSpec {
-    /// Checks a policy and a workload.
+    /// Validates a policy and a workload.
     ///
     /// # Errors
-    /// A sentence that names the field which contradicts itself or another.
+    /// A message that names the invalid or contradictory field.
     pub fn new(policy: Policy, workload: Workload, nodes: u16) -> Result<ClientSpec, String> {
         check_policy(&policy)?;
         check_workload(&workload)?;
@@ -51,7 +52,7 @@ impl ClientSpec {
         Ok(ClientSpec {
             think: Distribution::exponential(think),
             nodes,
-            mix: Shares::of(&workload.mix),
+            mix: MixWeights::of(&workload.mix),
             key_space: workload.keys,
             sentinels: (Addr(u16::MAX), 0),
             keys_per_tag: None,
@@ -60,7 +61,7 @@ impl ClientSpec {
         })
     }
 
-    /// Such a client for each command of its mix, which is then the only one that it issues.
+    /// Returns one spec for each command in the mix, which issues only that command.
     pub fn each_command(&self) -> Vec<ClientSpec> {
         let each = self.mix.each().map(|mix| ClientSpec {
             mix,
@@ -69,12 +70,12 @@ impl ClientSpec {
         each.collect()
     }
 
-    /// Sets the key space to the largest group's.
-    pub fn sharing_keys(self, key_space: u32) -> ClientSpec {
+    /// Sets the size of the key spaces, which must be that of the largest group.
+    pub fn with_key_space(self, key_space: u32) -> ClientSpec {
         ClientSpec { key_space, ..self }
     }
 
-    /// Tells where Sentinels listen.
+    /// Sets the addresses of the Sentinels: `count` consecutive ones from `first`.
     pub fn with_sentinels(self, first: Addr, count: u16) -> ClientSpec {
         ClientSpec {
             sentinels: (first, count),
@@ -82,11 +83,11 @@ impl ClientSpec {
         }
     }
 
-    /// Makes the servers a cluster in which `keys_per_tag` neighbouring keys share a hash tag. Key
-    /// spaces begin with a tag of their own.
+    /// Adapts the spec to a cluster in which `keys_per_tag` consecutive keys share a hash tag. Each
+    /// key space starts with a new tag.
     ///
     /// # Errors
-    /// A sentence that says why such a client cannot be one of a cluster.
+    /// A message that says why the client cannot work in a cluster.
     pub fn in_cluster(self, keys_per_tag: u32) -> Result<ClientSpec, String> {
         check_in_cluster(&self.policy, &self.workload, keys_per_tag)?;
         let key_space = self.key_space.next_multiple_of(keys_per_tag);
@@ -95,6 +96,18 @@ impl ClientSpec {
             keys_per_tag: Some(keys_per_tag),
             ..self
         })
+    }
+
+    /// Returns true if a Sentinel listens at `addr`.
+    pub(crate) fn is_sentinel(&self, addr: Addr) -> bool {
+        let (first, count) = self.sentinels;
+        (first.0..first.0 + count).contains(&addr.0)
+    }
+
+    /// Returns the address of the Sentinel with this index, wrapping around.
+    pub(crate) fn sentinel(&self, place: u16) -> Addr {
+        let (first, count) = self.sentinels;
+        Addr(first.0 + place % count.max(1))
     }
 }
 
@@ -116,14 +129,14 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
     if let Some(refresh) = policy.refresh {
         zero("refresh", refresh)?;
     }
-    if policy.scope == Scope::Command && policy.reach != Reach::Warm {
+    if policy.scope == RedirectScope::Command && policy.reach != RedirectConnection::Warm {
         return Err(
             "policy.scope \"command\" needs policy.reach \"warm\": a new connection or pool \
              replaces the whole client's"
                 .to_owned(),
         );
     }
-    if policy.stale_filter && policy.reach == Reach::Warm {
+    if policy.stale_filter && policy.reach == RedirectConnection::Warm {
         return Err(
             "policy.stale_filter needs policy.reach \"dial\" or \"new-pool\": with \"warm\" no \
              connection is ever abandoned"
@@ -133,11 +146,11 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether a policy and a workload fit a cluster in which `keys_per_tag` neighbouring keys share a
-/// hash tag.
+/// Checks that a policy and a workload suit a cluster in which `keys_per_tag` consecutive keys
+/// share a hash tag.
 ///
 /// # Errors
-/// A sentence that names the field which does not.
+/// A message that names the unsuitable field.
 pub fn check_in_cluster(
     policy: &Policy,
     workload: &Workload,
@@ -146,7 +159,13 @@ pub fn check_in_cluster(
     let Some(cluster) = &policy.cluster else {
         return Err("policy.cluster is missing: the library does not support clusters".to_owned());
     };
-    if (policy.scope, policy.reach, policy.batch) != (Scope::Command, Reach::Warm, Batch::Each) {
+    if (policy.scope, policy.reach, policy.batch)
+        != (
+            RedirectScope::Command,
+            RedirectConnection::Warm,
+            PipelineRetry::Each,
+        )
+    {
         return Err(
             "policy.cluster needs policy.scope \"command\", policy.reach \"warm\" and policy.batch \
              \"each\": a MOVED is about one slot, so it moves one command"
@@ -159,7 +178,7 @@ pub fn check_in_cluster(
         ("on_ask", cluster.on_ask),
         ("on_trouble", cluster.on_trouble),
     ] {
-        if refresh == Refresh::EveryNth(0) {
+        if refresh == RefreshPolicy::EveryNth(0) {
             return Err(format!(
                 "policy.cluster.{name} is every 0th time: expected at least 1"
             ));
@@ -222,7 +241,7 @@ pub fn check_in_cluster(
     Ok(())
 }
 
-/// No error of a cluster leads to a search for its primary.
+/// Rejects `rediscover` as the response to any error, since a cluster has no single primary.
 fn check_errors(policy: &Policy, cluster: &ClusterPolicy) -> Result<(), String> {
     for (name, action) in [
         ("on_readonly", Some(policy.on_readonly)),
@@ -245,7 +264,7 @@ fn check_errors(policy: &Policy, cluster: &ClusterPolicy) -> Result<(), String> 
 
 fn check_workload(workload: &Workload) -> Result<(), String> {
     let mix = &workload.mix;
-    if Shares::of(mix).total() == 0 {
+    if MixWeights::of(mix).total() == 0 {
         return Err("workload.mix is all zero: there is no command to issue".to_owned());
     }
     for (name, value) in [
@@ -358,8 +377,8 @@ mod tests {
         );
         rejects(
             |p, _| {
-                p.scope = Scope::Command;
-                p.reach = Reach::Dial;
+                p.scope = RedirectScope::Command;
+                p.reach = RedirectConnection::Dial;
             },
             "policy.scope",
         );

@@ -1,38 +1,40 @@
-//! Which commands the applications issue.
+//! Workloads: the commands that an application issues, and their pace.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use strum::{EnumCount, VariantArray};
+
 use rebound_engine::Duration;
 
-/// What each client of a group does.
+/// The commands that each client of a group issues.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Workload {
-    /// When commands are issued.
+    /// The timing of commands: a closed or an open loop.
     pub pace: Pace,
-    /// How often each kind of command is issued, relative to the others.
+    /// The relative frequency of each kind of command.
     pub mix: Mix,
-    /// How many keys the commands use.
+    /// The number of keys that the commands use.
     pub keys: u32,
-    /// Whether each client has keys of its own.
+    /// If true, each client has its own keys.
     pub own_keys: bool,
-    /// Keys of an `MGET`.
+    /// The number of keys in an `MGET`.
     pub mget_keys: u8,
-    /// Commands inside a transaction.
+    /// The number of commands in a transaction.
     pub transaction_size: u8,
-    /// Time-out of a `BLPOP`; zero means no limit.
+    /// The timeout of a `BLPOP`; zero means no limit.
     pub blpop_timeout: Duration,
-    /// Commands of one pipeline. More than one makes each issue a batch of single commands.
+    /// The number of commands that are issued together as a pipeline; 1 for no pipelining.
     pub pipeline: u16,
-    /// Connections that a client keeps to a node.
+    /// The number of connections that a client keeps to a node.
     pub connections: u16,
-    /// Commands that each client issues; absent for no limit.
+    /// The number of commands that each client issues; absent for no limit.
     pub commands: Option<u64>,
 }
 
 impl Workload {
-    /// Commands that a client can have open at once.
+    /// Returns an upper bound on the commands that a client has open at once.
     pub fn open_commands(&self) -> u64 {
         let at_once = match self.pace {
             Pace::Closed { workers, .. } => workers,
@@ -41,7 +43,7 @@ impl Workload {
         u64::from(at_once) * u64::from(self.pipeline)
     }
 
-    /// Values that one of the commands writes at most.
+    /// Returns the largest number of values that one command writes.
     pub fn most_writes(&self) -> u16 {
         match self.mix.multi {
             0 => 1,
@@ -49,29 +51,28 @@ impl Workload {
         }
     }
 
-    /// How many commands of a transaction are SET: every other one, from the first.
-    pub(super) fn transaction_writes(&self) -> u16 {
+    /// Returns the number of `SET`s in a transaction: every other command, from the first.
+    pub(crate) fn transaction_writes(&self) -> u16 {
         self.transaction_size.div_ceil(2).into()
     }
 }
 
-/// When commands are issued.
+/// The timing of commands.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Pace {
-    /// Each of these workers issues its next command this long after the last one ended.
+    /// A closed loop: each worker issues its next command a think time after its last one ends.
     Closed {
-        /// Workers: commands (or pipelines) that a client has open at most.
+        /// The number of workers, each with at most one command or pipeline open.
         workers: u16,
-        /// Between a command's end and the next one, exponentially distributed.
+        /// The mean think time, which is exponentially distributed.
         think: Duration,
     },
-    /// Commands are issued at exponentially distributed intervals with this mean, however many
-    /// are still open.
+    /// An open loop: commands arrive at exponentially distributed intervals, regardless of replies.
     Open {
-        /// Mean interval.
+        /// The mean interval.
         every: Duration,
-        /// Commands open at most; what would exceed it waits.
+        /// The limit on open commands. Further arrivals wait in a backlog.
         max_open: u16,
     },
 }
@@ -120,5 +121,86 @@ impl Default for Workload {
             connections: 1,
             commands: None,
         }
+    }
+}
+
+/// A kind of command in a [`Mix`].
+#[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
+pub(crate) enum MixCommand {
+    Get,
+    Set,
+    Incr,
+    Del,
+    MGet,
+    Multi,
+    BlPop,
+    LPush,
+    Subscribe,
+    Publish,
+    Ping,
+    Eval,
+    EvalSet,
+}
+
+impl MixCommand {
+    const ALL: [MixCommand; MixCommand::COUNT] = *MixCommand::VARIANTS.first_chunk().unwrap();
+
+    const fn share(self, mix: &Mix) -> u32 {
+        match self {
+            MixCommand::Get => mix.get,
+            MixCommand::Set => mix.set,
+            MixCommand::Incr => mix.incr,
+            MixCommand::Del => mix.del,
+            MixCommand::MGet => mix.mget,
+            MixCommand::Multi => mix.multi,
+            MixCommand::BlPop => mix.blpop,
+            MixCommand::LPush => mix.lpush,
+            MixCommand::Subscribe => mix.subscribe,
+            MixCommand::Publish => mix.publish,
+            MixCommand::Ping => mix.ping,
+            MixCommand::Eval => mix.eval,
+            MixCommand::EvalSet => mix.eval_set,
+        }
+    }
+}
+
+/// The cumulative weights of a [`Mix`], for sampling.
+#[derive(Clone, Debug)]
+pub(crate) struct MixWeights {
+    /// Each command of nonzero weight, with the sum of the weights up to and including its own.
+    upto: Vec<(u64, MixCommand)>,
+}
+
+impl MixWeights {
+    pub(crate) fn of(mix: &Mix) -> MixWeights {
+        let mut sum = 0;
+        let upto = MixCommand::ALL.into_iter().filter_map(|kind| {
+            let share = kind.share(mix);
+            sum += u64::from(share);
+            (share > 0).then_some((sum, kind))
+        });
+        MixWeights {
+            upto: upto.collect(),
+        }
+    }
+
+    /// Returns one single-command mix for each command.
+    pub(crate) fn each(&self) -> impl Iterator<Item = MixWeights> {
+        self.upto.iter().map(|(_, kind)| MixWeights {
+            upto: vec![(1, *kind)],
+        })
+    }
+
+    /// Returns the sum of all weights.
+    #[inline]
+    pub(crate) fn total(&self) -> u64 {
+        self.upto.last().map_or(0, |(sum, _)| *sum)
+    }
+
+    /// Returns the command that `drawn` selects, where `drawn` is less than the total.
+    #[inline]
+    pub(crate) fn at(&self, drawn: u64) -> MixCommand {
+        let place = self.upto.iter().find(|(sum, _)| drawn < *sum);
+        place.map_or(MixCommand::Ping, |(_, kind)| *kind)
     }
 }

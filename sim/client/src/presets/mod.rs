@@ -1,55 +1,54 @@
-//! Policies by name: what real client libraries do, read from their sources, and a few that no
-//! library has (yet). A number that the sources do not give is the neutral one.
+//! Named policies: those of real client libraries, read from their sources, and a few hypothetical
+//! ones. A parameter that the sources do not give has the neutral client's value.
 
-mod cluster_libraries;
 mod clusters;
 mod neutral;
 mod parameters;
-mod plain;
 mod redirecting;
 mod sentinels;
+mod standalone;
 
-pub use self::parameters::{Origin, Parameter};
-use super::policy::Policy;
+pub use self::parameters::{ParameterOrigin, PresetParameter};
+use crate::policy::Policy;
 
 /// A named policy.
 #[derive(Debug)]
 pub struct Preset {
-    /// Its name in scenarios.
+    /// The name that scenarios use.
     pub name: &'static str,
     /// Other names.
     pub aliases: &'static [&'static str],
-    /// Its family: `P1` (swap and dial) to `P9` (bounce guard), `C0` to `C15` for clusters, `S0` to
-    /// `S7` for those that ask Sentinels.
+    /// The family: `P1` (swap and dial) to `P9` (bounce guard), `C0` to `C15` for cluster clients,
+    /// `S0` to `S7` for Sentinel clients.
     pub id: &'static str,
-    /// What it stands for.
+    /// A one-line description.
     pub represents: &'static str,
-    /// Where it was read: repository, commit or release, files.
+    /// The source of the parameters: repository, commit or release, and files.
     pub source: &'static str,
-    /// The library's release; none if there is no such library.
+    /// The library's release, or `None` for a hypothetical client.
     pub release: Option<&'static str>,
-    /// Which parameters were read where, as `PLACE: PARAMETER…`. A place is a file and its lines in
-    /// the library's source, or a document. A parameter is a field of the policy; one of its
-    /// parts about clusters and Sentinels is called like `cluster.every`.
+    /// Citations, each as `PLACE: PARAMETER…`. A place is a file and lines in the library's source,
+    /// or a document. A parameter is a field of the policy, with a dotted name if nested
+    /// (`cluster.every`).
     read: &'static [&'static str],
     build: fn() -> Policy,
 }
 
 impl Preset {
-    /// The policy.
+    /// Builds the policy.
     pub fn policy(&self) -> Policy {
         (self.build)()
     }
 }
 
-/// The preset of this name or alias.
+/// Returns the preset with this name or alias.
 pub fn preset(name: &str) -> Option<&'static Preset> {
     PRESETS
         .iter()
         .find(|preset| preset.name == name || preset.aliases.contains(&name))
 }
 
-/// The policy of this name or alias.
+/// Returns the policy of the preset with this name or alias.
 pub fn policy(name: &str) -> Option<Policy> {
     preset(name).map(Preset::policy)
 }
@@ -75,17 +74,17 @@ pub static PRESETS: &[Preset] = &[
     redirecting::REDISSON_SINGLE,
     redirecting::VALKEY_PY,
     redirecting::VALKEY_PY_RETRY,
-    plain::GO_REDIS,
-    plain::IOREDIS,
-    plain::JEDIS,
-    plain::LETTUCE,
-    plain::NODE_REDIS,
-    plain::VALKEY_GLIDE,
-    plain::REDIS_PY,
-    plain::REDIS_RS,
-    plain::FRED,
-    plain::HIREDIS,
-    plain::VALKEY_GO_FAILOVER,
+    standalone::GO_REDIS,
+    standalone::IOREDIS,
+    standalone::JEDIS,
+    standalone::LETTUCE,
+    standalone::NODE_REDIS,
+    standalone::VALKEY_GLIDE,
+    standalone::REDIS_PY,
+    standalone::REDIS_RS,
+    standalone::FRED,
+    standalone::HIREDIS,
+    standalone::VALKEY_GO_FAILOVER,
     sentinels::SENTINEL_AWARE,
     sentinels::REDIS_PY,
     sentinels::IOREDIS,
@@ -110,12 +109,12 @@ pub static PRESETS: &[Preset] = &[
     clusters::IOREDIS_CLUSTER,
     clusters::GLIDE_CLUSTER,
     clusters::VALKEY_CLI_CLUSTER,
-    cluster_libraries::REDIS_RS_CLUSTER,
-    cluster_libraries::REDIS_RS_ASYNC_CLUSTER,
-    cluster_libraries::NODE_REDIS_CLUSTER,
-    cluster_libraries::REDISSON_CLUSTER,
-    cluster_libraries::STACKEXCHANGE_REDIS_CLUSTER,
-    cluster_libraries::FRED_CLUSTER,
-    cluster_libraries::LIBVALKEY_CLUSTER,
-    cluster_libraries::VALKEY_SWIFT_CLUSTER,
+    clusters::REDIS_RS_CLUSTER,
+    clusters::REDIS_RS_ASYNC_CLUSTER,
+    clusters::NODE_REDIS_CLUSTER,
+    clusters::REDISSON_CLUSTER,
+    clusters::STACKEXCHANGE_REDIS_CLUSTER,
+    clusters::FRED_CLUSTER,
+    clusters::LIBVALKEY_CLUSTER,
+    clusters::VALKEY_SWIFT_CLUSTER,
 ];

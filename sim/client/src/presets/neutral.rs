@@ -1,10 +1,10 @@
-//! Policies of no library: the neutral client, what code for `MOVED` would do with `REDIRECT`, and
-//! ways to find the primary again.
+//! Presets of hypothetical clients: the neutral client, `MOVED` handlers applied to `REDIRECT`, and
+//! rediscovery of the primary.
 
 use super::Preset;
-use crate::{
-    Application, AskOver, Backoff, Batch, DisconnectAction, Epochs, ErrorAction, Policy, Reach,
-    RedirectAction, Scope, TimeoutAction,
+use crate::policy::{
+    ApplicationAction, Backoff, DisconnectAction, EpochPolicy, ErrorAction, PipelineRetry, Policy,
+    QueryConnection, RedirectAction, RedirectConnection, RedirectScope, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -146,16 +146,16 @@ pub(super) fn warm() -> Policy {
         redirect_deadline: None,
         redirect_delay: Backoff::NONE,
         bounce_guard: None,
-        epochs: Epochs::Compare,
-        scope: Scope::Client,
-        reach: Reach::Warm,
+        epochs: EpochPolicy::Compare,
+        scope: RedirectScope::Client,
+        reach: RedirectConnection::Warm,
         linger: Duration::ZERO,
         stale_filter: false,
         same_node_only: false,
         dial_timeout: Duration::secs(5),
         resubscribe: false,
         warm_up: true,
-        ask_over: AskOver::Shared,
+        ask_over: QueryConnection::Shared,
         dial_backoff: Backoff::constant(Duration::millis(100)),
         dial_attempts: None,
         command_timeout: Some(Duration::secs(5)),
@@ -174,8 +174,8 @@ pub(super) fn warm() -> Policy {
         on_disconnect: DisconnectAction::Redial,
         refresh: None,
         refresh_delay: Backoff::NONE,
-        batch: Batch::Each,
-        application: Application::GiveUp,
+        batch: PipelineRetry::Each,
+        application: ApplicationAction::GiveUp,
         sentinel: None,
         cluster: None,
     }

@@ -1,40 +1,42 @@
-//! Where each parameter of a preset comes from.
+//! The provenance of each parameter of a preset.
 
 use serde_json::Value;
 
 use super::Preset;
-use crate::{AskOver, Backoff, Policy, Reach, RedirectAction, SentinelOrder};
+use crate::policy::{
+    Backoff, Policy, QueryConnection, RedirectAction, RedirectConnection, SentinelOrder,
+};
 
 /// A parameter of a preset.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Parameter {
-    /// The policy's field; one of its parts about clusters and Sentinels as `cluster.every`.
+pub struct PresetParameter {
+    /// The field of the policy, with a dotted name if nested (`cluster.every`).
     pub name: String,
-    /// Its value, as a scenario would say it.
+    /// The value, in scenario syntax.
     pub value: Value,
-    /// Where that comes from.
-    pub origin: Origin,
+    /// The provenance of the value.
+    pub origin: ParameterOrigin,
 }
 
-/// Where a parameter's value comes from.
+/// The provenance of a parameter's value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Origin {
-    /// It was read there: a file and its lines in the library's source, or a document.
+pub enum ParameterOrigin {
+    /// Read at this place: a file and lines in the library's source, or a document.
     Read(&'static str),
-    /// Nobody has looked it up. The value is that of the neutral client, or a guess.
+    /// Not looked up. The value is the neutral client's, or a guess.
     NotLookedUp,
-    /// It was chosen, since there is no such library.
+    /// Chosen freely, because the client is hypothetical.
     Chosen,
-    /// It changes nothing: it stands for a feature that is off, or other values leave it no effect.
+    /// Without effect: the feature is off, or other parameters make it irrelevant.
     Idle,
 }
 
 impl Preset {
-    /// Its parameters by name.
+    /// Returns the parameters with their values and provenance.
     ///
     /// # Panics
-    /// Never: a policy is always an object.
-    pub fn parameters(&self) -> Vec<Parameter> {
+    /// Never: a policy always serialises to an object.
+    pub fn parameters(&self) -> Vec<PresetParameter> {
         let policy = self.policy();
         let Ok(Value::Object(mut fields)) = serde_json::to_value(&policy) else {
             unreachable!("a policy is an object");
@@ -53,7 +55,7 @@ impl Preset {
                     .collect()
             })
             .collect();
-        let parameter = |(name, value): (String, Value)| Parameter {
+        let parameter = |(name, value): (String, Value)| PresetParameter {
             origin: self.origin(&policy, &name),
             name,
             value,
@@ -61,37 +63,37 @@ impl Preset {
         fields.into_iter().chain(inner).map(parameter).collect()
     }
 
-    /// The parameters that nobody has looked up.
+    /// Returns the names of the parameters that were not looked up.
     pub fn not_looked_up(&self) -> Vec<String> {
         let parameters = self.parameters().into_iter();
         parameters
-            .filter(|parameter| parameter.origin == Origin::NotLookedUp)
+            .filter(|parameter| parameter.origin == ParameterOrigin::NotLookedUp)
             .map(|parameter| parameter.name)
             .collect()
     }
 
-    /// Places and what was read there, a parameter each time.
-    pub(crate) fn readings(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
+    /// Returns the citations as pairs of place and parameter.
+    pub(crate) fn citations(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
         let lines = self.read.iter().filter_map(|line| line.split_once(": "));
         lines.flat_map(|(place, names)| names.split(' ').map(move |name| (place, name)))
     }
 
-    fn origin(&self, policy: &Policy, name: &str) -> Origin {
-        let mut readings = self.readings();
+    fn origin(&self, policy: &Policy, name: &str) -> ParameterOrigin {
+        let mut readings = self.citations();
         if let Some((place, _)) = readings.find(|(_, parameter)| *parameter == name) {
-            return Origin::Read(place);
+            return ParameterOrigin::Read(place);
         }
         if is_off(policy, name) || is_idle(policy, name) {
-            return Origin::Idle;
+            return ParameterOrigin::Idle;
         }
         match self.release {
-            Some(_) => Origin::NotLookedUp,
-            None => Origin::Chosen,
+            Some(_) => ParameterOrigin::NotLookedUp,
+            None => ParameterOrigin::Chosen,
         }
     }
 }
 
-/// Whether a parameter stands for a feature that is off. Epochs are a remedy that no library knows.
+/// Returns true if the parameter's feature is off. No library supports epochs.
 fn is_off(policy: &Policy, name: &str) -> bool {
     let cluster = policy.cluster.as_ref();
     let sentinel = policy.sentinel.as_ref();
@@ -103,7 +105,7 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "sentinel.redial" => sentinel.is_some_and(|sentinel| !sentinel.redial),
         "cluster.moved_promotes" => cluster.is_some_and(|cluster| !cluster.moved_promotes),
         "cluster.ask_timeout" => cluster.is_some_and(|cluster| cluster.ask_timeout.is_none()),
-        "ask_over" => policy.ask_over == AskOver::Shared,
+        "ask_over" => policy.ask_over == QueryConnection::Shared,
         "bounce_guard" => policy.bounce_guard.is_none(),
         "epochs" => true,
         "max_transaction_redirects" => policy.max_transaction_redirects.is_none(),
@@ -117,9 +119,9 @@ fn is_off(policy: &Policy, name: &str) -> bool {
     }
 }
 
-/// Whether a parameter changes nothing beside the others.
+/// Returns true if other parameters make this one irrelevant.
 fn is_idle(policy: &Policy, name: &str) -> bool {
-    /// What is about redirects.
+    /// Parameters that apply only to redirects.
     const REDIRECTS: &[&str] = &[
         "redirect",
         "follow_transactions",
@@ -138,7 +140,7 @@ fn is_idle(policy: &Policy, name: &str) -> bool {
         "batch",
         "application",
     ];
-    /// What every client of a cluster has alike, or has another parameter for.
+    /// Parameters that are fixed in a cluster, or replaced by a cluster parameter.
     const CLUSTERS: &[&str] = &[
         "capa",
         "epochs",
@@ -161,7 +163,9 @@ fn is_idle(policy: &Policy, name: &str) -> bool {
         Some(_) | None => {
             (name == "application" && follows_all)
                 || (name == "refresh_delay" && policy.refresh.is_none())
-                || (name == "linger" && policy.reach == Reach::Warm && policy.cluster.is_none())
+                || (name == "linger"
+                    && policy.reach == RedirectConnection::Warm
+                    && policy.cluster.is_none())
                 || (name == "dial_backoff" && policy.dial_attempts == Some(1))
         }
     }

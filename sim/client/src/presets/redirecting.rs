@@ -1,8 +1,11 @@
-//! Libraries that declare `CLIENT CAPA redirect`.
+//! Presets of libraries that declare `CLIENT CAPA redirect`.
 
 use super::Preset;
 use super::neutral::warm;
-use crate::{Application, Backoff, Batch, ErrorAction, Policy, Reach, RedirectAction, Scope};
+use crate::policy::{
+    ApplicationAction, Backoff, ErrorAction, PipelineRetry, Policy, RedirectAction,
+    RedirectConnection, RedirectScope,
+};
 use rebound_engine::Duration;
 
 pub(super) const VALKEY_GO: Preset = Preset {
@@ -177,7 +180,7 @@ pub(super) const VALKEY_PY_RETRY: Preset = Preset {
         "exceptions.py:72: on_readonly",
     ],
     build: || Policy {
-        application: Application::Retry {
+        application: ApplicationAction::Retry {
             attempts: 10,
             backoff: Backoff::exponential(Duration::millis(10), Duration::secs(1)),
         },
@@ -185,10 +188,10 @@ pub(super) const VALKEY_PY_RETRY: Preset = Preset {
     },
 };
 
-/// It retries reads alone after a lost connection; the model resends nothing.
+/// The library retries only reads after a lost connection; the model resends nothing.
 pub(super) fn valkey_go() -> Policy {
     Policy {
-        reach: Reach::Dial,
+        reach: RedirectConnection::Dial,
         linger: Duration::secs(5),
         warm_up: false,
         // 2^n µs + U[0, 2^n) µs, as U[0, 2^(n+1)] µs: the model's waits have one low end.
@@ -196,13 +199,13 @@ pub(super) fn valkey_go() -> Policy {
         command_timeout: Some(Duration::secs(10)),
         timeout_resends: Some(0),
         on_transient: ErrorAction::Surface,
-        batch: Batch::Whole,
+        batch: PipelineRetry::Whole,
         ..warm()
     }
 }
 
-/// All kinds of trouble share its attempts; the model counts them apart. After the last
-/// attempt it follows no more: N attempts are N − 1 follows.
+/// All kinds of failure share the library's attempts; the model counts them separately. N attempts
+/// allow N − 1 redirects.
 fn valkey_java(attempts: u32, deadline: Duration) -> Policy {
     let left = u64::from(attempts - 1);
     Policy {
@@ -210,7 +213,7 @@ fn valkey_java(attempts: u32, deadline: Duration) -> Policy {
         follow_pipelines: false,
         max_redirects: Some(attempts - 1),
         redirect_deadline: Some(deadline),
-        reach: Reach::NewPool,
+        reach: RedirectConnection::NewPool,
         stale_filter: true,
         dial_timeout: Duration::secs(2),
         warm_up: false,
@@ -224,14 +227,17 @@ fn valkey_java(attempts: u32, deadline: Duration) -> Policy {
     }
 }
 
+/// The backoff of redis-rs, valkey-glide and valkey-swift: at least 1.28 s, and growing.
+pub(super) const SLOW_BACKOFF: Backoff = Backoff {
+    low: Duration::millis(1_280),
+    high: Duration::millis(655_360),
+    base: Duration::millis(10),
+    factor: 2,
+    jitter: None,
+};
+
 fn valkey_swift() -> Policy {
-    let backoff = Backoff {
-        low: Duration::millis(1_280),
-        high: Duration::millis(655_360),
-        base: Duration::millis(10),
-        factor: 2,
-        jitter: None,
-    };
+    let backoff = SLOW_BACKOFF;
     Policy {
         max_redirects: Some(16),
         redirect_delay: backoff,
@@ -245,7 +251,7 @@ fn valkey_swift() -> Policy {
             attempts: 16,
             backoff,
         }),
-        batch: Batch::Whole,
+        batch: PipelineRetry::Whole,
         ..warm()
     }
 }
@@ -263,7 +269,7 @@ pub(super) fn redisson() -> Policy {
         backoff,
     };
     Policy {
-        scope: Scope::Command,
+        scope: RedirectScope::Command,
         dial_timeout: Duration::secs(10),
         dial_backoff: backoff,
         dial_attempts: Some(5),

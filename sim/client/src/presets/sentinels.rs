@@ -1,10 +1,10 @@
-//! How libraries find the primary by Sentinels.
+//! Presets of libraries that find the primary through Sentinel.
 
 use super::Preset;
 use super::neutral::no_capa;
-use super::plain::{FRED_WAIT, fred};
-use crate::{
-    AskOver, Backoff, DisconnectAction, ErrorAction, Policy, SentinelOrder, SentinelPolicy,
+use super::standalone::{FRED_WAIT, fred};
+use crate::policy::{
+    Backoff, DisconnectAction, ErrorAction, Policy, QueryConnection, SentinelOrder, SentinelPolicy,
     SentinelQuestion,
 };
 use rebound_engine::Duration;
@@ -24,7 +24,7 @@ pub(super) const SENTINEL_AWARE: Preset = Preset {
             on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
             sentinel: Some(SentinelPolicy {
                 check_role: true,
-                ..ASKING
+                ..QUERY_BEFORE_CONNECT
             }),
             ..no_capa()
         }
@@ -52,15 +52,15 @@ pub(super) const REDIS_PY: Preset = Preset {
         dial_attempts: Some(1),
         timeout_resends: Some(0),
         sentinel: Some(SentinelPolicy {
-            ask: SentinelQuestion::Masters,
-            ..ASKING
+            ask: SentinelQuery::Masters,
+            ..QUERY_BEFORE_CONNECT
         }),
         ..no_capa()
     },
 };
 
-/// iovalkey began as a copy of ioredis: the same files decide the same.
-const READ_OF_IOREDIS: &[&str] = &[
+/// iovalkey is a fork of ioredis, so both have the same citations.
+const IOREDIS_CITATIONS: &[&str] = &[
     "no CLIENT CAPA in its source: capa",
     "RedisOptions.ts (connectTimeout): dial_timeout",
     "RedisOptions.ts (retryStrategy, maxRetriesPerRequest): on_disconnect dial_backoff",
@@ -80,7 +80,7 @@ pub(super) const IOREDIS: Preset = Preset {
     represents: "ioredis with Sentinel: commands wait while it connects again, more slowly each time",
     source: "redis/ioredis 6.0.0: lib/connectors/SentinelConnector/index.ts, lib/Redis.ts",
     release: Some("ioredis 6.0.0"),
-    read: READ_OF_IOREDIS,
+    read: IOREDIS_CITATIONS,
     build: || {
         waiting(Backoff {
             low: Duration::ZERO,
@@ -99,7 +99,7 @@ pub(super) const IOVALKEY: Preset = Preset {
     represents: "iovalkey with Sentinel: the same, with waits that grow by 50 ms",
     source: "valkey-io/iovalkey 0.4.0: lib/connectors/SentinelConnector/index.ts, lib/Redis.ts",
     release: Some("iovalkey 0.4.0"),
-    read: READ_OF_IOREDIS,
+    read: IOREDIS_CITATIONS,
     build: || {
         waiting(Backoff {
             low: Duration::ZERO,
@@ -136,11 +136,11 @@ pub(super) const NODE_REDIS: Preset = Preset {
             on_disconnect: DisconnectAction::Rediscover { attempts, backoff },
             timeout_resends: Some(16),
             sentinel: Some(SentinelPolicy {
-                ask: SentinelQuestion::Settled,
+                ask: SentinelQuery::Settled,
                 order: SentinelOrder::Same,
                 redial: true,
                 on_switch: Some(Duration::secs(1)),
-                ..ASKING
+                ..QUERY_BEFORE_CONNECT
             }),
             ..no_capa()
         }
@@ -164,9 +164,9 @@ pub(super) const GO_REDIS: Preset = Preset {
     build: || Policy {
         sentinel: Some(SentinelPolicy {
             on_switch: Some(Duration::ZERO),
-            ..ASKING
+            ..QUERY_BEFORE_CONNECT
         }),
-        ..super::plain::go_redis()
+        ..super::standalone::go_redis()
     },
 };
 
@@ -187,9 +187,9 @@ pub(super) const JEDIS: Preset = Preset {
         sentinel: Some(SentinelPolicy {
             each_connection: false,
             on_switch: Some(Duration::ZERO),
-            ..ASKING
+            ..QUERY_BEFORE_CONNECT
         }),
-        ..super::plain::jedis()
+        ..super::standalone::jedis()
     },
 };
 
@@ -210,9 +210,9 @@ pub(super) const LETTUCE: Preset = Preset {
         sentinel: Some(SentinelPolicy {
             each_connection: false,
             on_switch: Some(Duration::secs(5)),
-            ..ASKING
+            ..QUERY_BEFORE_CONNECT
         }),
-        ..super::plain::lettuce()
+        ..super::standalone::lettuce()
     },
 };
 
@@ -235,7 +235,7 @@ pub(super) const REDISSON: Preset = Preset {
         refresh: Some(Duration::secs(1)),
         sentinel: Some(SentinelPolicy {
             each_connection: false,
-            ..ASKING
+            ..QUERY_BEFORE_CONNECT
         }),
         ..super::redirecting::redisson()
     },
@@ -263,7 +263,7 @@ pub(super) const STACKEXCHANGE: Preset = Preset {
             sentinel: Some(SentinelPolicy {
                 check_role: true,
                 on_switch: Some(Duration::ZERO),
-                ..ASKING
+                ..QUERY_BEFORE_CONNECT
             }),
             ..no_capa()
         }
@@ -290,7 +290,7 @@ pub(super) const VALKEY_GO: Preset = Preset {
             each_connection: false,
             check_role: true,
             on_switch: Some(Duration::ZERO),
-            ..ASKING
+            ..QUERY_BEFORE_CONNECT
         }),
         ..no_capa()
     },
@@ -312,15 +312,15 @@ pub(super) const REDIS_RS: Preset = Preset {
         "1.8.5, sentinel.rs (find_master_address): sentinel.order",
     ],
     build: || Policy {
-        ask_over: AskOver::New,
+        ask_over: QueryConnection::New,
         on_readonly: ErrorAction::Leave,
         dial_attempts: Some(1),
         timeout_resends: Some(0),
         sentinel: Some(SentinelPolicy {
-            ask: SentinelQuestion::Masters,
+            ask: SentinelQuery::Masters,
             order: SentinelOrder::UntilConfirmed,
             check_role: true,
-            ..ASKING
+            ..QUERY_BEFORE_CONNECT
         }),
         ..no_capa()
     },
@@ -352,15 +352,15 @@ pub(super) const FRED: Preset = Preset {
         sentinel: Some(SentinelPolicy {
             check_role: true,
             close_replica: true,
-            ..ASKING
+            ..QUERY_BEFORE_CONNECT
         }),
         ..fred()
     },
 };
 
-/// Asks before each connection, and believes what it is told.
-const ASKING: SentinelPolicy = SentinelPolicy {
-    ask: SentinelQuestion::Address,
+/// Queries a Sentinel before each connection, and trusts the answer.
+const QUERY_BEFORE_CONNECT: SentinelPolicy = SentinelPolicy {
+    ask: SentinelQuery::Address,
     order: SentinelOrder::UntilNamed,
     each_connection: true,
     check_role: false,
@@ -369,7 +369,8 @@ const ASKING: SentinelPolicy = SentinelPolicy {
     on_switch: None,
 };
 
-/// What keeps commands while it connects again. 20 attempts are allowed for each.
+/// The policy of ioredis and iovalkey, which queue commands while they reconnect, for up to 20
+/// attempts.
 fn waiting(backoff: Backoff) -> Policy {
     Policy {
         dial_timeout: Duration::secs(10),
@@ -385,7 +386,7 @@ fn waiting(backoff: Backoff) -> Policy {
             order: SentinelOrder::InTurn,
             check_role: true,
             close_replica: true,
-            ..ASKING
+            ..QUERY_BEFORE_CONNECT
         }),
         ..no_capa()
     }

@@ -1,13 +1,13 @@
 //! Clients of a cluster: where commands go, and what MOVED, ASK and errors lead to.
 
 use super::*;
-use crate::note::Note;
+use crate::event::ClientEvent;
 
-pub(super) fn moved(slot: u16, to: Addr) -> Does {
+pub(super) fn complete_move(slot: u16, to: Addr) -> Does {
     redirect_by(RedirectKind::Moved(HashSlot(slot)), to)
 }
 
-pub(super) fn ask(slot: u16, to: Addr) -> Does {
+pub(super) fn start_refresh(slot: u16, to: Addr) -> Does {
     redirect_by(RedirectKind::Ask(HashSlot(slot)), to)
 }
 
@@ -36,7 +36,7 @@ fn sharded(lower: Addr, upper_half: Addr) -> impl FnMut(Addr, Command, Time) -> 
             if owner == addr {
                 served(command)
             } else {
-                moved(slot.0, owner)
+                complete_move(slot.0, owner)
             }
         }
     }
@@ -73,7 +73,7 @@ fn sent_to(rig: &Rig) -> Vec<(Addr, Command)> {
 
 fn hops(rig: &Rig) -> Vec<(RedirectKind, Addr)> {
     let hop = |(_, effect): &(Time, Effect)| match effect {
-        Effect::Note(Note::Hop { via, to, .. }) => Some((*via, *to)),
+        Effect::Note(ClientEvent::Hop { via, to, .. }) => Some((*via, *to)),
         _ => None,
     };
     rig.log.iter().filter_map(hop).collect()
@@ -109,7 +109,7 @@ fn a_silent_seed_keeps_commands_waiting_and_the_wait_has_a_name() {
     rig.down = vec![OLD];
     rig.run(ms(950), sharded(OLD, NEW));
     let pending = rig.client.oldest_open().expect("waits");
-    assert_eq!(pending.waits, Waits::Topology);
+    assert_eq!(pending.waits, WaitReason::Topology);
     // The seed is all that it knows: it tries again after each pause.
     assert_eq!(rig.dials().len(), 10);
     rig.down.clear();
@@ -121,7 +121,7 @@ fn a_silent_seed_keeps_commands_waiting_and_the_wait_has_a_name() {
 fn moved_is_followed_at_once_and_corrects_its_slot_alone() {
     // The shards have changed places since the map was drawn, and nobody gives a new one.
     let mut rig = writer(
-        policy_with(|_, cluster| cluster.on_moved = Refresh::Never),
+        policy_with(|_, cluster| cluster.on_moved = RefreshPolicy::Never),
         200,
     );
     rig.run(ms(2_000), sharded(NEW, OLD));
@@ -153,7 +153,7 @@ fn a_map_that_is_never_corrected_costs_a_hop_each_time() {
 
 #[test]
 fn moved_renews_the_map_as_the_policy_says() {
-    let asked = |refresh: Refresh| {
+    let asked = |refresh: RefreshPolicy| {
         let policy = policy_with(|_, cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = refresh;
@@ -166,10 +166,10 @@ fn moved_renews_the_map_as_the_policy_says() {
         assert_eq!(hops(&rig).len(), 20);
         rig.count(CommandKind::ClusterSlots) - 1
     };
-    assert_eq!(asked(Refresh::Never), 0);
-    assert_eq!(asked(Refresh::AtOnce), 20);
-    assert_eq!(asked(Refresh::EveryNth(5)), 4);
-    let throttled = asked(Refresh::AtMostEvery(Duration::millis(10)));
+    assert_eq!(asked(RefreshPolicy::Never), 0);
+    assert_eq!(asked(RefreshPolicy::AtOnce), 20);
+    assert_eq!(asked(RefreshPolicy::EveryNth(5)), 4);
+    let throttled = asked(RefreshPolicy::AtMostEvery(Duration::millis(10)));
     assert!((3..=4).contains(&throttled), "{throttled}");
 }
 
@@ -217,8 +217,8 @@ fn ask_is_followed_after_asking_and_changes_nothing() {
                 served(command)
             }
             None => served(command),
-            Some(slot) if upper(slot) == (addr == NEW) => ask(slot.0, other(addr)),
-            Some(slot) if !std::mem::take(&mut asked) => moved(slot.0, other(addr)),
+            Some(slot) if upper(slot) == (addr == NEW) => start_refresh(slot.0, other(addr)),
+            Some(slot) if !std::mem::take(&mut asked) => complete_move(slot.0, other(addr)),
             Some(_) => served(command),
         }
     });
@@ -250,7 +250,7 @@ fn asking_goes_before_multi() {
     rig.run(ms(1_000), move |addr, command, _| {
         asked |= command == Command::Asking;
         match command {
-            Command::Set(..) | Command::Get(_) if !asked => ask(1, other(addr)),
+            Command::Set(..) | Command::Get(_) if !asked => start_refresh(1, other(addr)),
             Command::Exec if !asked => error(ErrorKind::ExecAbort),
             _ => served(command),
         }
@@ -275,7 +275,7 @@ fn every_library_has_its_cap() {
     ] {
         let mut rig = writer(policy(name).expect("known"), 1);
         rig.run(ms(200), |addr, command, _| match slot_of(command) {
-            Some(slot) => moved(slot.0, other(addr)),
+            Some(slot) => complete_move(slot.0, other(addr)),
             None => served(command),
         });
         let ended = rig.ended();
@@ -288,7 +288,7 @@ fn every_library_has_its_cap() {
     }
     let mut go = writer(policy("valkey-go-cluster").expect("known"), 1);
     go.run(ms(200), |addr, command, _| match slot_of(command) {
-        Some(slot) => moved(slot.0, other(addr)),
+        Some(slot) => complete_move(slot.0, other(addr)),
         None => served(command),
     });
     assert_eq!(go.ended(), []);
@@ -406,7 +406,7 @@ fn moved_to_one_s_own_address_is_resent_or_redialled() {
         let mut rig = writer(policy(name).expect("known"), 1);
         let mut once = true;
         rig.run(ms(500), move |addr, command, _| match slot_of(command) {
-            Some(slot) if std::mem::take(&mut once) => moved(slot.0, addr),
+            Some(slot) if std::mem::take(&mut once) => complete_move(slot.0, addr),
             _ => served(command),
         });
         served_all(&rig, 1);
@@ -533,7 +533,7 @@ fn a_command_that_was_sent_back_has_bounced() {
     rig.run(ms(100), move |addr, command, _| match slot_of(command) {
         Some(slot) if left > 0 => {
             left -= 1;
-            moved(slot.0, other(addr))
+            complete_move(slot.0, other(addr))
         }
         _ => served(command),
     });

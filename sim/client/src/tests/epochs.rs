@@ -1,8 +1,8 @@
 //! Redirects with epochs: what is followed, what is ignored, and for how long.
 
 use super::*;
-use crate::epochs::MOST_IGNORED;
-use crate::{Epochs, Policy};
+use crate::machine::epochs::MAX_IGNORED_REDIRECTS;
+use crate::{EpochPolicy, Policy};
 use rebound_server::valkey::Epoch;
 
 fn says(epoch: u32, to: Addr) -> Does {
@@ -30,7 +30,7 @@ fn hand_over(until: Time) -> impl FnMut(Addr, Command, Time) -> Does {
 
 fn ignored(rig: &Rig) -> Vec<Time> {
     let ignored = |(at, effect): &(Time, Effect)| {
-        matches!(effect, Effect::Note(Note::Ignored { .. })).then_some(*at)
+        matches!(effect, Effect::Note(ClientEvent::Ignored { .. })).then_some(*at)
     };
     rig.log.iter().filter_map(ignored).collect()
 }
@@ -69,7 +69,7 @@ fn the_wait_grows_to_half_a_second_and_has_jitter() {
 #[test]
 fn a_library_that_does_not_know_epochs_goes_back_and_forth() {
     let mut rig = Rig::preset("warm", sets(), 1);
-    rig.spec.policy.epochs = Epochs::Ignore;
+    rig.spec.policy.epochs = EpochPolicy::Ignore;
     rig.run(ms(100), hand_over(ms(20)));
     let (outcome, hops, bounces) = rig.ended()[0];
     assert_eq!(outcome, CommandOutcome::Served);
@@ -114,7 +114,7 @@ fn after_many_in_a_row_one_is_followed_all_the_same() {
         (Command::Set(..), NEW) => says(1, OLD),
         _ => served(command),
     });
-    assert_eq!(ignored(&rig).len(), MOST_IGNORED as usize);
+    assert_eq!(ignored(&rig).len(), MAX_IGNORED_REDIRECTS as usize);
     let ended = rig.ended();
     assert_eq!(ended[0], (CommandOutcome::Served, 2, 1));
     assert_eq!(ended[1], (CommandOutcome::Served, 0, 0));

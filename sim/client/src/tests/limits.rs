@@ -16,7 +16,7 @@ fn outcomes(rig: &Rig) -> Vec<CommandOutcome> {
 
 fn when_ended(rig: &Rig) -> Vec<Time> {
     let end = |(at, effect): &(Time, Effect)| {
-        matches!(effect, Effect::Note(Note::Ended { .. })).then_some(*at)
+        matches!(effect, Effect::Note(ClientEvent::Ended { .. })).then_some(*at)
     };
     rig.log.iter().filter_map(end).collect()
 }

@@ -16,7 +16,7 @@ mod sentinels;
 
 use std::collections::BTreeMap;
 
-use super::note::{CommandOutcome, Note};
+use super::event::{ClientEvent, CommandOutcome};
 use super::*;
 use rebound_engine::{Chooser, Duration, StreamId, Time};
 use rebound_net::{Closing, ConnectFailure};
@@ -215,7 +215,7 @@ impl Rig {
             },
         );
         if self.without_routine {
-            self.client.end_routine(&self.spec);
+            self.client.leave_fast_path(&self.spec);
         }
         self.log
             .extend(effects.iter().map(|effect| (self.now, *effect)));
@@ -287,7 +287,7 @@ impl Rig {
     /// How commands ended: outcome, hops, bounces.
     pub(super) fn ended(&self) -> Vec<(CommandOutcome, u32, u32)> {
         let ended = |(_, effect): &(Time, Effect)| match effect {
-            Effect::Note(Note::Ended {
+            Effect::Note(ClientEvent::Ended {
                 outcome,
                 hops,
                 bounces,

@@ -1,19 +1,19 @@
 //! Pipelines, transactions, blocking commands, time-outs, reconnecting, the end of a run.
 
 use super::*;
-use crate::note::{Note, WriteRange};
+use crate::event::{ClientEvent, WriteRange};
 use rebound_server::valkey::{MessageId, Tag};
 
 fn ended_writes(rig: &Rig) -> Vec<WriteRange> {
     let writes = |(_, effect): &(Time, Effect)| match effect {
-        Effect::Note(Note::Ended { writes, .. }) => Some(*writes),
+        Effect::Note(ClientEvent::Ended { writes, .. }) => Some(*writes),
         _ => None,
     };
     rig.log.iter().filter_map(writes).collect()
 }
 
 /// A pipeline of four SETs; the second and third are redirected the first time.
-fn pipeline(batch: Batch) -> Rig {
+fn pipeline(batch: PipelineRetry) -> Rig {
     let mut policy = policy("warm").expect("known");
     policy.batch = batch;
     let mut workload = busy(1, sets(), 4);
@@ -36,7 +36,11 @@ fn pipeline(batch: Batch) -> Rig {
 
 #[test]
 fn pipelines_are_sent_again_in_part_or_as_a_whole() {
-    for (batch, resent) in [(Batch::Each, 2), (Batch::FromFirst, 3), (Batch::Whole, 4)] {
+    for (batch, resent) in [
+        (PipelineRetry::Each, 2),
+        (PipelineRetry::FromFirst, 3),
+        (PipelineRetry::Whole, 4),
+    ] {
         let rig = pipeline(batch);
         assert_eq!(rig.count(CommandKind::Set), 4 + resent, "{batch:?}");
         let mut hops: Vec<u32> = rig.ended().iter().map(|ended| ended.1).collect();
@@ -90,7 +94,7 @@ fn an_empty_exec_is_taken_for_success_only_by_those_who_do_not_look() {
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
     assert_eq!(rig.count(CommandKind::Exec), 2);
     let mut rig = Rig::preset("valkey-java", transactions(), 1);
-    rig.spec.policy.batch = Batch::Whole;
+    rig.spec.policy.batch = PipelineRetry::Whole;
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 0, 0)]);
 }

@@ -27,7 +27,10 @@ fn names_are_unique_and_every_preset_is_sound() {
 #[test]
 fn warm_follows_at_once_without_limit() {
     let warm = get("warm");
-    assert_eq!((warm.reach, warm.scope), (Reach::Warm, Scope::Client));
+    assert_eq!(
+        (warm.reach, warm.scope),
+        (RedirectConnection::Warm, RedirectScope::Client)
+    );
     assert_eq!(warm.max_redirects, None);
     assert_eq!(warm.redirect_delay, Backoff::NONE);
     assert!(warm.capa && warm.warm_up);
@@ -37,21 +40,24 @@ fn warm_follows_at_once_without_limit() {
 fn p1_dials_for_every_redirect_and_lingers() {
     let go = get("valkey-go");
     assert_eq!(go, get("rueidis"));
-    assert_eq!((go.reach, go.scope), (Reach::Dial, Scope::Client));
+    assert_eq!(
+        (go.reach, go.scope),
+        (RedirectConnection::Dial, RedirectScope::Client)
+    );
     assert_eq!(go.max_redirects, None);
     assert_eq!(go.linger, Duration::secs(5));
     assert_eq!(go.dial_timeout, Duration::secs(5));
     assert_eq!(go.command_timeout, Some(Duration::secs(10)));
     assert_eq!(go.dial_backoff.bounds(0).1, Duration::micros(2));
     assert_eq!(go.dial_backoff.bounds(40).1, Duration::secs(1));
-    assert_eq!(go.batch, Batch::Whole);
+    assert_eq!(go.batch, PipelineRetry::Whole);
     assert!(!go.stale_filter);
 }
 
 #[test]
 fn p2_renews_its_pool_in_few_attempts() {
     let java = get("valkey-java");
-    assert_eq!(java.reach, Reach::NewPool);
+    assert_eq!(java.reach, RedirectConnection::NewPool);
     assert_eq!(java.max_redirects, Some(4), "five attempts");
     assert_eq!(java.redirect_deadline, Some(Duration::secs(10)));
     assert_eq!(java.command_timeout, Some(Duration::secs(2)));
@@ -71,13 +77,16 @@ fn p3_sleeps_at_least_1_28_s_before_each_of_16_follows() {
     assert_eq!(swift.redirect_delay.bounds(8).1, Duration::millis(2_560));
     assert_eq!(swift.redirect_delay.bounds(15).1, Duration::millis(327_680));
     assert_eq!(swift.command_timeout, Some(Duration::secs(30)));
-    assert_eq!((swift.reach, swift.scope), (Reach::Warm, Scope::Client));
+    assert_eq!(
+        (swift.reach, swift.scope),
+        (RedirectConnection::Warm, RedirectScope::Client)
+    );
 }
 
 #[test]
 fn p4_moves_commands_and_not_the_client() {
     let redisson = get("redisson");
-    assert_eq!(redisson.scope, Scope::Command);
+    assert_eq!(redisson.scope, RedirectScope::Command);
     assert_eq!(redisson.max_redirects, None);
     assert_eq!(redisson.command_timeout, Some(Duration::secs(3)));
     let ErrorAction::Retry { attempts, backoff } = redisson.on_readonly else {
@@ -187,7 +196,7 @@ fn p8_surfaces() {
         let policy = get(name);
         assert!(policy.capa);
         assert_eq!(policy.redirect, RedirectAction::Surface);
-        assert_eq!(policy.application, Application::GiveUp);
+        assert_eq!(policy.application, ApplicationAction::GiveUp);
     }
     assert_eq!(
         get("valkey-java-plain").command_timeout,
@@ -195,7 +204,7 @@ fn p8_surfaces() {
     );
     assert!(matches!(
         get("valkey-py-retry").application,
-        Application::Retry { attempts: 10, .. }
+        ApplicationAction::Retry { attempts: 10, .. }
     ));
 }
 
@@ -222,26 +231,38 @@ fn clusters_have_presets_of_their_own() {
                 .unwrap_or_else(|error| panic!("{}: {error}", preset.name));
         }
     }
-    let second = Refresh::AtMostEvery(Duration::secs(1));
+    let second = RefreshPolicy::AtMostEvery(Duration::secs(1));
     let go = cluster("valkey-go-cluster");
     assert_eq!(
         (go.on_moved, go.on_trouble, go.moved_corrects),
         (second, second, false)
     );
     assert_eq!(get("valkey-go-cluster").max_redirects, None);
-    assert_eq!(cluster("jedis-cluster").ask, AskWhom::Redirector);
-    assert!(go.trouble.contains(&Trouble::Tryagain));
-    assert_eq!(cluster("lettuce-6-cluster").on_moved, Refresh::Never);
-    let five = Refresh::AtMostEvery(Duration::secs(5));
+    assert_eq!(cluster("jedis-cluster").ask, RefreshTarget::Redirector);
+    assert!(go.trouble.contains(&RefreshTrigger::Tryagain));
+    assert_eq!(cluster("lettuce-6-cluster").on_moved, RefreshPolicy::Never);
+    let five = RefreshPolicy::AtMostEvery(Duration::secs(5));
     assert_eq!(cluster("lettuce-cluster").on_moved, five);
-    assert_eq!(cluster("redis-py-cluster").on_moved, Refresh::EveryNth(5));
+    assert_eq!(
+        cluster("redis-py-cluster").on_moved,
+        RefreshPolicy::EveryNth(5)
+    );
     let redis = cluster("go-redis-cluster");
-    assert_eq!(redis.on_moved, Refresh::AtMostEvery(Duration::millis(200)));
+    assert_eq!(
+        redis.on_moved,
+        RefreshPolicy::AtMostEvery(Duration::millis(200))
+    );
     let io = cluster("ioredis-cluster");
-    assert_eq!((io.every, io.own_address), (None, OwnAddress::Reconnect));
+    assert_eq!(
+        (io.every, io.own_address),
+        (None, SelfRedirectAction::Reconnect)
+    );
     assert_eq!(get("ioredis-cluster").command_timeout, None);
     let glide = cluster("glide-cluster");
-    assert_eq!(glide.on_moved, Refresh::AtMostEvery(Duration::secs(15)));
+    assert_eq!(
+        glide.on_moved,
+        RefreshPolicy::AtMostEvery(Duration::secs(15))
+    );
     assert!(glide.moved_promotes && cluster("redis-py-cluster").moved_promotes);
     assert_eq!(cluster("valkey-cli-cluster").send_to, SendTo::PresentNode);
     assert_eq!(
@@ -269,7 +290,10 @@ fn more_libraries_know_clusters() {
     let cluster = |name: &str| get(name).cluster.expect("a cluster's");
     let rust = get("redis-rs-cluster");
     assert_eq!(rust.on_readonly, cluster("redis-rs-cluster").on_tryagain);
-    assert_eq!(cluster("redis-rs-cluster").trouble, [Trouble::Readonly]);
+    assert_eq!(
+        cluster("redis-rs-cluster").trouble,
+        [RefreshTrigger::Readonly]
+    );
     let soon = get("redis-rs-async-cluster").on_readonly;
     assert_ne!(soon, rust.on_readonly);
     assert_eq!(
@@ -283,7 +307,7 @@ fn more_libraries_know_clusters() {
     );
     let fred = cluster("fred-cluster").on_clusterdown;
     assert!(matches!(fred, ErrorAction::Reconnect { attempts: 2, .. }));
-    assert_eq!(cluster("libvalkey-cluster").ask, AskWhom::Redirector);
+    assert_eq!(cluster("libvalkey-cluster").ask, RefreshTarget::Redirector);
     assert_eq!(
         cluster("valkey-swift-cluster").every,
         Some(Duration::secs(30))
@@ -294,7 +318,7 @@ fn more_libraries_know_clusters() {
 fn what_was_read_is_a_parameter_and_was_read_once() {
     for preset in PRESETS {
         let parameters = preset.parameters();
-        let mut read: Vec<_> = preset.readings().collect();
+        let mut read: Vec<_> = preset.citations().collect();
         assert_eq!(read.is_empty(), preset.release.is_none(), "{}", preset.name);
         for (place, name) in &read {
             let known = parameters.iter().any(|parameter| parameter.name == *name);

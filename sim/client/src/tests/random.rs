@@ -50,7 +50,7 @@ fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Does +
     let mut dice = dice.iter();
     let redirect = move |to| {
         if cluster {
-            cluster::moved(5, to)
+            cluster::complete_move(5, to)
         } else {
             redirect(to)
         }
@@ -61,7 +61,7 @@ fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Does +
             (0..60, Command::Get(_) | Command::Set(..) | Command::Exec | Command::BlPop { .. }) => {
                 redirect(other(addr))
             }
-            (50..60, Command::Del(..)) if cluster => cluster::ask(7, other(addr)),
+            (50..60, Command::Del(..)) if cluster => cluster::start_refresh(7, other(addr)),
             (50..60, Command::MGet(..)) if cluster => error(ErrorKind::TryAgain),
             (50..60, Command::Incr(..)) if cluster => error(ErrorKind::ClusterDown),
             (60..65, _) => Does::Hangs,
@@ -111,10 +111,10 @@ proptest! {
         let mut open = std::collections::BTreeSet::new();
         for (_, effect) in &rig.log {
             match effect {
-                Effect::Note(Note::Issued { command, .. }) => {
+                Effect::Note(ClientEvent::Issued { command, .. }) => {
                     prop_assert!(open.insert(*command));
                 }
-                Effect::Note(Note::Ended { command, hops, bounces, .. }) => {
+                Effect::Note(ClientEvent::Ended { command, hops, bounces, .. }) => {
                     prop_assert!(open.remove(command));
                     prop_assert!(bounces <= hops);
                 }
@@ -194,7 +194,7 @@ fn every_preset_gets_into_its_routine() {
         let mut rig = Rig::new(preset.policy(), Workload::default());
         let waits_in_routine = (1..200).any(|until| {
             rig.run(ms(until), |_, command, _| served(command));
-            rig.client.pending_in_routine().is_some()
+            rig.client.pending_on_fast_path().is_some()
         });
         assert!(waits_in_routine, "{}", preset.name);
     }

@@ -5,7 +5,7 @@ use super::*;
 
 #[test]
 fn each_sign_of_trouble_counts_by_itself() {
-    let questions = |sign: Option<Trouble>, kind| {
+    let questions = |sign: Option<RefreshTrigger>, kind| {
         let retry = ErrorAction::Retry {
             attempts: 1,
             backoff: Backoff::constant(Duration::millis(5)),
@@ -31,11 +31,11 @@ fn each_sign_of_trouble_counts_by_itself() {
         rig.count(CommandKind::ClusterSlots) - 1
     };
     let signs = [
-        (Trouble::LostConnection, None),
-        (Trouble::Clusterdown, Some(ErrorKind::ClusterDown)),
-        (Trouble::Readonly, Some(ErrorKind::ReadOnly)),
-        (Trouble::Tryagain, Some(ErrorKind::TryAgain)),
-        (Trouble::Loading, Some(ErrorKind::Loading)),
+        (RefreshTrigger::LostConnection, None),
+        (RefreshTrigger::Clusterdown, Some(ErrorKind::ClusterDown)),
+        (RefreshTrigger::Readonly, Some(ErrorKind::ReadOnly)),
+        (RefreshTrigger::Tryagain, Some(ErrorKind::TryAgain)),
+        (RefreshTrigger::Loading, Some(ErrorKind::Loading)),
     ];
     for (sign, _) in signs {
         for (other, kind) in signs {
@@ -83,10 +83,10 @@ fn questions_can_have_connections_of_their_own() {
         served_all(&rig, 10);
         (rig.dials().len(), rig.open())
     };
-    assert_eq!(made_and_open(AskOver::Shared), (2, 2));
-    assert_eq!(made_and_open(AskOver::Own), (4, 4));
-    assert_eq!(made_and_open(AskOver::New), (4, 2));
-    assert_eq!(made_and_open(AskOver::NewAtStart), (3, 2));
+    assert_eq!(made_and_open(QueryConnection::Shared), (2, 2));
+    assert_eq!(made_and_open(QueryConnection::Own), (4, 4));
+    assert_eq!(made_and_open(QueryConnection::New), (4, 2));
+    assert_eq!(made_and_open(QueryConnection::NewAtStart), (3, 2));
 }
 
 #[test]

@@ -1,0 +1,50 @@
+//! Former names of public items.
+
+use crate::{Client, ClientSpec, ConnSlot};
+use rebound_server::valkey::NodeId;
+
+pub mod root {
+    pub use crate::ApplicationAction as Application;
+    pub use crate::ClientEvent as Note;
+    pub use crate::EpochPolicy as Epochs;
+    pub use crate::ParameterOrigin as Origin;
+    pub use crate::PendingCommand as Pending;
+    pub use crate::PipelineRetry as Batch;
+    pub use crate::PrefetchDepth as Depth;
+    pub use crate::PresetParameter as Parameter;
+    pub use crate::QueryConnection as AskOver;
+    pub use crate::ReadResult as Saw;
+    pub use crate::RedirectConnection as Reach;
+    pub use crate::RedirectScope as Scope;
+    pub use crate::RefreshPolicy as Refresh;
+    pub use crate::RefreshTarget as AskWhom;
+    pub use crate::RefreshTrigger as Trouble;
+    pub use crate::SelfRedirectAction as OwnAddress;
+    pub use crate::SentinelQuery as SentinelQuestion;
+    pub use crate::WaitReason as Waits;
+}
+
+impl Client {
+    #[doc(hidden)]
+    pub const ROUTINE_BYTES: usize = Client::FAST_PATH_BYTES;
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `canonicalize`")]
+    pub fn forget_the_past(&mut self, spec: &ClientSpec) {
+        self.canonicalize(spec);
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `set_resolved_node`")]
+    pub fn leads_to(&mut self, slot: ConnSlot, node: NodeId) {
+        self.set_resolved_node(slot, node);
+    }
+}
+
+impl ClientSpec {
+    #[doc(hidden)]
+    #[deprecated(note = "renamed to `with_key_space`")]
+    pub fn sharing_keys(self, key_space: u32) -> ClientSpec {
+        self.with_key_space(key_space)
+    }
+}

@@ -1,0 +1,69 @@
+//! Canonical form of a client's state, so that the model checker can merge equivalent states.
+
+use super::Client;
+use super::in_flight::{CommandBody, CommandResult, InFlightCommand};
+use crate::event::{ReadResult, WriteRange};
+use crate::spec::ClientSpec;
+use crate::tables::batches::BatchState;
+use crate::tables::pool::ConnState;
+use rebound_engine::{Duration, Time};
+use rebound_server::valkey::{Addr, Command, CommandKind};
+
+/// The canonical contents of a free entry in the command table.
+const FREE_COMMAND: InFlightCommand = InFlightCommand {
+    number: 0,
+    kind: CommandKind::Ping,
+    body: CommandBody::Single(Command::Ping),
+    key: 0,
+    slot: None,
+    issued_at: Time::ZERO,
+    queued: Duration::ZERO,
+    worker: 0,
+    writes: WriteRange::NONE,
+    answer: CommandResult::None,
+    from: Addr(0),
+    saw: ReadResult::Nothing,
+    hops: 0,
+    bounces: 0,
+    redirected_by: 0,
+    by_name: None,
+};
+
+impl Client {
+    /// Erases state that no rule reads again, so that clients with the same future behaviour hash
+    /// alike.
+    ///
+    /// This clears pending wake-ups, so the caller must poll [`Client::next_due`] and ignore
+    /// `Effect::WakeAt`.
+    pub fn canonicalize(&mut self, spec: &ClientSpec) {
+        self.leave_fast_path(spec);
+        let ages_matter =
+            spec.policy.redirect_deadline.is_some() || spec.policy.unsent_timeout.is_some();
+        for place in &self.free_commands {
+            self.in_flight[*place as usize] = FREE_COMMAND;
+        }
+        self.free_commands
+            .sort_unstable_by(|one, other| other.cmp(one));
+        for batch in &mut self.batches.table {
+            if batch.state == BatchState::Free {
+                batch.vacate();
+            } else if !ages_matter {
+                batch.issued_at = Time::ZERO;
+            }
+        }
+        self.batches.sort_free();
+        for member in &mut self.in_flight {
+            member.issued_at = Time::ZERO;
+            member.queued = Duration::ZERO;
+        }
+        for conn in &mut self.conns.table {
+            if conn.state == ConnState::Free {
+                conn.vacate();
+            }
+        }
+        self.conns.sort_free();
+        // Setting the flag only causes a harmless extra scan of the subscriptions.
+        self.conns.has_lost = true;
+        self.wake_ups.clear();
+    }
+}

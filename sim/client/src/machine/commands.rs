@@ -1,0 +1,399 @@
+//! The life cycle of a command: issuing, sending, resending and completing it.
+
+use super::Client;
+use super::generate::{GeneratedCommand, generate, inner_command};
+use super::in_flight::{CommandBody, CommandResult, InFlightCommand};
+use crate::event::CommandOutcome;
+use crate::interface::{ConnSlot, Context, Effect};
+use crate::policy::{
+    DisconnectAction, PipelineRetry, RedirectAction, RefreshTrigger, TimeoutAction,
+};
+use crate::spec::ClientSpec;
+use crate::tables::batches::{BatchState, WakeAction};
+use crate::tables::pool::ConnClass;
+use rebound_engine::{Duration, Time};
+use rebound_server::valkey::{Command, Request, Tag};
+
+/// The worker index of a command that belongs to an open loop or renews a subscription.
+pub(super) const NO_WORKER: u16 = u16::MAX;
+
+impl Client {
+    /// Issues a worker's next command or pipeline.
+    pub(super) fn issue(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        worker: u16,
+        wanted_at: Time,
+    ) {
+        let id = self.id;
+        self.issue_from(spec, ctx, worker, wanted_at, |ctx| generate(spec, id, ctx));
+    }
+
+    /// Returns the number of commands that the application has yet to issue.
+    #[inline]
+    pub(super) fn commands_left(&self, spec: &ClientSpec) -> u64 {
+        let left = |most: u64| most.saturating_sub(self.issued - self.renewed);
+        spec.workload.commands.map_or(u64::MAX, left)
+    }
+
+    /// Like [`issue`](Self::issue), but takes the commands from `next`.
+    #[inline]
+    pub(super) fn issue_from(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        worker: u16,
+        wanted_at: Time,
+        next: impl Fn(&mut Context<'_>) -> GeneratedCommand,
+    ) {
+        let count = u64::from(spec.workload.pipeline).min(self.commands_left(spec));
+        if count == 0 || self.draining {
+            return;
+        }
+        let batch = self.batches.take(ConnClass::Shared, self.primary, ctx.now);
+        for index in 0..count {
+            let generated = next(ctx);
+            if index == 0 && worker != NO_WORKER {
+                let own = &mut self.workers[usize::from(worker)];
+                own.remaining = count as u16;
+                own.think = generated.think;
+            }
+            self.add(spec, ctx, batch, generated, worker, wanted_at);
+            if count == 1 {
+                self.batches.at(batch).class = ConnClass::of(generated.kind);
+            }
+        }
+        let entry = self.batches.at(batch);
+        entry.pipelined = count > 1;
+        entry.each = count == 1
+            || spec.policy.batch == PipelineRetry::Each
+            || spec.policy.redirect == RedirectAction::Surface
+            || !spec.policy.follow_pipelines;
+        self.dispatch(spec, ctx, batch);
+    }
+
+    /// Issues a command as a member of a batch.
+    #[inline(always)]
+    pub(super) fn add(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        generated: GeneratedCommand,
+        worker: u16,
+        wanted_at: Time,
+    ) {
+        let member = InFlightCommand {
+            queued: ctx.now.since(wanted_at),
+            ..InFlightCommand::new(
+                self.issued as u32,
+                &generated,
+                worker,
+                ctx.now,
+                self.primary,
+            )
+        };
+        self.issued += 1;
+        self.open += 1;
+        ctx.effects.push(Effect::Note(member.issued_event(spec)));
+        self.enter(batch, member);
+    }
+
+    /// Records the latest command in the tables as a member of a batch.
+    #[inline(always)]
+    pub(super) fn enter(&mut self, batch: u16, member: InFlightCommand) {
+        self.command_index.issue(batch, member.number);
+        let place = self.store(member);
+        let entry = self.batches.at(batch);
+        entry.members.push(place);
+        entry.transaction = matches!(member.body, CommandBody::Transaction { .. });
+    }
+
+    #[inline(always)]
+    fn store(&mut self, member: InFlightCommand) -> u32 {
+        if let Some(place) = self.free_commands.pop() {
+            self.in_flight[place as usize] = member;
+            place
+        } else {
+            self.in_flight.push(member);
+            self.in_flight.len() as u32 - 1
+        }
+    }
+
+    /// Moves a member of a pipeline into a new batch, and returns that batch.
+    pub(super) fn detach(&mut self, batch: u16, member: u32) -> u16 {
+        let old = self.batches.at(batch);
+        let (class, addr, issued_at, pipelined) =
+            (old.class, old.addr, old.issued_at, old.pipelined);
+        let own = self.batches.take(class, addr, issued_at);
+        let entry = self.batches.at(own);
+        entry.pipelined = pipelined;
+        self.join(own, member);
+        own
+    }
+
+    /// Appends a command from another batch to this one.
+    pub(super) fn join(&mut self, batch: u16, member: u32) {
+        self.batches.at(batch).members.push(member);
+        let number = self.in_flight[member as usize].number;
+        self.command_index.move_to(batch, number);
+    }
+
+    /// Discards the results of a batch's unfinished members before it is resent.
+    pub(super) fn clear_results(&mut self, batch: u16) {
+        let entry = &self.batches.table[usize::from(batch)];
+        for place in &entry.members[entry.first..] {
+            self.in_flight[*place as usize].answer = CommandResult::None;
+        }
+    }
+
+    /// Sends a batch on a ready connection.
+    pub(super) fn transmit(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        slot: u32,
+    ) {
+        self.discard_open_multi(ctx, slot);
+        let entry = &mut self.batches.table[usize::from(batch)];
+        if std::mem::take(&mut entry.asking) {
+            let first = entry.members[entry.first];
+            let request = Request {
+                tag: Tag::ahead_of(self.in_flight[first as usize].number),
+                command: Command::Asking,
+            };
+            ctx.effects.push(Effect::Send(ConnSlot(slot), request));
+        }
+        let mut limit = spec.policy.reply_timeout();
+        let mut expected = 0;
+        for place in &entry.members[entry.first..] {
+            let member = &self.in_flight[*place as usize];
+            let tag = Tag::command(member.number);
+            let mut say = |command| {
+                expected += 1;
+                ctx.effects
+                    .push(Effect::Send(ConnSlot(slot), Request { tag, command }));
+            };
+            match member.body {
+                CommandBody::Single(command) => {
+                    if let Command::BlPop { timeout_ms, .. } = command {
+                        limit = match timeout_ms {
+                            0 => Duration(u64::MAX),
+                            ms => limit + Duration::millis(u64::from(ms)),
+                        };
+                    }
+                    say(command);
+                }
+                CommandBody::Transaction { keys, at, first } => {
+                    say(Command::Multi);
+                    for index in 0..spec.workload.transaction_size {
+                        say(inner_command(&spec.workload, keys, at, first, index));
+                    }
+                    say(Command::Exec);
+                }
+            }
+        }
+        self.await_replies(batch, slot, expected, ctx.now + limit);
+    }
+
+    /// Marks a batch as sent and starts its reply timeout.
+    #[inline(always)]
+    pub(super) fn await_replies(&mut self, batch: u16, slot: u32, expected: u32, deadline: Time) {
+        let entry = self.batches.at(batch);
+        entry.state = BatchState::Sent;
+        entry.slot = slot;
+        entry.received = 0;
+        entry.expected = expected;
+        entry.inner_redirect = None;
+        entry.redirected = false;
+        let conn = self.conns.at(slot);
+        conn.held = entry.transaction;
+        self.batches.load(batch, conn);
+        self.batches.set_deadline(batch, deadline);
+    }
+
+    /// Performs `next` after `wait`, or immediately if `wait` is zero.
+    #[inline]
+    pub(super) fn sleep(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        wait: Duration,
+        next: WakeAction,
+    ) {
+        if wait == Duration::ZERO {
+            self.resume(spec, ctx, batch, next);
+        } else {
+            self.batches.at(batch).state = BatchState::Sleeping(next);
+            self.batches.set_deadline(batch, ctx.now + wait);
+        }
+    }
+
+    #[inline(always)]
+    fn resume(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16, next: WakeAction) {
+        match next {
+            WakeAction::Follow(to) => self.follow(spec, ctx, batch, to),
+            WakeAction::Resend => self.resend(spec, ctx, batch),
+            WakeAction::Retry | WakeAction::Dial => self.dispatch(spec, ctx, batch),
+        }
+    }
+
+    /// Handles the reply timeout of a batch.
+    fn on_reply_timeout(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
+        let entry = self.batches.at(batch);
+        let slot = entry.slot;
+        if spec.policy.on_timeout == TimeoutAction::Close || entry.class != ConnClass::Shared {
+            self.close_after_timeout(spec, ctx, slot, Some(batch));
+            return;
+        }
+        if entry.each && !entry.transaction {
+            entry.first += entry.received as usize;
+        }
+        // The reply to EXEC will be ignored, and it may leave the server in MULTI.
+        self.conns.at(slot).dirty |= entry.transaction;
+        self.release_connection(spec, ctx, batch);
+        self.fail(ctx, batch, CommandOutcome::TimedOut);
+        self.on_refresh_trigger(spec, ctx, RefreshTrigger::Timeout);
+    }
+
+    /// Completes a batch. Members with a result keep it; the others end with `otherwise`.
+    pub(super) fn fail(&mut self, ctx: &mut Context<'_>, batch: u16, otherwise: CommandOutcome) {
+        let first = self.batches.at(batch).first;
+        for place in first..self.batches.at(batch).members.len() {
+            let member = self.batches.at(batch).members[place];
+            let outcome = match self.in_flight[member as usize].answer {
+                CommandResult::Served => CommandOutcome::Served,
+                CommandResult::Failed(kind) => CommandOutcome::Error(kind),
+                CommandResult::None | CommandResult::Redirected(..) => otherwise,
+            };
+            self.end(ctx, member, outcome);
+        }
+        self.batches.release(batch);
+    }
+
+    /// Completes a command, and schedules its worker's next one.
+    pub(super) fn end(&mut self, ctx: &mut Context<'_>, member: u32, outcome: CommandOutcome) {
+        let ended = &self.in_flight[member as usize];
+        ctx.effects
+            .push(Effect::Note(ended.ended_event(ctx.now, outcome)));
+        self.free_commands.push(member);
+        self.command_index.end(ended.number);
+        self.open -= 1;
+        if ended.worker != NO_WORKER {
+            let worker = &mut self.workers[usize::from(ended.worker)];
+            worker.remaining -= 1;
+            if worker.remaining == 0 && !self.draining {
+                let at = ctx.now + worker.think;
+                self.worker_timers.push(at, ended.worker);
+            }
+        }
+    }
+
+    /// Wakes the batches whose backoff or timeout has expired.
+    #[inline]
+    pub(super) fn run_batches(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        if self.batches.earliest <= ctx.now {
+            self.wake_batches(spec, ctx);
+        }
+    }
+
+    #[inline(never)]
+    fn wake_batches(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let mut left = self.batches.all();
+        while let Some(batch) = self.batches.next_due(&mut left, ctx.now) {
+            let entry = self.batches.at(batch);
+            match entry.state {
+                BatchState::Sent => self.on_reply_timeout(spec, ctx, batch),
+                BatchState::Queued => {
+                    let slot = entry.slot;
+                    self.conns.stop_waiting(slot, batch);
+                    self.fail(ctx, batch, CommandOutcome::TimedOut);
+                }
+                BatchState::Sleeping(next) => {
+                    entry.state = BatchState::Idle;
+                    self.resume(spec, ctx, batch, next);
+                }
+                BatchState::Free | BatchState::Idle | BatchState::Parked(_) => {}
+            }
+        }
+        self.batches.update_earliest();
+    }
+
+    /// Retries or fails a batch whose connection attempt has failed.
+    pub(super) fn on_unreachable(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
+        let policy = &spec.policy;
+        let entry = self.batches.at(batch);
+        entry.state = BatchState::Idle;
+        entry.redirected = false;
+        entry.asking = false;
+        entry.dial_failures += 1;
+        let failures = entry.dial_failures;
+        if policy.dial_attempts.is_some_and(|most| failures >= most) {
+            self.fail(ctx, batch, CommandOutcome::Unreachable);
+            return;
+        }
+        let backoff = match (policy.on_disconnect, policy.sentinel) {
+            // A Sentinel may keep naming a dead node, so every search would succeed. Count failed
+            // dials instead.
+            (DisconnectAction::Rediscover { attempts, backoff }, Some(_)) => {
+                if failures >= attempts {
+                    self.fail(ctx, batch, CommandOutcome::Unreachable);
+                    return;
+                }
+                backoff
+            }
+            (DisconnectAction::Redial | DisconnectAction::Rediscover { .. }, _) => {
+                if self.try_rediscover(spec, ctx, batch, CommandOutcome::Unreachable) {
+                    return;
+                }
+                policy.dial_backoff
+            }
+        };
+        let wait = backoff.wait(failures - 1, "dial-wait", ctx);
+        let unsent_deadline = policy.unsent_deadline(self.batches.at(batch).issued_at);
+        let wait = wait.min(unsent_deadline.since(ctx.now));
+        self.sleep(spec, ctx, batch, wait, WakeAction::Dial);
+    }
+
+    /// Resends or fails a batch whose connection closed before all replies arrived.
+    pub(super) fn on_interrupted(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        cause: CommandOutcome,
+    ) {
+        let entry = self.batches.at(batch);
+        entry.deadline = Time::NEVER;
+        if entry.each && !entry.transaction {
+            entry.first += entry.received as usize;
+        }
+        let most = spec.policy.timeout_resends;
+        if most.is_none_or(|most| entry.resends < most) {
+            let wait = spec
+                .policy
+                .resend_delay
+                .wait(entry.resends, "resend-wait", ctx);
+            entry.resends = entry.resends.saturating_add(1);
+            entry.cause = cause;
+            self.sleep(spec, ctx, batch, wait, WakeAction::Resend);
+        } else {
+            self.fail(ctx, batch, cause);
+        }
+    }
+
+    /// Resends an interrupted batch, after a search for the primary if the policy asks for one.
+    pub(super) fn resend(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
+        let entry = self.batches.at(batch);
+        let (cause, class, addr) = (entry.cause, entry.class, entry.addr);
+        if spec.policy.sentinel.is_some_and(|policy| policy.redial) {
+            self.connection_to(spec, ctx, class, addr);
+        }
+        if !self.try_rediscover(spec, ctx, batch, cause) {
+            self.dispatch(spec, ctx, batch);
+        }
+    }
+}

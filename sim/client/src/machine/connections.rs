@@ -1,0 +1,405 @@
+//! Connection management: dialling, the handshake, selection, abandonment and loss.
+
+use super::{Client, InternalRequest};
+use crate::event::CommandOutcome;
+use crate::interface::{ConnSlot, Context, Effect};
+use crate::policy::{QueryConnection, RedirectConnection, RefreshTrigger};
+use crate::spec::ClientSpec;
+use crate::tables::batches::BatchState;
+use crate::tables::pool::{ConnClass, ConnState};
+use rebound_engine::{Duration, Time};
+use rebound_server::valkey::{Addr, AddressBook, Command, NodeId, Request, Tag};
+
+impl Client {
+    /// Starts a connection attempt and returns its slot.
+    pub(super) fn dial(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        class: ConnClass,
+        addr: Addr,
+    ) -> u32 {
+        let slot = self
+            .conns
+            .open(class, addr, ctx.now + spec.policy.dial_timeout);
+        ctx.effects.push(Effect::Dial(ConnSlot(slot), addr));
+        slot
+    }
+
+    /// Records the node that a connection dialled by host name has reached.
+    pub fn set_resolved_node(&mut self, slot: ConnSlot, node: NodeId) {
+        self.conns.at(slot.0).node = AddressBook::of(node);
+    }
+
+    /// Returns a connection to `addr`: an idle one, else a new one if the limit allows, else the
+    /// least busy one.
+    #[inline(always)]
+    pub(super) fn connection_to(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        class: ConnClass,
+        addr: Addr,
+    ) -> u32 {
+        let most = match class {
+            ConnClass::Shared => u32::from(spec.workload.connections),
+            ConnClass::Subscriber | ConnClass::Queries => 1,
+            ConnClass::Blocking | ConnClass::Move | ConnClass::Events => u32::MAX,
+        };
+        let chosen = self.conns.choose((class, addr), most);
+        chosen.unwrap_or_else(|| self.dial(spec, ctx, class, addr))
+    }
+
+    /// Returns a connection for `ROLE`, `CLUSTER SLOTS` or a query to a Sentinel.
+    pub(super) fn query_connection(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        addr: Addr,
+    ) -> u32 {
+        let shared = match spec.policy.ask_over {
+            QueryConnection::Shared => true,
+            QueryConnection::Own | QueryConnection::New => spec.is_sentinel(addr),
+            QueryConnection::NewAtStart => {
+                (self.topology.as_ref()).is_none_or(|map| map.slots.is_filled())
+            }
+        };
+        let class = if shared {
+            ConnClass::Shared
+        } else {
+            ConnClass::Queries
+        };
+        self.connection_to(spec, ctx, class, addr)
+    }
+
+    /// Closes the connection of an answered query, if it was opened for that query alone.
+    pub(super) fn finish_query(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
+        if spec.policy.ask_over != QueryConnection::Own
+            && self.conns.at(slot).class == ConnClass::Queries
+        {
+            ctx.effects.push(Effect::Close(ConnSlot(slot)));
+            self.conns.release(slot);
+        }
+    }
+
+    pub(super) fn on_connected(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
+        if !self.conns.is_used(slot) {
+            return;
+        }
+        let policy = &spec.policy;
+        let handshake = [
+            policy.capa.then_some(Command::ClientCapa),
+            policy.readonly.then_some(Command::ReadOnly),
+        ];
+        let mut missing = 0;
+        for command in handshake.into_iter().flatten() {
+            missing += 1;
+            self.send(ctx, slot, InternalRequest::Handshake.tag(), command);
+        }
+        self.conns.at(slot).state = ConnState::Handshake(missing);
+        if missing == 0 {
+            self.on_ready(spec, ctx, slot);
+        }
+    }
+
+    /// Counts a reply to the handshake. Errors are ignored, because 7.2 rejects both commands.
+    pub(super) fn on_handshake_reply(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+    ) {
+        let conn = self.conns.at(slot);
+        if let ConnState::Handshake(missing) = conn.state {
+            conn.state = ConnState::Handshake(missing.saturating_sub(1));
+            if missing <= 1 {
+                self.on_ready(spec, ctx, slot);
+            }
+        }
+    }
+
+    fn on_ready(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
+        let conn = self.conns.at(slot);
+        conn.state = ConnState::Ready;
+        conn.deadline = Time::NEVER;
+        if self.moving.is_some_and(|moving| moving.slot == slot) {
+            self.complete_move(spec, ctx);
+        }
+        if std::mem::take(&mut self.conns.at(slot).probe) {
+            self.send_probe_query(spec, ctx, slot);
+        }
+        if std::mem::take(&mut self.conns.at(slot).asks_topology) {
+            self.send_topology_query(spec, ctx, slot);
+        }
+        if self.conns.at(slot).class == ConnClass::Events {
+            self.subscribe_to_events(ctx, slot);
+        }
+        self.flush(spec, ctx, slot);
+    }
+
+    /// Sends the batches queued on a connection, up to and including the next transaction.
+    pub(super) fn flush(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
+        let generation = self.conns.at(slot).generation;
+        loop {
+            let conn = self.conns.at(slot);
+            if conn.state != ConnState::Ready || conn.generation != generation || conn.held {
+                return;
+            }
+            let Some(batch) = conn.waiting.pop_front() else {
+                return;
+            };
+            self.transmit(spec, ctx, batch, slot);
+        }
+    }
+
+    pub(super) fn send(&mut self, ctx: &mut Context<'_>, slot: u32, tag: Tag, command: Command) {
+        ctx.effects
+            .push(Effect::Send(ConnSlot(slot), Request { tag, command }));
+    }
+
+    /// Sends `DISCARD` if a redirected or timed-out `EXEC` may have left the server in `MULTI`.
+    pub(super) fn discard_open_multi(&mut self, ctx: &mut Context<'_>, slot: u32) {
+        if std::mem::take(&mut self.conns.at(slot).dirty) {
+            self.send(ctx, slot, InternalRequest::Discard.tag(), Command::Discard);
+        }
+    }
+
+    /// Handles a connection attempt that failed or timed out.
+    pub(super) fn on_dial_failed(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
+        if !self.conns.is_used(slot) {
+            return;
+        }
+        let mut waiting = self.take_waiting(slot);
+        let probing = self.conns.at(slot).probe;
+        let asks_topology = self.conns.at(slot).asks_topology;
+        self.free_connection(spec, ctx, slot);
+        if self.topology.is_some() {
+            self.on_topology_conn_lost(spec, ctx, slot, asks_topology, RefreshTrigger::Unreachable);
+        }
+        if self.moving.is_some_and(|moving| moving.slot == slot) {
+            self.cancel_move(spec, ctx);
+        }
+        if probing {
+            self.on_probe_failed(spec, ctx);
+        }
+        for batch in waiting.drain(..) {
+            self.on_unreachable(spec, ctx, batch);
+        }
+        self.conns.scratch = waiting;
+    }
+
+    /// Handles the loss of a connection. `late` is the batch whose timeout closed it, if any.
+    pub(super) fn on_connection_lost(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+        late: Option<u16>,
+    ) {
+        if !self.conns.is_used(slot) {
+            return;
+        }
+        let conn = self.conns.at(slot);
+        if conn.state != ConnState::Ready {
+            // The connection closed during the handshake.
+            self.on_dial_failed(spec, ctx, slot);
+            return;
+        }
+        let expected = conn.abandoned;
+        let mut affected = self.take_waiting(slot);
+        let unsent = affected.len();
+        affected.extend(self.batches.on(self.conns.at(slot)));
+        affected[unsent..].sort_unstable();
+        self.free_connection(spec, ctx, slot);
+        for batch in &affected {
+            self.batches.at(*batch).state = BatchState::Idle;
+        }
+        if self.probe.slot == Some(slot) {
+            self.on_probe_failed(spec, ctx);
+        }
+        if self.topology.is_some() && !expected {
+            let trouble = match late {
+                Some(_) => RefreshTrigger::Timeout,
+                None => RefreshTrigger::LostConnection,
+            };
+            self.on_topology_conn_lost(spec, ctx, slot, false, trouble);
+        }
+        for (place, batch) in affected.drain(..).enumerate() {
+            if place < unsent {
+                self.dispatch(spec, ctx, batch);
+            } else {
+                let cause = if late == Some(batch) {
+                    CommandOutcome::TimedOut
+                } else {
+                    CommandOutcome::Disconnected
+                };
+                self.on_interrupted(spec, ctx, batch, cause);
+            }
+        }
+        self.conns.scratch = affected;
+    }
+
+    /// Frees a connection's slot and updates the Sentinel state.
+    fn free_connection(&mut self, spec: &ClientSpec, ctx: &Context<'_>, slot: u32) {
+        let conn = self.conns.at(slot);
+        let (addr, class) = (conn.addr, conn.class);
+        self.conns.release(slot);
+        self.doubt_primary(spec, addr);
+        if class == ConnClass::Events {
+            self.on_events_lost(ctx.now);
+        }
+    }
+
+    /// Abandons the connections to a former primary.
+    pub(super) fn abandon_node(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, addr: Addr) {
+        // Until a search finds another primary, a displaced command dials `addr` again. Closing
+        // that new connection too would displace the command again, forever.
+        let existing = self.conns.dialled();
+        let mut passed = 0;
+        while let Some(slot) = self.conns.next_pooled(&mut passed)
+            && passed <= existing
+        {
+            if self.conns.at(slot).addr != addr {
+                continue;
+            }
+            let displaced = self.take_waiting(slot);
+            self.abandon(spec, ctx, slot);
+            self.redispatch(spec, ctx, displaced);
+        }
+    }
+
+    /// Closes an open connection because of a timeout.
+    pub(super) fn close_after_timeout(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+        late: Option<u16>,
+    ) {
+        ctx.effects.push(Effect::Close(ConnSlot(slot)));
+        self.on_connection_lost(spec, ctx, slot, late);
+    }
+
+    /// Dispatches batches that have lost their place in a queue, and recycles the buffer.
+    pub(super) fn redispatch(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        mut displaced: Vec<u16>,
+    ) {
+        for batch in displaced.drain(..) {
+            self.batches.at(batch).state = BatchState::Idle;
+            self.dispatch(spec, ctx, batch);
+        }
+        self.conns.scratch = displaced;
+    }
+
+    /// Moves a connection's queue into the scratch buffer, which the caller must give back.
+    pub(super) fn take_waiting(&mut self, slot: u32) -> Vec<u16> {
+        let mut taken = std::mem::take(&mut self.conns.scratch);
+        taken.clear();
+        taken.extend(self.conns.at(slot).waiting.drain(..));
+        taken
+    }
+
+    /// Abandons all connections except `kept`, and dispatches their queued batches again.
+    pub(super) fn abandon_pool(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        kept: Option<u32>,
+    ) {
+        let mut displaced = std::mem::take(&mut self.conns.scratch);
+        displaced.clear();
+        let keeps_subscriptions = spec.policy.reach == RedirectConnection::NewPool;
+        let mut passed = 0;
+        while let Some(slot) = self.conns.next_pooled(&mut passed) {
+            let conn = self.conns.at(slot);
+            let borrowed = keeps_subscriptions && conn.class == ConnClass::Subscriber;
+            if Some(slot) == kept || conn.class == ConnClass::Move || borrowed {
+                continue;
+            }
+            displaced.extend(conn.waiting.drain(..));
+            self.abandon(spec, ctx, slot);
+        }
+        self.redispatch(spec, ctx, displaced);
+    }
+
+    fn abandon(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, slot: u32) {
+        self.conns.leave_pool(slot);
+        let linger = spec.policy.linger;
+        let conn = self.conns.at(slot);
+        conn.abandoned = true;
+        let probing = std::mem::take(&mut conn.probe);
+        let unused = conn.state != ConnState::Ready;
+        if unused || (linger == Duration::ZERO && conn.load == 0) {
+            ctx.effects.push(Effect::Close(ConnSlot(slot)));
+            self.conns.release(slot);
+            if probing || self.probe.slot == Some(slot) {
+                self.on_probe_failed(spec, ctx);
+            }
+        } else if linger > Duration::ZERO {
+            self.conns.linger(slot, ctx.now + linger);
+        }
+    }
+
+    /// Removes a batch from its connection.
+    #[inline(always)]
+    pub(super) fn release_connection(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+    ) {
+        let entry = self.batches.at(batch);
+        entry.state = BatchState::Idle;
+        entry.deadline = Time::NEVER;
+        let (slot, transaction) = (entry.slot, entry.transaction);
+        self.batches.unload(batch, self.conns.at(slot));
+        self.conns.update_rank(slot);
+        let conn = self.conns.at(slot);
+        if conn.abandoned && conn.load == 0 && spec.policy.linger == Duration::ZERO {
+            ctx.effects.push(Effect::Close(ConnSlot(slot)));
+            self.conns.release(slot);
+            if self.probe.slot == Some(slot) {
+                self.on_probe_failed(spec, ctx);
+            }
+        } else if transaction {
+            conn.held = false;
+            self.flush(spec, ctx, slot);
+        }
+    }
+
+    /// Closes connections whose linger time or dial timeout has expired.
+    #[inline]
+    pub(super) fn run_connections(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        if !self.conns.lingering.is_empty() || self.conns.earliest <= ctx.now {
+            self.expire_connections(spec, ctx);
+        }
+    }
+
+    #[inline(never)]
+    fn expire_connections(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        while let Some(next) = self.conns.lingering.front().copied()
+            && next.until <= ctx.now
+        {
+            self.conns.lingering.pop_front();
+            if self.conns.is_used(next.slot)
+                && self.conns.at(next.slot).generation == next.generation
+            {
+                self.close_after_timeout(spec, ctx, next.slot, None);
+            }
+        }
+        if ctx.now < self.conns.earliest {
+            return;
+        }
+        while let Some(slot) = self.conns.oldest_unready()
+            && self.conns.at(slot).deadline <= ctx.now
+        {
+            ctx.effects.push(Effect::Close(ConnSlot(slot)));
+            self.on_dial_failed(spec, ctx, slot);
+        }
+        let next = self.conns.oldest_unready();
+        self.conns.earliest = next.map_or(Time::NEVER, |slot| self.conns.at(slot).deadline);
+    }
+}

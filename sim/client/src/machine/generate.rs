@@ -1,0 +1,172 @@
+//! Random generation of a workload's commands.
+//!
+//! Every command uses the same random draws whatever its kind, so that changing one parameter of a
+//! workload leaves the rest of the run largely unchanged.
+
+use super::in_flight::CommandBody;
+use crate::event::WriteRange;
+use crate::interface::{ClientId, Context};
+use crate::spec::ClientSpec;
+use crate::workload::{MixCommand, Workload};
+use rebound_engine::Duration;
+use rebound_server::valkey::{Command, CommandKind, HashSlot, Script, WriteId};
+
+/// Returns the first of `count` consecutive keys near `base + key` that share a hash tag. Outside a
+/// cluster, returns `free`.
+fn first_key_with_tag(spec: &ClientSpec, base: u32, key: u32, count: u32, free: u32) -> u32 {
+    match spec.keys_per_tag {
+        None => free,
+        Some(per_tag) => {
+            let at = base.wrapping_add(key);
+            let tag = at - at % per_tag;
+            tag + (at - tag).min(per_tag.saturating_sub(count))
+        }
+    }
+}
+
+/// A generated command, with its worker's think time after it.
+#[derive(Copy, Clone, Debug, Hash)]
+pub(super) struct GeneratedCommand {
+    pub kind: CommandKind,
+    pub body: CommandBody,
+    /// The first key, or zero if there is none.
+    pub key: u32,
+    /// The hash slot of the keys, in a cluster.
+    pub slot: Option<HashSlot>,
+    pub writes: WriteRange,
+    pub think: Duration,
+}
+
+/// Returns the start of a key space. Strings, counters and lists each have their own.
+fn first_key(spec: &ClientSpec, client: ClientId, class: u32) -> u32 {
+    let spaces = if spec.workload.own_keys {
+        client.0 + 1
+    } else {
+        0
+    };
+    spaces
+        .wrapping_mul(3)
+        .wrapping_add(class)
+        .wrapping_mul(spec.key_space)
+}
+
+#[inline(always)]
+pub(super) fn generate(
+    spec: &ClientSpec,
+    client: ClientId,
+    ctx: &mut Context<'_>,
+) -> GeneratedCommand {
+    let workload = &spec.workload;
+    let stream = ctx.workload_stream;
+    let think = ctx.chooser.sample(stream, "think", &spec.think);
+    let among = [spec.mix.total(), u64::from(workload.keys)];
+    let [kind, key] = ctx.chooser.two_below(stream, ["kind", "key"], among);
+    let kind = spec.mix.at(kind);
+    let key = key as u32;
+
+    let strings = first_key(spec, client, 0);
+    let counters = first_key(spec, client, 1);
+    let lists = first_key(spec, client, 2);
+    let mut count = 0;
+    let first = *ctx.next_write;
+    let mut one = || {
+        count = 1;
+        first
+    };
+    let string = strings.wrapping_add(key);
+    let (body, named) = match kind {
+        MixCommand::Get => (Command::Get(string).into(), Some(string)),
+        MixCommand::Set => (Command::Set(string, one()).into(), Some(string)),
+        MixCommand::Incr => {
+            let counter = counters.wrapping_add(key);
+            (Command::Incr(counter, one()).into(), Some(counter))
+        }
+        MixCommand::Del => (Command::Del(string, one()).into(), Some(string)),
+        MixCommand::MGet => {
+            let count = u32::from(workload.mget_keys);
+            let free = strings.wrapping_add(key.min(workload.keys.saturating_sub(count)));
+            let from = first_key_with_tag(spec, strings, key, count, free);
+            let more = workload.mget_keys - 1;
+            (Command::MGet(from, more).into(), Some(from))
+        }
+        MixCommand::BlPop => {
+            let list = lists.wrapping_add(key);
+            let pop = Command::BlPop {
+                key: list,
+                timeout_ms: (workload.blpop_timeout.as_nanos() / 1_000_000) as u32,
+                write: one(),
+            };
+            (pop.into(), Some(list))
+        }
+        MixCommand::LPush => {
+            let list = lists.wrapping_add(key);
+            (Command::LPush(list, one()).into(), Some(list))
+        }
+        MixCommand::Subscribe => (Command::Subscribe(key).into(), None),
+        MixCommand::Publish => (Command::Publish(key).into(), None),
+        MixCommand::Ping => (Command::Ping.into(), None),
+        MixCommand::Eval => (Command::Script(Script::Get, string).into(), Some(string)),
+        MixCommand::EvalSet => {
+            let set = Script::Set(one());
+            (Command::Script(set, string).into(), Some(string))
+        }
+        MixCommand::Multi => {
+            count = workload.transaction_writes();
+            let size = u32::from(workload.transaction_size);
+            let from = first_key_with_tag(spec, strings, key, size, string);
+            let body = CommandBody::Transaction {
+                keys: strings,
+                at: from.wrapping_sub(strings),
+                first,
+            };
+            (body, Some(from))
+        }
+    };
+    let slot = match (named, spec.keys_per_tag) {
+        (Some(key), Some(per_tag)) => Some(HashSlot::of_key(key, per_tag)),
+        (Some(_) | None, _) => None,
+    };
+    ctx.next_write.0 += u32::from(count);
+    let first = if count == 0 { WriteId::NONE } else { first };
+    GeneratedCommand {
+        kind: body.kind(),
+        body,
+        key: named.unwrap_or_default(),
+        slot,
+        writes: WriteRange { first, count },
+        think,
+    }
+}
+
+impl From<Command> for CommandBody {
+    fn from(command: Command) -> CommandBody {
+        CommandBody::Single(command)
+    }
+}
+
+impl CommandBody {
+    /// Returns the command's kind as the trace reports it.
+    #[inline(always)]
+    fn kind(self) -> CommandKind {
+        match self {
+            CommandBody::Single(command) => command.kind(),
+            CommandBody::Transaction { .. } => CommandKind::Exec,
+        }
+    }
+}
+
+/// Returns the command at `index` in a transaction. `SET` and `GET` alternate.
+pub(super) fn inner_command(
+    workload: &Workload,
+    keys: u32,
+    at: u32,
+    first: WriteId,
+    index: u8,
+) -> Command {
+    let key = keys.wrapping_add(at.wrapping_add(u32::from(index)) % workload.keys);
+    if index.is_multiple_of(2) {
+        Command::Set(key, WriteId(first.0 + u32::from(index) / 2))
+    } else {
+        Command::Get(key)
+    }
+}

@@ -1,0 +1,125 @@
+//! The state of a command between its issue and its completion, and the trace events for both.
+
+use super::generate::GeneratedCommand;
+use crate::event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
+use crate::spec::ClientSpec;
+use rebound_engine::{Duration, Time};
+use rebound_server::valkey::{Addr, Command, CommandKind, ErrorKind, HashSlot, Redirect, WriteId};
+
+/// The requests that make up a command.
+#[derive(Copy, Clone, Debug, Hash)]
+pub(super) enum CommandBody {
+    Single(Command),
+    /// `MULTI`, commands on the key space that starts at `keys`, then `EXEC`.
+    Transaction {
+        keys: u32,
+        at: u32,
+        first: WriteId,
+    },
+}
+
+/// The latest reply to a command, classified.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum CommandResult {
+    None,
+    Served,
+    Failed(ErrorKind),
+    Redirected(Redirect),
+}
+
+/// A command or transaction that the application has issued and that has not completed.
+#[derive(Copy, Clone, Debug, Hash)]
+pub(super) struct InFlightCommand {
+    pub number: u32,
+    pub kind: CommandKind,
+    pub body: CommandBody,
+    /// The first key, or zero if there is none.
+    pub key: u32,
+    /// The hash slot of the keys, in a cluster.
+    pub slot: Option<HashSlot>,
+    pub issued_at: Time,
+    /// Time spent in the application's backlog before the issue, because of `max_open`.
+    pub queued: Duration,
+    pub worker: u16,
+    pub writes: WriteRange,
+    pub answer: CommandResult,
+    /// The sender of the latest reply.
+    pub from: Addr,
+    pub saw: ReadResult,
+    pub hops: u32,
+    pub bounces: u32,
+    /// A bit set of the nodes that have redirected this command.
+    pub redirected_by: u64,
+    /// The target of the last redirect, if it is a host name, which may resolve to any node.
+    pub by_name: Option<Addr>,
+}
+
+impl InFlightCommand {
+    /// Creates a command that spent no time in the backlog. `from` is the client's primary.
+    #[inline(always)]
+    pub(super) fn new(
+        number: u32,
+        generated: &GeneratedCommand,
+        worker: u16,
+        issued_at: Time,
+        from: Addr,
+    ) -> InFlightCommand {
+        InFlightCommand {
+            number,
+            kind: generated.kind,
+            body: generated.body,
+            key: generated.key,
+            slot: generated.slot,
+            issued_at,
+            queued: Duration::ZERO,
+            worker,
+            writes: generated.writes,
+            answer: CommandResult::None,
+            from,
+            saw: ReadResult::Nothing,
+            hops: 0,
+            bounces: 0,
+            redirected_by: 0,
+            by_name: None,
+        }
+    }
+
+    /// Returns the `Issued` trace event.
+    #[inline(always)]
+    pub(super) fn issued_event(&self, spec: &ClientSpec) -> ClientEvent {
+        ClientEvent::Issued {
+            command: self.number,
+            kind: self.kind,
+            writes: self.writes,
+            keys: match self.body {
+                CommandBody::Single(_) => WrittenKeys::one(self.key),
+                CommandBody::Transaction { keys: base, at, .. } => WrittenKeys {
+                    base,
+                    at,
+                    of: spec.workload.keys,
+                },
+            },
+            queued_us: u32::try_from(self.queued.0 / 1_000).unwrap_or(u32::MAX),
+        }
+    }
+
+    /// Returns the `Ended` trace event.
+    #[inline(always)]
+    pub(super) fn ended_event(&self, now: Time, outcome: CommandOutcome) -> ClientEvent {
+        ClientEvent::Ended {
+            command: self.number,
+            kind: self.kind,
+            outcome,
+            hops: self.hops,
+            bounces: self.bounces,
+            took: now.since(self.issued_at),
+            writes: self.writes,
+            from: self.from,
+            key: match self.body {
+                CommandBody::Single(Command::Subscribe(channel)) => channel,
+                CommandBody::Single(_) | CommandBody::Transaction { .. } => self.key,
+            },
+            saw: self.saw,
+        }
+    }
+}

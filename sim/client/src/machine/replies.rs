@@ -1,0 +1,583 @@
+//! Reply handling: completing commands, retrying after errors and following redirects.
+
+use super::Client;
+use super::epochs::node_of;
+use super::in_flight::{CommandBody, CommandResult};
+use super::subscriptions::Subscription;
+use crate::event::{ClientEvent, CommandOutcome, ReadResult};
+use crate::interface::{Context, Effect};
+use crate::policy::{
+    ApplicationAction, ErrorAction, PipelineRetry, RedirectAction, RedirectConnection,
+    RedirectScope,
+};
+use crate::spec::ClientSpec;
+use crate::tables::batches::{BatchState, ParkReason, WakeAction};
+use crate::tables::pool::ConnClass;
+use rebound_engine::Time;
+use rebound_server::valkey::{
+    Addr, Command, ErrorKind, NodeId, Redirect, RedirectKind, Reply, Value,
+};
+
+/// The connection on which a reply arrived.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct ReplySource {
+    pub slot: u32,
+    /// Distinguishes the connection from later ones in the same slot.
+    pub generation: u32,
+    pub addr: Addr,
+    /// The address of the node reached, which differs from `addr` if that is a host name.
+    pub node: Addr,
+    /// True if the client had already abandoned the connection.
+    pub stale: bool,
+}
+
+/// A move of the whole client to a redirect's target. Concurrent redirects share its dial.
+#[derive(Copy, Clone, Debug, Hash)]
+pub(super) struct PendingMove {
+    pub slot: u32,
+    pub to: Addr,
+    /// The batch that started the move.
+    pub leader: u16,
+}
+
+#[inline(always)]
+pub(super) fn classify_reply(reply: Reply) -> CommandResult {
+    match reply {
+        Reply::Error(kind) => CommandResult::Failed(kind),
+        Reply::Redirect(redirect) => CommandResult::Redirected(redirect),
+        Reply::Ok
+        | Reply::Pong
+        | Reply::Queued
+        | Reply::Nil
+        | Reply::Int(_)
+        | Reply::Value(_)
+        | Reply::Array(_)
+        | Reply::Elements(_)
+        | Reply::Subscribed
+        | Reply::Published(_)
+        | Reply::Info { .. }
+        | Reply::Continue { .. }
+        | Reply::FullResync { .. }
+        | Reply::NewLine
+        | Reply::Topology(_)
+        | Reply::Reset
+        | Reply::ConfigEpoch { .. }
+        | Reply::Encoding(_)
+        | Reply::Sentinel(_)
+        | Reply::Module(_)
+        | Reply::DualChannelSync => CommandResult::Served,
+    }
+}
+
+/// Extracts the data from a reply.
+#[inline(always)]
+pub(super) fn read_result(reply: Reply) -> ReadResult {
+    match reply {
+        Reply::Nil => ReadResult::Value(Value::Absent),
+        Reply::Int(number) => ReadResult::Value(Value::Number(number)),
+        Reply::Value(write) => ReadResult::Value(Value::Text(write)),
+        Reply::Elements(elements) => ReadResult::Elements(elements),
+        Reply::Ok
+        | Reply::Pong
+        | Reply::Queued
+        | Reply::Array(_)
+        | Reply::Subscribed
+        | Reply::Published(_)
+        | Reply::Error(_)
+        | Reply::Redirect(_)
+        | Reply::Info { .. }
+        | Reply::Continue { .. }
+        | Reply::FullResync { .. }
+        | Reply::NewLine
+        | Reply::Topology(_)
+        | Reply::Reset
+        | Reply::ConfigEpoch { .. }
+        | Reply::Encoding(_)
+        | Reply::Sentinel(_)
+        | Reply::Module(_)
+        | Reply::DualChannelSync => ReadResult::Nothing,
+    }
+}
+
+/// Returns true if the error means that a write reached a replica.
+pub(super) fn is_readonly(kind: ErrorKind) -> bool {
+    matches!(
+        kind,
+        ErrorKind::ReadOnly
+            | ErrorKind::ExecAbortReadOnly
+            | ErrorKind::ScriptReadOnly
+            | ErrorKind::ScriptReadOnlyUnnamed
+    )
+}
+
+/// Returns the policy's response to an error.
+fn action_on(spec: &ClientSpec, kind: ErrorKind) -> ErrorAction {
+    let policy = &spec.policy;
+    if let Some(cluster) = &policy.cluster {
+        if kind == ErrorKind::TryAgain {
+            return cluster.on_tryagain;
+        }
+        if kind.is_cluster_down() {
+            return cluster.on_clusterdown;
+        }
+    }
+    let is = |kinds: &[ErrorKind]| kinds.contains(&kind);
+    if is_readonly(kind) {
+        policy.on_readonly
+    } else if is(&[ErrorKind::NoReplicas, ErrorKind::ExecAbortNoReplicas]) {
+        policy.on_noreplicas
+    } else if is(&[ErrorKind::MasterDown, ErrorKind::ExecAbortMasterDown]) {
+        policy.on_masterdown.unwrap_or(policy.on_transient)
+    } else if kind.is_loading() {
+        policy.on_loading.unwrap_or(policy.on_transient)
+    } else if kind == ErrorKind::Unblocked {
+        policy.on_transient
+    } else {
+        ErrorAction::Surface
+    }
+}
+
+impl Client {
+    /// Handles a reply to one of a batch's requests.
+    pub(super) fn on_command_reply(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+        batch: u16,
+        reply: Reply,
+    ) {
+        let entry = self.batches.at(batch);
+        if entry.state != BatchState::Sent || entry.slot != slot {
+            return;
+        }
+        let position = entry.received;
+        entry.received += 1;
+        let complete = entry.received == entry.expected;
+        let conn = self.conns.at(slot);
+        let source = ReplySource {
+            slot,
+            generation: conn.generation,
+            addr: conn.addr,
+            node: conn.node,
+            stale: conn.abandoned,
+        };
+        if entry.transaction {
+            self.on_transaction_reply(spec, ctx, batch, source, complete, reply);
+            return;
+        }
+        let member = entry.members[entry.first + position as usize];
+        let (each, alone) = (entry.each, entry.expected == 1);
+        let answered = &mut self.in_flight[member as usize];
+        answered.answer = classify_reply(reply);
+        answered.from = source.node;
+        answered.saw = read_result(reply);
+        if complete {
+            self.release_connection(spec, ctx, batch);
+        }
+        if !each {
+            if complete {
+                self.on_pipeline_complete(spec, ctx, batch, source);
+            }
+            return;
+        }
+        self.settle(spec, ctx, batch, member, source, alone);
+        if complete && !alone {
+            self.batches.release(batch);
+        }
+    }
+
+    /// Acts on one member's result. An unfinished member moves to a new batch, unless it is `alone`
+    /// in this one.
+    #[inline(always)]
+    fn settle(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        member: u32,
+        source: ReplySource,
+        alone: bool,
+    ) {
+        let answer = self.in_flight[member as usize].answer;
+        if let CommandResult::Failed(kind) = answer {
+            self.refresh_after_error(spec, ctx, kind);
+        }
+        let outcome = match answer {
+            CommandResult::None => return,
+            CommandResult::Served => CommandOutcome::Served,
+            CommandResult::Failed(kind) if action_on(spec, kind) == ErrorAction::Surface => {
+                CommandOutcome::Error(kind)
+            }
+            CommandResult::Failed(kind) => {
+                let own = if alone {
+                    batch
+                } else {
+                    self.detach(batch, member)
+                };
+                self.retry_after_error(spec, ctx, own, kind, source);
+                return;
+            }
+            CommandResult::Redirected(redirect) => {
+                let own = if alone {
+                    batch
+                } else {
+                    self.detach(batch, member)
+                };
+                self.handle_redirect(spec, ctx, own, redirect, source);
+                return;
+            }
+        };
+        if let CommandBody::Single(Command::Subscribe(channel)) =
+            self.in_flight[member as usize].body
+            && outcome == CommandOutcome::Served
+        {
+            self.subscriptions.push(Subscription {
+                channel,
+                slot: source.slot,
+                generation: source.generation,
+            });
+        }
+        self.end(ctx, member, outcome);
+        if alone {
+            self.batches.release(batch);
+        }
+    }
+
+    /// Handles the last reply to a pipeline that is retried as a whole or from its first redirect.
+    fn on_pipeline_complete(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        source: ReplySource,
+    ) {
+        let entry = &self.batches.table[usize::from(batch)];
+        let redirect =
+            entry.members[entry.first..]
+                .iter()
+                .enumerate()
+                .find_map(
+                    |(place, member)| match self.in_flight[*member as usize].answer {
+                        CommandResult::Redirected(redirect) => {
+                            Some((entry.first + place, redirect))
+                        }
+                        CommandResult::None | CommandResult::Served | CommandResult::Failed(_) => {
+                            None
+                        }
+                    },
+                );
+        let (begin, end) = match (redirect, spec.policy.batch) {
+            (None, _) => (entry.first, entry.members.len()),
+            (Some((place, _)), PipelineRetry::FromFirst) => (entry.first, place),
+            (Some(_), PipelineRetry::Whole | PipelineRetry::Each) => (0, 0),
+        };
+        for place in begin..end {
+            let member = self.batches.at(batch).members[place];
+            self.settle(spec, ctx, batch, member, source, false);
+        }
+        if let Some((_, redirect)) = redirect {
+            let entry = self.batches.at(batch);
+            entry.first = entry.first.max(end);
+            self.handle_redirect(spec, ctx, batch, redirect, source);
+        } else {
+            self.batches.release(batch);
+        }
+    }
+
+    /// Handles a reply to `MULTI`, to a queued command, or to `EXEC`.
+    fn on_transaction_reply(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        source: ReplySource,
+        complete: bool,
+        reply: Reply,
+    ) {
+        let answer = classify_reply(reply);
+        let entry = self.batches.at(batch);
+        let (slot, member) = (entry.slot, entry.members[0]);
+        if !complete {
+            if let CommandResult::Redirected(redirect) = answer {
+                entry.inner_redirect.get_or_insert(redirect);
+            }
+            return;
+        }
+        let inner = entry.inner_redirect;
+        if matches!(answer, CommandResult::Redirected(..)) {
+            self.conns.at(slot).dirty = true;
+        }
+        self.release_connection(spec, ctx, batch);
+        // 8.0.0-rc1 drops a redirected command from the transaction and executes the rest. A
+        // library that checks only the reply to EXEC sees a success.
+        let unnoticed = spec.policy.batch == PipelineRetry::Each && answer == CommandResult::Served;
+        self.in_flight[member as usize].from = source.node;
+        self.in_flight[member as usize].answer = match inner {
+            Some(redirect) if !unnoticed && !matches!(answer, CommandResult::Redirected(..)) => {
+                CommandResult::Redirected(redirect)
+            }
+            Some(_) | None => answer,
+        };
+        self.settle(spec, ctx, batch, member, source, true);
+    }
+
+    /// Handles an error that the policy does not simply surface.
+    fn retry_after_error(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        kind: ErrorKind,
+        source: ReplySource,
+    ) {
+        let late = self.is_past_deadline(spec, ctx.now, batch);
+        let entry = self.batches.at(batch);
+        entry.cause = CommandOutcome::Error(kind);
+        let tries = entry.error_retries;
+        entry.error_retries += 1;
+        match action_on(spec, kind) {
+            ErrorAction::Retry { attempts, backoff } if tries < attempts && !late => {
+                let wait = backoff.wait(tries, "error-wait", ctx);
+                self.sleep(spec, ctx, batch, wait, WakeAction::Retry);
+            }
+            ErrorAction::Reconnect { attempts, backoff } if tries < attempts && !late => {
+                let wait = backoff.wait(tries, "error-wait", ctx);
+                self.replace_connection(spec, ctx, source);
+                self.sleep(spec, ctx, batch, wait, WakeAction::Retry);
+            }
+            ErrorAction::Rediscover { attempts, backoff } if tries < attempts && !late => {
+                self.batches.park(batch, ParkReason::Primary);
+                self.start_search(spec, ctx, attempts, backoff);
+            }
+            ErrorAction::Leave => {
+                self.replace_connection(spec, ctx, source);
+                self.doubt_primary(spec, source.addr);
+                self.fail(ctx, batch, CommandOutcome::Error(kind));
+            }
+            ErrorAction::Surface
+            | ErrorAction::Retry { .. }
+            | ErrorAction::Reconnect { .. }
+            | ErrorAction::Rediscover { .. } => {
+                self.fail(ctx, batch, CommandOutcome::Error(kind));
+            }
+        }
+    }
+
+    fn is_past_deadline(&mut self, spec: &ClientSpec, now: Time, batch: u16) -> bool {
+        let since = now.since(self.batches.at(batch).issued_at);
+        spec.policy
+            .redirect_deadline
+            .is_some_and(|limit| since > limit)
+    }
+
+    /// Handles a batch with redirected members. `redirect` is the first of their redirects.
+    fn handle_redirect(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        redirect: Redirect,
+        source: ReplySource,
+    ) {
+        let to = redirect.to;
+        let policy = &spec.policy;
+        if policy.cluster.is_some() {
+            self.batches.at(batch).asking = matches!(redirect.kind, RedirectKind::Ask(_));
+            self.update_slot_map(spec, ctx, redirect, source);
+        }
+        let late = self.is_past_deadline(spec, ctx.now, batch);
+        let entry = self.batches.at(batch);
+        let follows = policy.redirect == RedirectAction::Follow
+            && (policy.follow_transactions || !entry.transaction)
+            && (policy.follow_pipelines || !entry.pipelined);
+        if !follows {
+            let tries = entry.application_retries;
+            entry.application_retries += 1;
+            match policy.application {
+                ApplicationAction::Retry { attempts, backoff } if tries < attempts => {
+                    self.record_hops(spec, ctx, batch, source);
+                    let wait = backoff.wait(tries, "application-wait", ctx);
+                    self.sleep(spec, ctx, batch, wait, WakeAction::Follow(to));
+                }
+                ApplicationAction::GiveUp | ApplicationAction::Retry { .. } => {
+                    self.fail(ctx, batch, CommandOutcome::Redirect);
+                }
+            }
+            return;
+        }
+        let stale = source.stale && policy.stale_filter;
+        if !stale
+            && !late
+            && let Some(epochs) = self.stale_epochs(spec, batch, redirect)
+        {
+            let wait = self.ignore(ctx, batch, source, epochs);
+            self.sleep(spec, ctx, batch, wait, WakeAction::Retry);
+            return;
+        }
+        let entry = self.batches.at(batch);
+        let follow = entry.redirects;
+        let most = match policy.max_transaction_redirects {
+            Some(most) if entry.transaction => Some(most),
+            Some(_) | None => policy.max_redirects,
+        };
+        if late || most.is_some_and(|most| follow >= most) {
+            self.fail(ctx, batch, CommandOutcome::Redirect);
+            // The pool is renewed before the attempts are counted.
+            if policy.reach == RedirectConnection::NewPool && !stale {
+                self.renew_pool(spec, ctx, to);
+            }
+            return;
+        }
+        entry.redirects += 1;
+        if stale {
+            self.dispatch(spec, ctx, batch);
+            return;
+        }
+        self.adopt_epoch(batch, redirect);
+        let bounces = self.record_hops(spec, ctx, batch, source);
+        let mut wait = policy.redirect_delay.wait(follow, "redirect-wait", ctx);
+        if let (Some(guard), Some(bounces)) = (policy.bounce_guard, bounces) {
+            wait += guard.wait(bounces - 1, "guard-wait", ctx);
+        }
+        self.sleep(spec, ctx, batch, wait, WakeAction::Follow(to));
+    }
+
+    /// Records a hop for each redirected member of a batch. Returns the highest bounce count among
+    /// the members that bounced, if any did.
+    #[inline(always)]
+    fn record_hops(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        source: ReplySource,
+    ) -> Option<u32> {
+        let entry = &self.batches.table[usize::from(batch)];
+        let node = ctx.addresses.node(source.node);
+        let from = node_of(ctx, source.node);
+        let bit = |node: NodeId| 1_u64 << (node.0 % 64);
+        let mut most = None;
+        for place in &entry.members[entry.first..] {
+            let member = &mut self.in_flight[*place as usize];
+            let CommandResult::Redirected(Redirect {
+                to,
+                kind: via,
+                belief,
+                ..
+            }) = member.answer
+            else {
+                continue;
+            };
+            member.hops += 1;
+            let from_bit = node.map_or(0, bit);
+            // A host name's target is known only once that node replies.
+            let came_back =
+                member.by_name == Some(source.addr) && member.redirected_by & from_bit != 0;
+            member.redirected_by |= from_bit;
+            let target = if spec.policy.same_node_only {
+                node
+            } else {
+                ctx.addresses.node(to)
+            };
+            member.by_name = target.is_none().then_some(to);
+            let goes_back = target.is_some_and(|target| member.redirected_by & bit(target) != 0);
+            let bounce = goes_back || came_back;
+            if bounce {
+                member.bounces += 1;
+                most = most.max(Some(member.bounces));
+            }
+            ctx.effects.push(Effect::Note(ClientEvent::Hop {
+                command: member.number,
+                kind: member.kind,
+                from,
+                to,
+                via,
+                hops: member.hops,
+                bounce,
+                belief,
+            }));
+        }
+        most
+    }
+
+    /// Sends a batch to a redirect's target, moving the client too if the policy says so.
+    #[inline(always)]
+    pub(super) fn follow(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+        to: Addr,
+    ) {
+        let policy = &spec.policy;
+        let entry = self.batches.at(batch);
+        let to = if policy.same_node_only {
+            entry.addr
+        } else {
+            to
+        };
+        match (policy.scope, policy.reach) {
+            (RedirectScope::Command, _) => {
+                entry.addr = to;
+                entry.redirected = true;
+                self.dispatch(spec, ctx, batch);
+            }
+            (RedirectScope::Client, RedirectConnection::Warm) => {
+                self.primary = to;
+                self.dispatch(spec, ctx, batch);
+            }
+            (RedirectScope::Client, RedirectConnection::NewPool) => {
+                self.renew_pool(spec, ctx, to);
+                self.dispatch(spec, ctx, batch);
+            }
+            (RedirectScope::Client, RedirectConnection::Dial) => {
+                self.batches.park(batch, ParkReason::Move);
+                self.clear_results(batch);
+                if self.moving.is_none() {
+                    let slot = self.dial(spec, ctx, ConnClass::Move, to);
+                    self.moving = Some(PendingMove {
+                        slot,
+                        to,
+                        leader: batch,
+                    });
+                }
+            }
+        }
+    }
+
+    fn renew_pool(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, to: Addr) {
+        self.primary = to;
+        self.abandon_pool(spec, ctx, None);
+    }
+
+    /// Completes a move once the connection to the new primary is ready.
+    pub(super) fn complete_move(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let Some(moving) = self.moving.take() else {
+            return;
+        };
+        self.primary = moving.to;
+        self.conns.share(moving.slot);
+        self.abandon_pool(spec, ctx, Some(moving.slot));
+        let mut left = self.batches.all();
+        while let Some(batch) = self.batches.unpark(&mut left, ParkReason::Move) {
+            self.dispatch(spec, ctx, batch);
+        }
+    }
+
+    /// Cancels a move whose target is unreachable. The batch that dialled backs off; the others
+    /// return to the old primary immediately.
+    pub(super) fn cancel_move(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let Some(moving) = self.moving.take() else {
+            return;
+        };
+        let mut left = self.batches.all();
+        while let Some(batch) = self.batches.unpark(&mut left, ParkReason::Move) {
+            if batch == moving.leader {
+                self.on_unreachable(spec, ctx, batch);
+            } else {
+                self.dispatch(spec, ctx, batch);
+            }
+        }
+    }
+}

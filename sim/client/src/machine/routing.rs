@@ -1,0 +1,256 @@
+//! Routing of commands: to the primary, by the slot map, or to a redirect's target.
+
+use super::Client;
+use super::in_flight::InFlightCommand;
+use super::replies::{ReplySource, is_readonly};
+use crate::interface::{ConnSlot, Context, Effect};
+use crate::policy::{ReadFrom, RedirectScope, RefreshTrigger, SelfRedirectAction, SendTo};
+use crate::spec::ClientSpec;
+use crate::tables::batches::{BatchState, ParkReason};
+use crate::tables::pool::ConnState;
+use rebound_engine::{Duration, Time};
+use rebound_server::valkey::{Addr, CommandKind, ErrorKind, HashSlot, Redirect, RedirectKind};
+
+/// Returns true for a cluster client that keeps no slot map.
+pub(super) fn has_no_map(spec: &ClientSpec) -> bool {
+    let cluster = spec.policy.cluster.as_ref();
+    cluster.is_some_and(|policy| policy.send_to == SendTo::PresentNode)
+}
+
+/// Returns true if commands have no address of their own. Sentinel clients are never redirected.
+fn sends_all_to_primary(spec: &ClientSpec) -> bool {
+    spec.policy.scope == RedirectScope::Client || spec.policy.sentinel.is_some()
+}
+
+/// The properties of a command that determine its route.
+#[derive(Copy, Clone)]
+pub(super) struct RoutingKey {
+    pub number: u32,
+    pub kind: CommandKind,
+    pub slot: Option<HashSlot>,
+}
+
+impl Client {
+    /// Returns the address to which [`dispatch`](Self::dispatch) would send a new command, or
+    /// `None` if the command would wait for a slot map.
+    #[inline(always)]
+    pub(super) fn first_destination(
+        &self,
+        spec: &ClientSpec,
+        ctx: &Context<'_>,
+        command: RoutingKey,
+    ) -> Option<Addr> {
+        match self.topology.as_ref().filter(|_| !has_no_map(spec)) {
+            Some(topology) if !topology.slots.is_filled() => None,
+            Some(_) if !sends_all_to_primary(spec) => Some(self.route_by_slot(spec, ctx, command)),
+            Some(_) | None => Some(self.primary),
+        }
+    }
+
+    /// Sends a batch, or queues it until a connection is ready.
+    pub(super) fn dispatch(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) {
+        if !self.route(spec, ctx, batch) {
+            return;
+        }
+        let primary = self.primary;
+        let entry = self.batches.at(batch);
+        if sends_all_to_primary(spec) {
+            entry.addr = primary;
+        }
+        if self.needs_discovery(spec) {
+            return self.discover_primary(spec, ctx, batch);
+        }
+        let entry = self.batches.at(batch);
+        let (class, addr) = (entry.class, entry.addr);
+        self.clear_results(batch);
+        let slot = self.connection_to(spec, ctx, class, addr);
+        let conn = self.conns.at(slot);
+        if conn.state == ConnState::Ready && !conn.held {
+            self.transmit(spec, ctx, batch, slot);
+        } else {
+            conn.waiting.push_back(batch);
+            let entry = self.batches.at(batch);
+            entry.state = BatchState::Queued;
+            entry.slot = slot;
+            let late = spec.policy.unsent_deadline(entry.issued_at);
+            self.batches.set_deadline(batch, late);
+        }
+    }
+
+    /// Sets a batch's address, and dispatches the parts of a pipeline that belong to other nodes.
+    /// Returns false if the batch was parked until the first slot map arrives.
+    #[inline]
+    pub(super) fn route(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16) -> bool {
+        let Some(topology) = &self.topology else {
+            return true;
+        };
+        let entry = self.batches.at(batch);
+        if entry.redirected {
+            return true;
+        }
+        if has_no_map(spec) {
+            entry.addr = self.primary;
+            return true;
+        }
+        if !topology.slots.is_filled() {
+            entry.deadline = Time::NEVER;
+            self.batches.park(batch, ParkReason::SlotMap);
+            self.clear_results(batch);
+            return false;
+        }
+        let first = entry.members[entry.first];
+        let addr = self.destination(spec, ctx, first);
+        let entry = self.batches.at(batch);
+        entry.addr = addr;
+        if entry.members.len() - entry.first > 1 {
+            self.split(spec, ctx, batch, addr);
+        }
+        true
+    }
+
+    /// Returns a command's node according to the slot map. A command without keys, or whose slot
+    /// has no known owner, goes to any known node.
+    fn destination(&self, spec: &ClientSpec, ctx: &Context<'_>, member: u32) -> Addr {
+        let InFlightCommand {
+            number, kind, slot, ..
+        } = self.in_flight[member as usize];
+        self.route_by_slot(spec, ctx, RoutingKey { number, kind, slot })
+    }
+
+    fn route_by_slot(&self, spec: &ClientSpec, ctx: &Context<'_>, key: RoutingKey) -> Addr {
+        let RoutingKey { number, kind, slot } = key;
+        let Some(topology) = &self.topology else {
+            return self.primary;
+        };
+        let reads = matches!(kind, CommandKind::Get | CommandKind::MGet);
+        let from = spec.policy.cluster.as_ref().map(|policy| policy.read_from);
+        let slots = &topology.slots;
+        let known = slot.and_then(|slot| match from {
+            Some(ReadFrom::Replicas) if reads => slots.reader(slot, number, ctx.topologies),
+            Some(ReadFrom::Replicas | ReadFrom::Primary) | None => {
+                slots.owner(slot, ctx.topologies)
+            }
+        });
+        known.unwrap_or_else(|| slots.nth(number % slots.count()))
+    }
+
+    /// Splits off and dispatches the commands of a pipeline that do not go to `addr`.
+    fn split(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, batch: u16, addr: Addr) {
+        let Some(topology) = &mut self.topology else {
+            return;
+        };
+        let mut parts = std::mem::take(&mut topology.parts);
+        parts.clear();
+        let mut place = self.batches.at(batch).first + 1;
+        while let Some(member) = self.batches.at(batch).members.get(place).copied() {
+            let to = self.destination(spec, ctx, member);
+            if to == addr {
+                place += 1;
+                continue;
+            }
+            self.batches.at(batch).members.remove(place);
+            if let Some((_, part)) = parts.iter().find(|(other, _)| *other == to) {
+                self.join(*part, member);
+            } else {
+                let part = self.detach(batch, member);
+                let (resends, dial_failures) = {
+                    let whole = self.batches.at(batch);
+                    (whole.resends, whole.dial_failures)
+                };
+                let own = self.batches.at(part);
+                own.resends = resends;
+                own.dial_failures = dial_failures;
+                parts.push((to, part));
+            }
+        }
+        for (_, part) in &parts {
+            self.dispatch(spec, ctx, *part);
+        }
+        if let Some(topology) = &mut self.topology {
+            topology.parts = parts;
+        }
+    }
+
+    /// Updates the slot map after a cluster redirect, whether or not it is followed.
+    pub(super) fn update_slot_map(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        redirect: Redirect,
+        source: ReplySource,
+    ) {
+        let Some(policy) = &spec.policy.cluster else {
+            return;
+        };
+        let refresh = match redirect.kind {
+            RedirectKind::Redirect => return,
+            RedirectKind::Ask(_) => policy.on_ask,
+            RedirectKind::Moved(moved) => {
+                if policy.send_to == SendTo::PresentNode {
+                    self.primary = redirect.to;
+                } else if let Some(topology) = &mut self.topology {
+                    let slots = &mut topology.slots;
+                    let promoted =
+                        policy.moved_promotes && slots.promote(moved, redirect.to, ctx.topologies);
+                    if policy.moved_corrects && !promoted {
+                        slots.correct(moved, redirect.to);
+                    }
+                }
+                policy.on_moved
+            }
+        };
+        let own = redirect.to == source.addr;
+        if own && policy.own_address == SelfRedirectAction::Reconnect && !source.stale {
+            self.replace_connection(spec, ctx, source);
+        }
+        self.refresh(spec, ctx, refresh, Some(source.addr));
+    }
+
+    /// Refreshes the slot map if the error is one of the policy's triggers.
+    pub(super) fn refresh_after_error(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        kind: ErrorKind,
+    ) {
+        let trigger = if kind.is_cluster_down() {
+            RefreshTrigger::Clusterdown
+        } else if is_readonly(kind) {
+            RefreshTrigger::Readonly
+        } else if kind == ErrorKind::TryAgain {
+            RefreshTrigger::Tryagain
+        } else if kind.is_loading() {
+            RefreshTrigger::Loading
+        } else {
+            return;
+        };
+        self.on_refresh_trigger(spec, ctx, trigger);
+    }
+
+    /// Abandons the connection on which a reply arrived, so that the next command opens a new one.
+    pub(super) fn replace_connection(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        source: ReplySource,
+    ) {
+        let slot = source.slot;
+        let conn = self.conns.at(slot);
+        if conn.generation != source.generation || conn.abandoned {
+            return;
+        }
+        let displaced = self.take_waiting(slot);
+        let asks = std::mem::take(&mut self.conns.at(slot).asks_topology);
+        self.conns.leave_pool(slot);
+        let conn = self.conns.at(slot);
+        conn.abandoned = true;
+        if conn.load == 0 {
+            ctx.effects.push(Effect::Close(ConnSlot(slot)));
+            self.conns.release(slot);
+            self.on_topology_conn_lost(spec, ctx, slot, asks, RefreshTrigger::LostConnection);
+        } else if spec.policy.linger > Duration::ZERO {
+            self.conns.linger(slot, ctx.now + spec.policy.linger);
+        }
+        self.redispatch(spec, ctx, displaced);
+    }
+}

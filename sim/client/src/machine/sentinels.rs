@@ -1,0 +1,241 @@
+//! The client's use of Sentinel: queries for the primary and the subscription to `+switch-master`.
+
+use super::discovery::ProbeGoal;
+use super::{Client, InternalRequest};
+use crate::event::CommandOutcome;
+use crate::interface::Context;
+use crate::policy::{Backoff, DisconnectAction, SentinelOrder, SentinelPolicy, SentinelQuery};
+use crate::spec::ClientSpec;
+use crate::tables::batches::{BatchState, ParkReason, WakeAction};
+use crate::tables::pool::ConnClass;
+use rebound_engine::{Duration, Time};
+use rebound_server::sentinel::{Answer, EVENTS, Note as SentinelNote, Query};
+use rebound_server::valkey::{Addr, AddressBook, Command};
+
+/// The wait before resubscribing to Sentinel events.
+const RESUBSCRIBE_DELAY: Duration = Duration::secs(1);
+
+/// A client's state for querying Sentinels.
+#[derive(Clone, Debug, Default, Hash)]
+pub(super) struct SentinelDiscovery {
+    /// The index of the Sentinel that answered last.
+    pub(super) last: u16,
+    /// The number of Sentinels queried in this round.
+    pub(super) asked: u16,
+    confidence: PrimaryConfidence,
+    /// The time at which to subscribe to events, if a subscription is needed.
+    subscribe_at: Option<Time>,
+}
+
+impl SentinelDiscovery {
+    /// Selects the next Sentinel.
+    fn advance(&mut self, spec: &ClientSpec) {
+        self.last = (self.last + 1) % spec.sentinels.1.max(1);
+    }
+}
+
+/// A client's confidence in the primary that a Sentinel named.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
+enum PrimaryConfidence {
+    #[default]
+    Unknown,
+    /// A connection to that primary has since failed.
+    Doubted,
+    Trusted,
+}
+
+impl Client {
+    /// Selects the client's start address if it is a Sentinel, else the first Sentinel, and
+    /// schedules the subscription to events if the policy has one.
+    pub(super) fn start_sentinel_discovery(
+        &mut self,
+        spec: &ClientSpec,
+        policy: &SentinelPolicy,
+        now: Time,
+    ) {
+        if spec.is_sentinel(self.primary) {
+            self.sentinels.last = self.primary.0 - spec.sentinels.0.0;
+        }
+        self.sentinels.subscribe_at = policy.on_switch.map(|_| now);
+    }
+
+    pub(super) fn sentinel_events_due(&self) -> Time {
+        self.sentinels.subscribe_at.unwrap_or(Time::NEVER)
+    }
+
+    /// Dials the current Sentinel for its events, if that is due.
+    pub(super) fn run_sentinel_events(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        if self.sentinel_events_due() <= ctx.now {
+            self.sentinels.subscribe_at = None;
+            let sentinel = spec.sentinel(self.sentinels.last);
+            self.dial(spec, ctx, ConnClass::Events, sentinel);
+        }
+    }
+
+    /// Subscribes to events on a ready connection.
+    pub(super) fn subscribe_to_events(&mut self, ctx: &mut Context<'_>, slot: u32) {
+        let subscribe = Command::Subscribe(EVENTS);
+        self.send(ctx, slot, InternalRequest::Events.tag(), subscribe);
+    }
+
+    /// Schedules a subscription at the next Sentinel, unless the client is draining.
+    pub(super) fn on_events_lost(&mut self, now: Time) {
+        self.sentinels.last += 1;
+        self.sentinels.subscribe_at = (!self.draining).then(|| now + RESUBSCRIBE_DELAY);
+    }
+
+    /// Handles a Sentinel event. `None` confirms the subscription, and counts as a switch because
+    /// one may have been missed.
+    pub(super) fn on_sentinel_event(
+        &mut self,
+        spec: &ClientSpec,
+        now: Time,
+        answer: Option<Answer>,
+    ) {
+        let switched = match answer {
+            Some(Answer::Event { what, .. }) => what == SentinelNote::SwitchPrimary,
+            Some(Answer::PrimaryDown { .. } | Answer::Primary { .. }) => false,
+            None => true,
+        };
+        let policy = spec.policy.sentinel.as_ref();
+        if let Some(wait) = policy.and_then(|policy| policy.on_switch)
+            && switched
+            && !self.draining
+        {
+            self.probe.refresh_at = self.probe.refresh_at.min(now + wait);
+        }
+    }
+
+    /// Returns true if the client must query a Sentinel before it connects to the primary.
+    pub(super) fn needs_discovery(&self, spec: &ClientSpec) -> bool {
+        spec.policy.sentinel.is_some()
+            && match self.sentinels.confidence {
+                PrimaryConfidence::Unknown => true,
+                PrimaryConfidence::Doubted => !self.is_connected_to_primary(),
+                PrimaryConfidence::Trusted => false,
+            }
+    }
+
+    /// Parks a batch and searches for the primary.
+    pub(super) fn discover_primary(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        batch: u16,
+    ) {
+        let entry = self.batches.at(batch);
+        entry.cause = CommandOutcome::Unreachable;
+        self.batches.park(batch, ParkReason::Primary);
+        self.clear_results(batch);
+        let (attempts, backoff) = match spec.policy.on_disconnect {
+            DisconnectAction::Redial => (1, Backoff::NONE),
+            DisconnectAction::Rediscover { attempts, backoff } => (attempts, backoff),
+        };
+        self.start_search(spec, ctx, attempts, backoff);
+    }
+
+    fn is_connected_to_primary(&self) -> bool {
+        let mut pool = self.conns.pooled();
+        pool.any(|(_, conn)| conn.addr == self.primary && conn.class != ConnClass::Queries)
+    }
+
+    /// Marks the primary as doubtful after a connection to it has failed, if the policy queries
+    /// before every reconnect.
+    pub(super) fn doubt_primary(&mut self, spec: &ClientSpec, addr: Addr) {
+        let asks = (spec.policy.sentinel.as_ref()).is_some_and(|policy| policy.each_connection);
+        if asks && addr == self.primary && self.sentinels.confidence == PrimaryConfidence::Trusted {
+            self.sentinels.confidence = PrimaryConfidence::Doubted;
+        }
+    }
+
+    /// Starts a round, and returns the first node or Sentinel to query.
+    pub(super) fn first_probe_target(&mut self, spec: &ClientSpec) -> Addr {
+        self.sentinels.asked = 0;
+        match spec.policy.sentinel {
+            Some(_) => spec.sentinel(self.sentinels.last),
+            None => Addr(0),
+        }
+    }
+
+    /// Returns the node or Sentinel to query after `last` has failed, or `None` at the end of the
+    /// round. For most libraries the round also ends when the node that a Sentinel named fails.
+    pub(super) fn next_probe_target(&mut self, spec: &ClientSpec, last: Addr) -> Option<Addr> {
+        let Some(policy) = &spec.policy.sentinel else {
+            return (last.0 + 1 < spec.nodes).then_some(Addr(last.0 + 1));
+        };
+        if !spec.is_sentinel(last) && policy.order != SentinelOrder::UntilConfirmed {
+            return None;
+        }
+        self.sentinels.advance(spec);
+        self.sentinels.asked += 1;
+        let is_left = self.sentinels.asked < spec.sentinels.1;
+        is_left.then(|| spec.sentinel(self.sentinels.last))
+    }
+
+    /// Returns the query for `addr`: a `SENTINEL` subcommand or `ROLE`.
+    pub(super) fn probe_query(spec: &ClientSpec, addr: Addr) -> Command {
+        match &spec.policy.sentinel {
+            Some(policy) if spec.is_sentinel(addr) => Command::Sentinel(match policy.ask {
+                SentinelQuery::Address => Query::PrimaryAddress,
+                SentinelQuery::Masters | SentinelQuery::Settled => Query::Primaries,
+            }),
+            Some(_) | None => Command::Role,
+        }
+    }
+
+    /// Handles a Sentinel's reply to the query for the primary.
+    pub(super) fn on_sentinel_reply(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        answer: Answer,
+    ) {
+        let (
+            Answer::Primary {
+                node,
+                down,
+                failing_over,
+            },
+            Some(policy),
+        ) = (answer, &spec.policy.sentinel)
+        else {
+            return self.on_probe_failed(spec, ctx);
+        };
+        let refused = down || (failing_over && policy.ask == SentinelQuery::Settled);
+        // Pointing the probe at the node makes a failure end the round; see `next_probe_target`.
+        if !refused || policy.order == SentinelOrder::Same {
+            self.probe.addr = AddressBook::of(node);
+        }
+        if refused {
+            return self.on_probe_failed(spec, ctx);
+        }
+        if policy.order == SentinelOrder::InTurn {
+            self.sentinels.advance(spec);
+        }
+        if policy.check_role {
+            self.schedule_probe(ctx, Backoff::NONE);
+        } else {
+            self.adopt_primary(spec, ctx);
+        }
+    }
+
+    /// Ends the probe and adopts its address as the primary.
+    pub(super) fn adopt_primary(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let old = std::mem::replace(&mut self.primary, self.probe.addr);
+        let searched = matches!(self.probe.goal, ProbeGoal::Search { .. });
+        self.sentinels.confidence = PrimaryConfidence::Trusted;
+        self.finish_probe(spec, ctx.now);
+        if searched {
+            self.finish_search(spec, ctx, true);
+        }
+        if old != self.primary && spec.policy.sentinel.is_some() {
+            self.abandon_node(spec, ctx, old);
+            // Batches that were backing off from the old primary can proceed immediately.
+            for batch in 0..self.batches.table.len() {
+                if self.batches.table[batch].state == BatchState::Sleeping(WakeAction::Dial) {
+                    self.batches.set_deadline(batch as u16, ctx.now);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,351 @@
+//! Slot map refreshes with `CLUSTER SLOTS`. At most one query is outstanding.
+
+use super::routing::has_no_map;
+use super::{Client, InternalRequest};
+use crate::interface::Context;
+use crate::policy::{QueryConnection, RefreshPolicy, RefreshTarget, RefreshTrigger};
+use crate::spec::ClientSpec;
+use crate::tables::batches::ParkReason;
+use crate::tables::pool::{ConnClass, ConnState};
+use crate::tables::slot_cache::SlotCache;
+use rebound_engine::{Calm, Time};
+use rebound_server::valkey::{Addr, Command, Reply};
+
+/// The progress of a refresh.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+enum RefreshState {
+    /// No refresh is running.
+    None,
+    /// Waiting for a connection, which has its own timeout.
+    Connecting,
+    /// Waiting for the reply on this connection.
+    Sent(u32),
+    /// Waiting until the deadline to query the next node.
+    Backoff,
+}
+
+/// A cluster client's slot map and the state of its refresh.
+#[derive(Clone, Debug, Hash)]
+pub(super) struct TopologyState {
+    pub slots: SlotCache,
+    query: RefreshState,
+    /// The node to query.
+    addr: Addr,
+    /// Failed queries in the current round. A round covers all known nodes.
+    tried: u32,
+    rounds: u32,
+    deadline: Time,
+    /// The start of the latest refresh.
+    began: Option<Time>,
+    /// The time of the next periodic or delayed refresh.
+    due: Time,
+    /// Events counted towards `EveryNth`.
+    counted: u32,
+    /// A reusable buffer for splitting a pipeline: each node with its batch.
+    pub parts: Vec<(Addr, u16)>,
+}
+
+impl TopologyState {
+    pub(super) fn new() -> TopologyState {
+        TopologyState {
+            slots: SlotCache::default(),
+            query: RefreshState::None,
+            addr: Addr(0),
+            tried: 0,
+            rounds: 0,
+            deadline: Time::NEVER,
+            began: None,
+            due: Time::NEVER,
+            counted: 0,
+            parts: Vec::new(),
+        }
+    }
+
+    pub(super) fn clear(&mut self, seed: Addr) {
+        self.slots.clear(seed);
+        self.query = RefreshState::None;
+        self.tried = 0;
+        self.rounds = 0;
+        self.deadline = Time::NEVER;
+        self.began = None;
+        self.due = Time::NEVER;
+        self.counted = 0;
+    }
+
+    /// Counts an event, and returns true if it calls for an immediate refresh.
+    fn should_refresh(&mut self, refresh: RefreshPolicy, now: Time) -> bool {
+        match refresh {
+            RefreshPolicy::Never => false,
+            RefreshPolicy::AtOnce => true,
+            RefreshPolicy::AtMostEvery(span) => {
+                self.began.is_none_or(|began| now.since(began) >= span)
+            }
+            RefreshPolicy::After(wait) => {
+                self.due = self.due.min(now + wait);
+                false
+            }
+            RefreshPolicy::EveryNth(n) => {
+                self.counted += 1;
+                let asks = self.counted >= n;
+                if asks {
+                    self.counted = 0;
+                }
+                asks
+            }
+        }
+    }
+
+    /// Ends a refresh and schedules the next periodic one.
+    fn finish(&mut self, spec: &ClientSpec, now: Time, draining: bool) {
+        self.query = RefreshState::None;
+        let every = spec.policy.cluster.as_ref().and_then(|policy| policy.every);
+        self.due = match every {
+            Some(period) if !draining => now + period,
+            Some(_) | None => Time::NEVER,
+        };
+    }
+
+    fn due(&self) -> Time {
+        match self.query {
+            RefreshState::None => self.due,
+            RefreshState::Connecting | RefreshState::Sent(_) | RefreshState::Backoff => {
+                self.deadline
+            }
+        }
+    }
+}
+
+impl Client {
+    /// Starts a cluster client by querying its seed node.
+    pub(super) fn join_cluster(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let seed = self.primary;
+        let topology = self
+            .topology
+            .get_or_insert_with(|| Box::new(TopologyState::new()));
+        topology.clear(seed);
+        if !has_no_map(spec) {
+            self.start_refresh(spec, ctx, Some(seed));
+        }
+    }
+
+    /// Returns the refresh's next deadline.
+    #[inline]
+    pub(super) fn topology_due(&self) -> Time {
+        self.topology
+            .as_ref()
+            .map_or(Time::NEVER, |topology| topology.due())
+    }
+
+    pub(super) fn run_topology(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let Some(topology) = &mut self.topology else {
+            return;
+        };
+        if topology.due() > ctx.now {
+            return;
+        }
+        match topology.query {
+            RefreshState::None => self.start_refresh(spec, ctx, None),
+            RefreshState::Backoff => self.query_next_node(spec, ctx),
+            // The reply timed out. Closing the connection fails the query.
+            RefreshState::Sent(slot) => self.close_after_timeout(spec, ctx, slot, None),
+            RefreshState::Connecting => topology.deadline = Time::NEVER,
+        }
+    }
+
+    /// Applies a refresh rule to an event. `redirector` is the sender if the event is a redirect.
+    pub(super) fn refresh(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        refresh: RefreshPolicy,
+        redirector: Option<Addr>,
+    ) {
+        let (Some(topology), Some(policy)) = (&mut self.topology, &spec.policy.cluster) else {
+            return;
+        };
+        if topology.should_refresh(refresh, ctx.now) && topology.query == RefreshState::None {
+            let target = match policy.ask {
+                RefreshTarget::Any => None,
+                RefreshTarget::Redirector => redirector,
+            };
+            self.start_refresh(spec, ctx, target);
+        }
+    }
+
+    /// Applies `on_trouble` if the policy lists `trigger` as a trigger.
+    pub(super) fn on_refresh_trigger(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        trigger: RefreshTrigger,
+    ) {
+        let policy = spec.policy.cluster.as_ref();
+        if let Some(policy) = policy.filter(|policy| policy.trouble.contains(&trigger)) {
+            self.refresh(spec, ctx, policy.on_trouble, None);
+        }
+    }
+
+    /// Starts a refresh at `target`, or at a random known node.
+    fn start_refresh(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>, target: Option<Addr>) {
+        let Some(topology) = &mut self.topology else {
+            return;
+        };
+        topology.addr = target.unwrap_or_else(|| {
+            let known = topology.slots.count();
+            let drawn = match known {
+                0 | 1 => 0,
+                _ => {
+                    let (stream, known) = (ctx.policy_stream, u64::from(known));
+                    ctx.chooser
+                        .one_of(stream, "refresh-at", known, Calm::InTurn)
+                        as u32
+                }
+            };
+            topology.slots.nth(drawn)
+        });
+        topology.tried = 0;
+        topology.rounds = 0;
+        topology.began = Some(ctx.now);
+        self.query_next_node(spec, ctx);
+    }
+
+    fn query_next_node(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let Some(topology) = &mut self.topology else {
+            return;
+        };
+        topology.query = RefreshState::Connecting;
+        topology.deadline = Time::NEVER;
+        let addr = topology.addr;
+        let slot = self.query_connection(spec, ctx, addr);
+        let conn = self.conns.at(slot);
+        if conn.state == ConnState::Ready {
+            self.send_topology_query(spec, ctx, slot);
+        } else {
+            conn.asks_topology = true;
+        }
+    }
+
+    /// Sends `CLUSTER SLOTS` on a ready connection.
+    pub(super) fn send_topology_query(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+    ) {
+        self.discard_open_multi(ctx, slot);
+        self.send(
+            ctx,
+            slot,
+            InternalRequest::Topology.tag(),
+            Command::ClusterSlots,
+        );
+        if let Some(topology) = &mut self.topology {
+            topology.query = RefreshState::Sent(slot);
+            let cluster = spec.policy.cluster.as_ref();
+            let own = cluster.and_then(|cluster| cluster.ask_timeout);
+            topology.deadline = ctx.now + own.unwrap_or_else(|| spec.policy.reply_timeout());
+        }
+    }
+
+    /// Handles the reply to `CLUSTER SLOTS`.
+    pub(super) fn on_topology_reply(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+        reply: Reply,
+    ) {
+        self.finish_query(spec, ctx, slot);
+
+        let Some(topology) = &mut self.topology else {
+            return;
+        };
+        if topology.query != RefreshState::Sent(slot) {
+            return;
+        }
+        let Reply::Topology(table) = reply else {
+            self.on_topology_failed(spec, ctx);
+            return;
+        };
+        let first = !topology.slots.is_filled();
+        topology.slots.fill(table, ctx.topologies);
+        topology.finish(spec, ctx.now, self.draining);
+        if first && spec.policy.warm_up {
+            self.warm_up(spec, ctx);
+        }
+        let mut left = self.batches.all();
+        while let Some(batch) = self.batches.unpark(&mut left, ParkReason::SlotMap) {
+            self.dispatch(spec, ctx, batch);
+        }
+    }
+
+    /// Ensures a connection to every known node.
+    fn warm_up(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let count = self
+            .topology
+            .as_ref()
+            .map_or(0, |topology| topology.slots.count());
+        for place in 0..count {
+            let Some(topology) = &self.topology else {
+                return;
+            };
+            let addr = topology.slots.nth(place);
+            self.connection_to(spec, ctx, ConnClass::Shared, addr);
+            if spec.policy.ask_over == QueryConnection::Own {
+                self.query_connection(spec, ctx, addr);
+            }
+        }
+    }
+
+    /// Moves on to the next node after a failed query. This goes through the timer, so that nodes
+    /// that refuse connections cannot cause unbounded recursion.
+    pub(super) fn on_topology_failed(&mut self, spec: &ClientSpec, ctx: &mut Context<'_>) {
+        let Some(topology) = &mut self.topology else {
+            return;
+        };
+        topology.tried += 1;
+        topology.addr = topology.slots.after(topology.addr);
+        topology.query = RefreshState::Backoff;
+        topology.deadline = ctx.now;
+        if topology.tried < topology.slots.count() {
+            return;
+        }
+        if topology.slots.is_filled() || (self.draining && self.open == 0) {
+            // Every node has failed: keep the old map.
+            topology.finish(spec, ctx.now, self.draining);
+            return;
+        }
+        topology.tried = 0;
+        let wait = (spec.policy.dial_backoff).wait(topology.rounds, "refresh-wait", ctx);
+        topology.rounds = topology.rounds.saturating_add(1);
+        topology.deadline = ctx.now + wait;
+    }
+
+    /// Handles a closed connection. The query fails if it was sent there or `waited_for_it`;
+    /// otherwise the loss counts as the trigger `trouble`.
+    pub(super) fn on_topology_conn_lost(
+        &mut self,
+        spec: &ClientSpec,
+        ctx: &mut Context<'_>,
+        slot: u32,
+        waited_for_it: bool,
+        trouble: RefreshTrigger,
+    ) {
+        let asked = self
+            .topology
+            .as_ref()
+            .is_some_and(|topology| topology.query == RefreshState::Sent(slot));
+        if asked || waited_for_it {
+            self.on_topology_failed(spec, ctx);
+        } else {
+            self.on_refresh_trigger(spec, ctx, trouble);
+        }
+    }
+
+    /// Stops periodic refreshes.
+    pub(super) fn stop_topology_refresh(&mut self) {
+        if let Some(topology) = &mut self.topology {
+            topology.due = Time::NEVER;
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! Backoff between attempts, with jitter.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::all_fields_optional;
+use crate::interface::Context;
+use rebound_engine::Duration;
+
+/// The wait before attempt k, counted from zero. Its bound is max(`low`, min(`base` × `factor`^k,
+/// `high`)). Without `jitter`, the wait is uniformly random between `low` and that bound. With
+/// `jitter`, it is the bound plus a uniformly random part of `jitter`.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(transform = all_fields_optional)]
+pub struct Backoff {
+    /// The shortest wait.
+    pub low: Duration,
+    /// The longest wait.
+    pub high: Duration,
+    /// The bound for the first attempt.
+    pub base: Duration,
+    /// The growth factor. Zero means linear growth by `base` per attempt.
+    pub factor: u32,
+    /// The largest random addition to the bound; `null` makes the whole wait random.
+    #[serde(default)]
+    pub jitter: Option<Duration>,
+}
+
+impl Backoff {
+    /// No wait.
+    pub const NONE: Backoff = Backoff {
+        low: Duration::ZERO,
+        high: Duration::ZERO,
+        base: Duration::ZERO,
+        factor: 1,
+        jitter: None,
+    };
+
+    /// The bounce guard's backoff, with TiKV's numbers: min(500, 2·2^k) ms with jitter
+    /// (tikv/client-go b75f6ef, config/retry/config.go:127-128).
+    pub const GUARD: Backoff = Backoff {
+        low: Duration::millis(1),
+        high: Duration::millis(500),
+        base: Duration::millis(2),
+        factor: 2,
+        jitter: None,
+    };
+
+    /// Returns a backoff that always waits for `wait`.
+    pub(crate) const fn constant(wait: Duration) -> Backoff {
+        Backoff {
+            low: wait,
+            high: wait,
+            base: wait,
+            factor: 1,
+            jitter: None,
+        }
+    }
+
+    /// Returns a backoff with full jitter, whose bound doubles from `base` up to `high`.
+    pub(crate) const fn exponential(base: Duration, high: Duration) -> Backoff {
+        Backoff {
+            low: Duration::ZERO,
+            high,
+            base,
+            factor: 2,
+            jitter: None,
+        }
+    }
+
+    /// Returns the bound for attempt `k`, before jitter.
+    #[inline]
+    fn bound(&self, k: u32) -> Duration {
+        if self.high <= self.low {
+            return self.low;
+        }
+        let grown = self.base.times(match self.factor {
+            0 => u64::from(k) + 1,
+            factor => u64::from(factor).saturating_pow(k),
+        });
+        self.low.max(self.high.min(grown))
+    }
+
+    /// Returns the shortest and the longest wait before attempt `k`.
+    #[inline]
+    pub fn bounds(&self, k: u32) -> (Duration, Duration) {
+        let grown = self.bound(k);
+        match self.jitter {
+            None => (self.low, grown),
+            Some(jitter) => (grown, grown + jitter),
+        }
+    }
+
+    /// Returns the wait before attempt `k`. Makes a random choice named `topic` only if the bounds
+    /// differ.
+    #[inline]
+    pub fn wait(&self, k: u32, topic: &'static str, ctx: &mut Context<'_>) -> Duration {
+        let (shortest, longest) = self.bounds(k);
+        if shortest == longest {
+            return shortest;
+        }
+        (ctx.chooser).between(ctx.policy_stream, topic, shortest, longest)
+    }
+}
+
+impl Default for Backoff {
+    fn default() -> Self {
+        Backoff::NONE
+    }
+}

@@ -1,0 +1,307 @@
+//! Client policies: a library's handling of redirects, errors, timeouts and connections, as data.
+
+mod backoff;
+mod cluster;
+mod sentinel;
+
+use schemars::{JsonSchema, Schema};
+use serde::{Deserialize, Serialize};
+
+pub use self::backoff::Backoff;
+pub(crate) use self::cluster::default_triggers;
+pub use self::cluster::{
+    ClusterPolicy, ReadFrom, RefreshPolicy, RefreshTarget, RefreshTrigger, SelfRedirectAction,
+    SendTo,
+};
+pub use self::sentinel::{SentinelOrder, SentinelPolicy, SentinelQuery};
+use rebound_engine::{Duration, Time};
+
+/// The behaviour of a client library.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Policy {
+    /// If true, the library sends `CLIENT CAPA redirect` on each new connection.
+    pub capa: bool,
+    /// If true, it sends `READONLY` on each new connection.
+    pub readonly: bool,
+    /// The response to a redirect.
+    pub redirect: RedirectAction,
+    /// If false, a redirect of a transaction surfaces to the application.
+    #[serde(default = "yes")]
+    pub follow_transactions: bool,
+    /// If false, a redirect of a pipeline surfaces to the application.
+    #[serde(default = "yes")]
+    pub follow_pipelines: bool,
+    /// Redirects that one command may follow before the error reaches the application; `null`
+    /// for no limit.
+    pub max_redirects: Option<u32>,
+    /// The same limit for a transaction; `null` to use `max_redirects`.
+    #[serde(default)]
+    pub max_transaction_redirects: Option<u32>,
+    /// The total time for which one command may be redirected and retried; `null` for no limit.
+    pub redirect_deadline: Option<Duration>,
+    /// The wait before following a redirect.
+    pub redirect_delay: Backoff,
+    /// The bounce guard: an extra wait before following a redirect to a node that has already
+    /// redirected this command; `null` for none.
+    pub bounce_guard: Option<Backoff>,
+    /// The handling of the epoch in a redirect, which servers add under the remedy
+    /// `epoch-redirect`.
+    #[serde(default)]
+    pub epochs: EpochPolicy,
+    /// The scope of a redirect: one command or the whole client.
+    pub scope: RedirectScope,
+    /// The connection that is used to reach a redirect's target.
+    pub reach: RedirectConnection,
+    /// The time for which an abandoned connection stays open.
+    pub linger: Duration,
+    /// If true, a redirect that arrives on an abandoned connection is ignored, and the command is
+    /// resent to the current primary.
+    pub stale_filter: bool,
+    /// If true, a redirected command is resent to the same node (a library that knows only one
+    /// node).
+    pub same_node_only: bool,
+    /// The timeout of a connection attempt.
+    pub dial_timeout: Duration,
+    /// If true, the library silently resubscribes after losing a subscriber's connection. Otherwise
+    /// it tells the application that the subscription has ended.
+    #[serde(default)]
+    pub resubscribe: bool,
+    /// If true, the library connects to every node at the start.
+    #[serde(default)]
+    pub warm_up: bool,
+    /// The connection that is used for `ROLE` and `CLUSTER SLOTS`.
+    #[serde(default)]
+    pub ask_over: QueryConnection,
+    /// The wait between failed connection attempts.
+    pub dial_backoff: Backoff,
+    /// Failed connection attempts for one command before the error reaches the application;
+    /// `null` for no limit.
+    pub dial_attempts: Option<u32>,
+    /// The timeout of a reply; `null` for no limit.
+    pub command_timeout: Option<Duration>,
+    /// The response to a reply timeout.
+    #[serde(default)]
+    pub on_timeout: TimeoutAction,
+    /// The time from its issue for which a command may wait for a usable connection; `null` for no
+    /// limit.
+    #[serde(default)]
+    pub unsent_timeout: Option<Duration>,
+    /// The number of times that a command is resent after a timeout or a lost connection; `null`
+    /// for no limit. If `on_timeout` is `keep`, only lost connections count.
+    pub timeout_resends: Option<u32>,
+    /// The wait before each resend.
+    #[serde(default)]
+    pub resend_delay: Backoff,
+    /// The response to `-READONLY`.
+    pub on_readonly: ErrorAction,
+    /// The response to other errors that indicate a failover (`-UNBLOCKED`, `-LOADING`,
+    /// `-MASTERDOWN`).
+    pub on_transient: ErrorAction,
+    /// The response to `-LOADING`; `null` to use `on_transient`.
+    #[serde(default)]
+    pub on_loading: Option<ErrorAction>,
+    /// The response to `-MASTERDOWN`; `null` to use `on_transient`.
+    #[serde(default)]
+    pub on_masterdown: Option<ErrorAction>,
+    /// The response to `-NOREPLICAS`.
+    #[serde(default)]
+    pub on_noreplicas: ErrorAction,
+    /// The response to a lost connection or a failed connection attempt.
+    #[serde(default)]
+    pub on_disconnect: DisconnectAction,
+    /// The interval at which the client sends `ROLE` to its node; `null` for never. If the node is
+    /// a replica, the client switches to that replica's primary.
+    pub refresh: Option<Duration>,
+    /// The wait before sending `ROLE` to the primary that such a reply named.
+    #[serde(default)]
+    pub refresh_delay: Backoff,
+    /// The part of a pipeline that is resent when one of its commands is redirected.
+    pub batch: PipelineRetry,
+    /// The application's response to a redirect that surfaces as an error.
+    pub application: ApplicationAction,
+    /// Discovery of the primary through Sentinel; `null` for a library that does not use Sentinel.
+    #[serde(default)]
+    pub sentinel: Option<SentinelPolicy>,
+    /// The behaviour in a cluster; `null` for a library without cluster support.
+    #[serde(default)]
+    pub cluster: Option<ClusterPolicy>,
+}
+
+impl Policy {
+    /// Returns the reply timeout. Without a limit it is the maximum duration, so that the deadline
+    /// saturates to [`Time::NEVER`].
+    pub(crate) fn reply_timeout(&self) -> Duration {
+        self.command_timeout.unwrap_or(Duration(u64::MAX))
+    }
+
+    /// Returns the time at which a command issued at `issued_at` fails if it is still unsent.
+    pub(crate) fn unsent_deadline(&self, issued_at: Time) -> Time {
+        issued_at + self.unsent_timeout.unwrap_or(Duration(u64::MAX))
+    }
+}
+
+/// Makes every field optional in the schema, because a scenario lists only the fields that differ
+/// from the preset.
+fn all_fields_optional(schema: &mut Schema) {
+    schema.remove("required");
+}
+
+const fn yes() -> bool {
+    true
+}
+
+/// A library's response to a redirect.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RedirectAction {
+    /// Follows it.
+    Follow,
+    /// Reports it to the application as an error.
+    Surface,
+}
+
+/// A library's handling of the epoch in a redirect.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[serde(rename = "Epochs")]
+pub enum EpochPolicy {
+    /// Ignores a redirect that is older than the last one it followed: waits between 1 and 500 ms,
+    /// then resends to the same node. After ignoring 32 in a row, it follows the next one.
+    #[default]
+    Compare,
+    /// Follows every redirect, like a library that does not support epochs.
+    Ignore,
+}
+
+/// The part of a client that follows a redirect.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[serde(rename = "Scope")]
+pub enum RedirectScope {
+    /// Only the redirected command. The client keeps its current primary.
+    Command,
+    /// The whole client.
+    Client,
+}
+
+/// The connection that is used to reach a redirect's target.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[serde(rename = "Reach")]
+pub enum RedirectConnection {
+    /// A connection that is kept open to each node.
+    Warm,
+    /// A new connection each time. Concurrent redirects share one attempt.
+    Dial,
+    /// A new pool. Every connection of the old pool is closed.
+    NewPool,
+}
+
+/// The connection that a library uses for its own queries.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[serde(rename = "AskOver")]
+pub enum QueryConnection {
+    /// The connection that carries the application's commands.
+    #[default]
+    Shared,
+    /// A separate connection that stays open.
+    Own,
+    /// A new connection that is closed after the reply.
+    New,
+    /// Like `new` until the first slot map arrives, then like `shared`.
+    NewAtStart,
+}
+
+/// The part of a pipeline that is resent after a redirect.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[serde(rename = "Batch")]
+pub enum PipelineRetry {
+    /// The redirected commands.
+    Each,
+    /// The whole pipeline, including the commands that succeeded.
+    Whole,
+    /// The first redirected command and all later ones.
+    FromFirst,
+}
+
+/// A library's response to a reply timeout.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum TimeoutAction {
+    /// Closes the connection. All commands on it are resent, subject to `timeout_resends`.
+    #[default]
+    Close,
+    /// Reports the timeout to the application, keeps the connection open and ignores the late
+    /// reply. A connection with a blocking command is closed.
+    Keep,
+}
+
+/// A library's response to an error reply.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub enum ErrorAction {
+    /// Reports it to the application.
+    #[default]
+    Surface,
+    /// Sends the command to the same node again.
+    Retry {
+        /// The maximum number of retries.
+        attempts: u32,
+        /// The wait before each retry.
+        backoff: Backoff,
+    },
+    /// Abandons the connection and resends the command to the same address on a new one.
+    Reconnect {
+        /// The maximum number of retries.
+        attempts: u32,
+        /// The wait before each retry.
+        backoff: Backoff,
+    },
+    /// Reports it to the application, and closes the connection.
+    Leave,
+    /// Finds the primary, by sending `ROLE` to each node or by asking
+    /// [Sentinels](Policy::sentinel), and sends the command there.
+    Rediscover {
+        /// The maximum number of rounds over all nodes or Sentinels.
+        attempts: u32,
+        /// The wait between rounds.
+        backoff: Backoff,
+    },
+}
+
+/// A library's response to a lost connection or a failed connection attempt, while the command may
+/// still be resent.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub enum DisconnectAction {
+    /// Connects to the same node again.
+    #[default]
+    Redial,
+    /// Finds the primary, by sending `ROLE` to each node or by asking
+    /// [Sentinels](Policy::sentinel), and sends the command there.
+    Rediscover {
+        /// The maximum number of rounds over all nodes or Sentinels.
+        attempts: u32,
+        /// The wait between rounds.
+        backoff: Backoff,
+    },
+}
+
+/// The application's response to a redirect that surfaces as an error.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+#[serde(rename = "Application")]
+pub enum ApplicationAction {
+    /// Gives up.
+    GiveUp,
+    /// Resends the command to the redirect's target.
+    Retry {
+        /// The maximum number of retries.
+        attempts: u32,
+        /// The wait before each retry.
+        backoff: Backoff,
+    },
+}

@@ -1,0 +1,382 @@
+//! Presets of standalone clients without `CLIENT CAPA redirect`, in their default configuration.
+
+use super::Preset;
+use super::neutral::no_capa;
+use super::redirecting::valkey_go;
+use crate::policy::{Backoff, ErrorAction, Policy, RedirectAction, TimeoutAction};
+use rebound_engine::Duration;
+
+pub(super) const GO_REDIS: Preset = Preset {
+    name: "go-redis",
+    aliases: &[],
+    id: "P6",
+    represents: "go-redis: no capability; READONLY and other transient errors are retried three \
+                 times at the same address",
+    source: "redis/go-redis 216593c: options.go:485-563, internal.go:8-26, error.go:128",
+    release: Some("go-redis 9.22.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "options.go:485-487: dial_timeout",
+        "options.go:518-525: command_timeout",
+        "options.go:547-564: dial_attempts timeout_resends",
+        "internal.go:8-26: dial_backoff",
+        "error.go:84-175: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        "pubsub.go (conn, resubscribe): resubscribe",
+    ],
+    build: go_redis,
+};
+
+pub(super) const IOREDIS: Preset = Preset {
+    name: "ioredis",
+    aliases: &["iovalkey"],
+    id: "P6",
+    represents: "ioredis: waits for a reply as long as the connection lives, and resends \
+                 unanswered commands after a disconnect",
+    source: "redis/ioredis v6.0.0",
+    release: Some("ioredis 6.0.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "lib/redis/RedisOptions.ts:287: dial_timeout",
+        "lib/redis/RedisOptions.ts:291-296: dial_backoff",
+        "lib/redis/event_handler.ts:411-423: dial_attempts",
+        "lib/Redis.ts:523: command_timeout on_timeout unsent_timeout",
+        "lib/redis/RedisOptions.ts:329: timeout_resends",
+        "lib/redis/RedisOptions.ts:332: on_readonly on_transient on_loading on_masterdown",
+        "lib/redis/RedisOptions.ts:332: on_noreplicas",
+        "lib/redis/RedisOptions.ts:333: readonly",
+        "lib/redis/RedisOptions.ts (autoResubscribe): resubscribe",
+    ],
+    build: ioredis,
+};
+
+pub(super) const JEDIS: Preset = Preset {
+    name: "jedis",
+    aliases: &[],
+    id: "P6",
+    represents: "jedis: a pool whose commands fail at the first timeout or lost connection",
+    source: "redis/jedis v7.5.3",
+    release: Some("jedis 7.5.3"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "Protocol.java:27: dial_timeout command_timeout",
+        "DefaultCommandExecutor.java:22-26: dial_attempts timeout_resends on_readonly",
+        "DefaultCommandExecutor.java:22-26: on_transient on_loading on_masterdown on_noreplicas",
+        "DefaultCommandExecutor.java:22-26: on_disconnect",
+        "Connection.java:363-373: on_timeout",
+    ],
+    build: jedis,
+};
+
+pub(super) const LETTUCE: Preset = Preset {
+    name: "lettuce",
+    aliases: &[],
+    id: "P6",
+    represents: "lettuce: a command has 60 s, also while the connection is being renewed, and is sent again on the new one",
+    source: "redis/lettuce 7.7.0.RELEASE",
+    release: Some("lettuce 7.7.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "SocketOptions.java:37: dial_timeout",
+        "Delay.java:44-50: dial_backoff",
+        "RedisURI.java:225: command_timeout unsent_timeout",
+        "CommandExpiryWriter.java:187-207: on_timeout",
+        "DefaultEndpoint.java:146: timeout_resends",
+        "StatefulRedisPubSubConnectionImpl.java (activated, resubscribe): resubscribe",
+    ],
+    build: lettuce,
+};
+
+pub(super) const NODE_REDIS: Preset = Preset {
+    name: "node-redis",
+    aliases: &[],
+    id: "P6",
+    represents: "node-redis: a command that has been sent waits for as long as the connection lives and fails with it; one that has not been sent gives up after 5 s",
+    source: "redis/node-redis redis@6.2.1",
+    release: Some("node-redis 6.2.1"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "packages/client/lib/client/socket.ts:107: dial_timeout",
+        "packages/client/lib/client/socket.ts:500-512: dial_backoff dial_attempts",
+        "packages/client/lib/client/commands-queue.ts:626-629: command_timeout on_timeout",
+        "packages/client/lib/defaults.ts:3: unsent_timeout",
+        "packages/client/lib/client/index.ts:1043-1044: timeout_resends",
+        "packages/client/lib/client/pub-sub.ts (resubscribe): resubscribe",
+    ],
+    build: node_redis,
+};
+
+pub(super) const VALKEY_GLIDE: Preset = Preset {
+    name: "valkey-glide",
+    aliases: &["glide"],
+    id: "P6",
+    represents: "valkey-glide without a cluster: a command has 250 ms in all, and the primary is looked up once",
+    source: "valkey-io/valkey-glide v2.5.1",
+    release: Some("valkey-glide 2.5.1"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "glide-core/src/client/types.rs:57: dial_timeout",
+        "glide-core/redis-rs/redis/src/retry_strategies.rs:17-111: dial_backoff dial_attempts",
+        "glide-core/src/client/mod.rs:55: command_timeout unsent_timeout",
+        "glide-core/src/client/mod.rs:336: on_timeout",
+        "glide-core/src/client/standalone_client.rs:759-776: timeout_resends on_readonly",
+        "glide-core/src/client/standalone_client.rs:759-776: on_transient on_loading",
+        "glide-core/src/client/standalone_client.rs:759-776: on_masterdown on_noreplicas",
+        "glide-core/src/client/standalone_client.rs:759-776: on_disconnect",
+    ],
+    build: glide,
+};
+
+pub(super) const REDIS_PY: Preset = Preset {
+    name: "redis-py",
+    aliases: &[],
+    id: "P6",
+    represents: "redis-py, blocking or with asyncio: tries again ten times after a timeout or a \
+                 lost connection",
+    source: "redis/redis-py 8.2.1",
+    release: Some("redis-py 8.2.1"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "redis/_defaults.py:7-8: dial_timeout command_timeout",
+        "redis/_defaults.py:37-39: dial_attempts timeout_resends",
+        "redis/backoff.py:193-194: dial_backoff resend_delay",
+        "redis/client.py:959-985: on_timeout on_disconnect on_readonly on_transient on_noreplicas",
+        "redis/exceptions.py (BusyLoadingError is a ConnectionError): on_loading",
+    ],
+    build: redis_py,
+};
+
+pub(super) const REDIS_RS: Preset = Preset {
+    name: "redis-rs",
+    aliases: &[],
+    id: "P6",
+    represents: "redis-rs' blocking connection: no reply timeout, and one attempt at everything",
+    source: "redis-rs/redis-rs redis-1.8.5",
+    release: Some("redis-rs 1.8.5"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "redis/src/client.rs:66-68: dial_attempts command_timeout",
+        "redis/src/connection.rs:2111: timeout_resends on_readonly on_transient on_noreplicas",
+    ],
+    build: bare_connection,
+};
+
+pub(super) const FRED: Preset = Preset {
+    name: "fred",
+    aliases: &[],
+    id: "P6",
+    represents: "fred with its default ReconnectPolicy: connects again after a second; three \
+                 attempts, no reply timeout",
+    source: "aembke/fred.rs v10.1.0",
+    release: Some("fred 10.1.0"),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "src/types/config.rs:124-133: dial_backoff dial_attempts",
+        "src/types/config.rs:474-488: dial_timeout timeout_resends",
+        "src/types/config.rs:535-538: command_timeout",
+        "src/router/utils.rs:383-408: resend_delay on_disconnect",
+        "src/router/responses.rs:282-293: on_readonly on_transient on_noreplicas",
+    ],
+    build: fred,
+};
+
+pub(super) const HIREDIS: Preset = Preset {
+    name: "hiredis",
+    aliases: &[],
+    id: "P6",
+    represents: "hiredis' blocking API: no reply timeout, and one attempt at everything",
+    source: "redis/hiredis v0.14.1",
+    release: Some("hiredis 0.14.1"),
+    read: &[
+        "no CLIENT CAPA on the wire: capa",
+        "hiredis.h:153-163: dial_attempts timeout_resends command_timeout",
+    ],
+    build: bare_connection,
+};
+
+pub(super) const VALKEY_GO_FAILOVER: Preset = Preset {
+    name: "valkey-go-failover",
+    aliases: &[],
+    id: "P7",
+    represents: "valkey-go with the proposed detection of failovers: on READONLY it asks all nodes ROLE",
+    source: "valkey-io/valkey-go 57e4802 and pull request 142",
+    release: Some("valkey-go, pull request 142 (open)"),
+    read: &[
+        "pull request 142: capa on_readonly refresh",
+        "retry.go:11-27: dial_backoff",
+        "valkey.go:55: dial_timeout",
+        "valkey.go:512-513: command_timeout",
+    ],
+    build: valkey_go_failover,
+};
+
+pub(super) fn go_redis() -> Policy {
+    // 10 ms + rand(10 ms · 2^n), at most 1 s.
+    let backoff = Backoff {
+        low: Duration::millis(10),
+        high: Duration::secs(1),
+        base: Duration::millis(20),
+        factor: 2,
+        jitter: None,
+    };
+    let retry = ErrorAction::Retry {
+        attempts: 3,
+        backoff,
+    };
+    Policy {
+        dial_backoff: backoff,
+        dial_attempts: Some(4),
+        on_readonly: retry,
+        on_loading: Some(retry),
+        on_masterdown: Some(retry),
+        on_noreplicas: retry,
+        resubscribe: true,
+        ..no_capa()
+    }
+}
+
+/// Returns a backoff that doubles exactly from `base` up to `high`, plus `jitter`.
+pub(super) const fn doubling(base: Duration, high: Duration, jitter: Duration) -> Backoff {
+    Backoff {
+        low: Duration::ZERO,
+        high,
+        base,
+        factor: 2,
+        jitter: Some(jitter),
+    }
+}
+
+/// After 20 failed attempts the library drops all queued commands. It gives up a partly answered
+/// pipeline when the connection is lost; the model resends the rest.
+fn ioredis() -> Policy {
+    Policy {
+        dial_timeout: Duration::secs(10),
+        dial_backoff: doubling(
+            Duration::millis(50),
+            Duration::secs(5),
+            Duration::millis(200),
+        ),
+        dial_attempts: Some(20),
+        command_timeout: None,
+        timeout_resends: None,
+        resubscribe: true,
+        ..no_capa()
+    }
+}
+
+pub(super) fn jedis() -> Policy {
+    Policy {
+        dial_timeout: Duration::secs(2),
+        dial_attempts: Some(1),
+        command_timeout: Some(Duration::secs(2)),
+        timeout_resends: Some(0),
+        ..no_capa()
+    }
+}
+
+/// The library's 60 s timeout runs from the command's issue; the model allows 60 s for each send.
+pub(super) fn lettuce() -> Policy {
+    Policy {
+        dial_timeout: Duration::secs(10),
+        dial_backoff: doubling(Duration::millis(1), Duration::secs(30), Duration::ZERO),
+        command_timeout: Some(Duration::secs(60)),
+        on_timeout: TimeoutAction::Keep,
+        unsent_timeout: Some(Duration::secs(60)),
+        timeout_resends: None,
+        resubscribe: true,
+        ..no_capa()
+    }
+}
+
+/// The cluster preset shares these timeouts and this backoff.
+pub(super) fn node_redis() -> Policy {
+    Policy {
+        dial_timeout: Duration::secs(5),
+        dial_backoff: doubling(
+            Duration::millis(50),
+            Duration::secs(2),
+            Duration::millis(200),
+        ),
+        command_timeout: None,
+        unsent_timeout: Some(Duration::secs(5)),
+        timeout_resends: Some(0),
+        resubscribe: true,
+        ..no_capa()
+    }
+}
+
+/// The library draws a wait and then caps it at 1 s. The model caps first, so its last waits are
+/// shorter.
+pub(super) fn redis_py() -> Policy {
+    let backoff = Backoff::exponential(Duration::millis(20), Duration::secs(1));
+    Policy {
+        dial_backoff: backoff,
+        dial_attempts: Some(11),
+        timeout_resends: Some(10),
+        resend_delay: backoff,
+        on_loading: Some(ErrorAction::Reconnect {
+            attempts: 10,
+            backoff,
+        }),
+        ..no_capa()
+    }
+}
+
+/// A single connection that the application replaces before its next command if it has failed.
+fn bare_connection() -> Policy {
+    Policy {
+        dial_attempts: Some(1),
+        command_timeout: None,
+        timeout_resends: Some(0),
+        ..no_capa()
+    }
+}
+
+/// fred's wait before each reconnect.
+pub(super) const FRED_WAIT: Backoff = Backoff {
+    jitter: Some(Duration::millis(100)),
+    ..Backoff::constant(Duration::secs(1))
+};
+
+/// Assumes the default `ReconnectPolicy`. Without one, fred never reconnects.
+pub(super) fn fred() -> Policy {
+    Policy {
+        dial_timeout: Duration::secs(10),
+        dial_backoff: FRED_WAIT,
+        command_timeout: None,
+        timeout_resends: Some(2),
+        resend_delay: FRED_WAIT,
+        ..no_capa()
+    }
+}
+
+/// The model omits the library's jitter of ±20%.
+fn glide() -> Policy {
+    let limit = Some(Duration::millis(250));
+    Policy {
+        dial_timeout: Duration::secs(2),
+        dial_backoff: doubling(
+            Duration::millis(200),
+            Duration::millis(3_200),
+            Duration::ZERO,
+        ),
+        command_timeout: limit,
+        on_timeout: TimeoutAction::Keep,
+        unsent_timeout: limit,
+        timeout_resends: Some(0),
+        ..no_capa()
+    }
+}
+
+/// The library can also compare the list of replicas periodically, which is off by default.
+/// `refresh` models that option.
+fn valkey_go_failover() -> Policy {
+    Policy {
+        capa: false,
+        redirect: RedirectAction::Surface,
+        on_readonly: ErrorAction::Rediscover {
+            attempts: 1,
+            backoff: Backoff::NONE,
+        },
+        ..valkey_go()
+    }
+}

@@ -1,0 +1,12 @@
+//! A wrapper for indexes and caches that are not part of a client's identity.
+
+use std::hash::{Hash, Hasher};
+
+/// A value that is left out of the hash. Clients that differ only in such values behave alike, so
+/// the model checker treats them as one state.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct Unhashed<T>(pub T);
+
+impl<T> Hash for Unhashed<T> {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
