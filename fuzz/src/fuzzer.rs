@@ -1,9 +1,9 @@
-//! What a program of `fuzz_targets/` does: under the fuzzer it is given inputs without end, and
-//! without one it tries the files that it is given.
+//! The entry point of the programs in `fuzz_targets/`. Under libFuzzer a program fuzzes its target;
+//! otherwise it runs the files named on its command line.
 
-use crate::Target;
+use crate::targets::Target;
 
-/// The program for the target of this name.
+/// Defines the program for the target with this name.
 #[macro_export]
 macro_rules! program {
     ($name:literal) => {
@@ -17,15 +17,15 @@ macro_rules! program {
         #[cfg(fuzzing)]
         libfuzzer_sys::fuzz_mutator!(|data: &mut [u8], size: usize, max_size: usize, seed: u32| {
             static INPUTS: std::sync::OnceLock<$crate::Inputs> = std::sync::OnceLock::new();
-            // Half of the time the fuzzer's own changes, which know what it has learnt.
+            // Use libFuzzer's coverage-guided mutations half of the time.
             if seed % 2 == 0 {
                 return libfuzzer_sys::fuzzer_mutate(data, size, max_size);
             }
             let inputs = INPUTS.get_or_init(|| $crate::Inputs::of($crate::Target::named($name)));
             let text = String::from_utf8_lossy(&data[..size]);
-            let changed = inputs.changed(&text, seed.into());
-            let length = changed.len().min(max_size);
-            data[..length].copy_from_slice(&changed.as_bytes()[..length]);
+            let mutated = inputs.mutate(&text, seed.into());
+            let length = mutated.len().min(max_size);
+            data[..length].copy_from_slice(&mutated.as_bytes()[..length]);
             length
         });
 
@@ -36,10 +36,10 @@ macro_rules! program {
     };
 }
 
-/// Gives the target of this name each file that the command line names.
+/// Runs the named target on each file given on the command line.
 ///
 /// # Errors
-/// If one cannot be read.
+/// If a file cannot be read.
 pub fn replay(name: &str) -> std::io::Result<()> {
     for path in std::env::args().skip(1) {
         (Target::named(name).body)(&std::fs::read_to_string(path)?);

@@ -1,4 +1,5 @@
-//! Where inputs come from: the corpus, the repository's own files, and what is made of them.
+//! A target's inputs: its corpus, files from the repository, generated texts, and mutations of
+//! these.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,11 +7,12 @@ use std::path::{Path, PathBuf};
 
 use rebound_generate::Draw;
 
-use crate::Target;
-use crate::mutation::changed;
+use crate::mutation::mutate;
+use crate::targets::Target;
 
-/// Larger files are left out: what is wrong with one is wrong with a small one, too.
-const LARGEST: usize = 24_000;
+/// The size limit for repository files. A bug that a large file triggers shows with a small one
+/// too.
+const MAX_FILE_BYTES: usize = 24_000;
 
 /// The inputs of a target.
 #[derive(Debug)]
@@ -21,22 +23,22 @@ pub struct Inputs {
 }
 
 impl Inputs {
-    /// Reads them.
+    /// Loads the inputs of a target.
     ///
     /// # Panics
-    /// If a folder or a file cannot be read.
+    /// If a directory or a file cannot be read.
     pub fn of(target: &'static Target) -> Inputs {
         let own = Path::new(env!("CARGO_MANIFEST_DIR"));
         let corpus = files(&own.join("corpus").join(target.name));
         let mut texts: Vec<String> = corpus.iter().map(|(_, text)| text.clone()).collect();
-        for (folder, begins, ends) in target.files {
+        for (folder, prefix, suffix) in target.files {
             let found = files(&own.join("..").join(folder)).into_iter();
             let wanted = found.filter(|(name, text)| {
-                name.starts_with(begins) && name.ends_with(ends) && text.len() <= LARGEST
+                name.starts_with(prefix) && name.ends_with(suffix) && text.len() <= MAX_FILE_BYTES
             });
             texts.extend(wanted.map(|(_, text)| text));
         }
-        texts.extend((target.made)());
+        texts.extend((target.generate)());
         Inputs {
             target,
             corpus,
@@ -44,22 +46,22 @@ impl Inputs {
         }
     }
 
-    /// What is kept in the corpus, by the names of files.
+    /// Returns the name and contents of each corpus file.
     pub fn corpus(&self) -> &[(String, String)] {
         &self.corpus
     }
 
-    /// The input of this number: one of all, after a few changes. It is the same each time.
+    /// Returns a mutated input, which is determined by `number`.
     pub fn case(&self, number: u64) -> String {
         let text = self.any(&mut Draw::of(number, "text"));
-        self.changed(text, number)
+        self.mutate(text, number)
     }
 
-    /// `text` after a few changes, which `seed` decides.
-    pub fn changed(&self, text: &str, seed: u64) -> String {
+    /// Returns `text` with a few mutations, which are determined by `seed`.
+    pub fn mutate(&self, text: &str, seed: u64) -> String {
         let mut draw = Draw::of(seed, self.target.name);
         let other = self.any(&mut draw);
-        changed(text, other, self.target.is_right, &mut draw)
+        mutate(text, other, self.target.is_valid, &mut draw)
     }
 
     fn any(&self, draw: &mut Draw) -> &str {
@@ -68,7 +70,7 @@ impl Inputs {
     }
 }
 
-/// The names and the texts of a folder's files, in order.
+/// Returns the name and contents of each file in a directory, sorted by name.
 fn files(folder: &Path) -> Vec<(String, String)> {
     let read = |path: PathBuf| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();

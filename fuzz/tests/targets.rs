@@ -1,7 +1,7 @@
-//! Every target with its corpus, and with the same changed inputs each time.
+//! Runs every fuzz target on its corpus and on a fixed set of mutated inputs.
 //!
-//! `REBOUND_FUZZ_CASES=A..B` says which changed inputs are tried instead of the usual ones.
-//! By default a twentieth of each target's cases is tried; `REBOUND_FUZZ_CASES=all` tries them all.
+//! By default a twentieth of each target's cases runs. `REBOUND_FUZZ_CASES=all` runs all of them,
+//! and `REBOUND_FUZZ_CASES=A..B` runs that range.
 
 use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
@@ -12,10 +12,10 @@ use allocation_counter::measure;
 use rebound_batch::Seeds;
 use rebound_fuzz::{Inputs, TARGETS, Target};
 
-/// How long an input may take. Nearly all take milliseconds, but a machine can be very busy.
-const LONGEST: Duration = Duration::from_secs(120);
+/// The timeout of one input. Nearly all take milliseconds, but the machine may be very busy.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The changed inputs that are tried, by number.
+/// Returns the numbers of the mutated inputs to run.
 fn cases(target: &Target) -> Seeds {
     let Ok(wanted) = std::env::var("REBOUND_FUZZ_CASES") else {
         return Seeds(0..target.cases.div_ceil(20));
@@ -27,30 +27,30 @@ fn cases(target: &Target) -> Seeds {
     cases.unwrap_or_else(|error| panic!("REBOUND_FUZZ_CASES={wanted}: {error}"))
 }
 
-/// Gives a target its inputs, one after the other.
-struct Trial {
+/// Runs a target's inputs under a watchdog and a memory limit.
+struct Harness {
     target: &'static Target,
-    /// The file with the input that is being tried. It stays if the whole process is taken down.
+    /// A file with the current input, which survives if the process aborts.
     input: PathBuf,
     tried: Sender<()>,
 }
 
-impl Trial {
-    fn of(target: &'static Target) -> Trial {
+impl Harness {
+    fn of(target: &'static Target) -> Harness {
         let input = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("fuzz-{}", target.name));
-        let (tried, hears) = channel();
+        let (tried, progress) = channel();
         let shown = input.display().to_string();
-        std::thread::spawn(move || watch(&hears, &shown));
-        Trial {
+        std::thread::spawn(move || watch(&progress, &shown));
+        Harness {
             target,
             input,
             tried,
         }
     }
 
-    fn give(&self, what: &str, text: &str) {
+    fn run(&self, what: &str, text: &str) {
         std::fs::write(&self.input, text).expect("a file for the input");
-        let _named = Named(what, &self.input);
+        let _label = PanicLabel(what, &self.input);
         let taken = measure(|| (self.target.body)(text)).bytes_max;
         let (least, each) = self.target.memory;
         let most = least + each * text.len() as u64;
@@ -59,25 +59,25 @@ impl Trial {
     }
 }
 
-/// Ends the process if an input has no end.
+/// Exits the process if an input times out.
 fn watch(tried: &Receiver<()>, input: &str) {
     loop {
-        match tried.recv_timeout(LONGEST) {
+        match tried.recv_timeout(TIMEOUT) {
             Ok(()) => {}
             Err(RecvTimeoutError::Disconnected) => return,
             Err(RecvTimeoutError::Timeout) => {
-                // What `eprintln` says in a test is lost with the process.
-                let _ = writeln!(stderr(), "no end after {LONGEST:?}: {input}");
+                // The test harness captures `eprintln`, and its output would be lost on exit.
+                let _ = writeln!(stderr(), "no end after {TIMEOUT:?}: {input}");
                 std::process::exit(1);
             }
         }
     }
 }
 
-/// Says which input it was, if the target panics.
-struct Named<'a>(&'a str, &'a Path);
+/// A guard that names the input if the target panics.
+struct PanicLabel<'a>(&'a str, &'a Path);
 
-impl Drop for Named<'_> {
+impl Drop for PanicLabel<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("that was {}, which is in {}", self.0, self.1.display());
@@ -88,12 +88,12 @@ impl Drop for Named<'_> {
 fn try_all(name: &str) {
     let target = Target::named(name);
     let inputs = Inputs::of(target);
-    let trial = Trial::of(target);
+    let harness = Harness::of(target);
     for (file, text) in inputs.corpus() {
-        trial.give(&format!("fuzz/corpus/{name}/{file}"), text);
+        harness.run(&format!("fuzz/corpus/{name}/{file}"), text);
     }
     for case in cases(target).0 {
-        trial.give(&format!("case {case}"), &inputs.case(case));
+        harness.run(&format!("case {case}"), &inputs.case(case));
     }
 }
 

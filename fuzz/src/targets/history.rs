@@ -1,16 +1,15 @@
-//! Texts that may be histories, judged.
+//! The `history` target: parses and checks Jepsen histories.
 
-use rebound_history::{History, ObjectKind, Reading};
+use rebound_history::{History, ObjectKind, ParseOptions};
 
-use super::{MB, assert_explained};
-use crate::Target;
+use super::{MB, Target, assert_explained};
 
 pub(super) const TARGET: Target = Target {
     name: "history",
     body,
-    is_right: |text| History::read(text, &Reading::default()).is_ok(),
+    is_valid: |text| History::read(text, &ParseOptions::default()).is_ok(),
     files: &[("tests/cli/histories", "", "")],
-    made: Vec::new,
+    generate: Vec::new,
     cases: 1_000,
     memory: (200 * MB, 2_000),
 };
@@ -18,12 +17,12 @@ pub(super) const TARGET: Target = Target {
 fn body(text: &str) {
     let objects = ObjectKind::ALL.into_iter().map(Some);
     for object in objects.chain([None]) {
-        let reading = Reading {
+        let options = ParseOptions {
             object,
             initial: None,
         };
-        match History::read(text, &reading) {
-            Err(mistake) => assert_explained(&mistake.to_string()),
+        match History::read(text, &options) {
+            Err(error) => assert_explained(&error.to_string()),
             Ok(history) => {
                 history.judge();
             }

@@ -1,4 +1,4 @@
-//! The targets.
+//! The list of fuzz targets, and their shared assertions.
 
 mod history;
 mod recording;
@@ -11,9 +11,7 @@ mod session;
 mod state;
 mod words;
 
-use crate::Target;
-
-/// All of them.
+/// Every fuzz target.
 pub static TARGETS: [Target; 10] = [
     scenario::TARGET,
     run::TARGET,
@@ -29,14 +27,47 @@ pub static TARGETS: [Target; 10] = [
 
 const MB: u64 = 1_000_000;
 
-/// The longest message: a misplaced megabyte is not repeated.
-const LONGEST: usize = 2_000;
+/// The limit in characters on an error message, which must not echo a huge input.
+const MAX_MESSAGE_CHARS: usize = 2_000;
 
-/// Asserts that a refusal says something, and no more than somebody reads.
+/// Asserts that an error message is neither nearly empty nor too long to read.
 fn assert_explained(message: &str) {
     let length = message.trim().chars().count();
     assert!(
-        (10..=LONGEST).contains(&length),
+        (10..=MAX_MESSAGE_CHARS).contains(&length),
         "{length} characters: {message}"
     );
+}
+
+/// A fuzz target.
+#[derive(Debug)]
+pub struct Target {
+    /// The target's name, and that of its directory in `corpus/`.
+    pub name: &'static str,
+    /// Runs one input.
+    ///
+    /// # Panics
+    /// If the input reveals a bug.
+    pub body: fn(&str),
+    /// Returns true if the target accepts an input instead of rejecting it.
+    pub(crate) is_valid: fn(&str) -> bool,
+    /// Repository files to use as inputs, as directory, name prefix and name suffix.
+    pub(crate) files: &'static [(&'static str, &'static str, &'static str)],
+    /// Generates further inputs.
+    pub(crate) generate: fn() -> Vec<String>,
+    /// The number of mutated inputs that `cargo test` runs in full.
+    pub cases: u64,
+    /// The limit on peak memory in bytes: a constant, and an amount per byte of input.
+    pub memory: (u64, u64),
+}
+
+impl Target {
+    /// Returns the target with this name.
+    ///
+    /// # Panics
+    /// If there is none.
+    pub fn named(name: &str) -> &'static Target {
+        let found = TARGETS.iter().find(|target| target.name == name);
+        found.unwrap_or_else(|| panic!("no target {name}"))
+    }
 }

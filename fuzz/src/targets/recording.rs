@@ -1,21 +1,21 @@
-//! Texts that may be recordings of real servers, shortened and compared with the model.
+//! The `recording` target: parses recordings of real servers, compacts them and compares them with
+//! the model.
 
 use rebound_conform::recording::{Event, Line};
 use rebound_conform::{against_model, cluster, compact, parse, sentinels};
 use rebound_sim::valkey::Behaviour;
 
-use super::{MB, assert_explained};
-use crate::Target;
+use super::{MB, Target, assert_explained};
 
 pub(super) const TARGET: Target = Target {
     name: "recording",
     body,
-    is_right: |text| parse(text).is_ok(),
+    is_valid: |text| parse(text).is_ok(),
     files: &[
         ("sim/conform/tests/recordings/8.0.1", "", ".jsonl"),
         ("sim/conform/tests/recordings/9.1.2", "S6", ".jsonl"),
     ],
-    made: Vec::new,
+    generate: Vec::new,
     cases: 120,
     memory: (100 * MB, 2_000),
 };
@@ -32,8 +32,8 @@ fn body(text: &str) {
     }
 }
 
-/// Compares a recording with few runs of the model. Where those take place by seeds, usually hundreds
-/// are made, all of the same scenario.
+/// Compares a recording with the model. Comparisons that usually run hundreds of seeds run only
+/// one, since all seeds share the scenario.
 fn compare(lines: &[Line]) -> Result<(), String> {
     let behaviour = Behaviour::named("8.0.1").expect("a version");
     let has_sentinels = |line: &Line| matches!(line.event, Event::Sentinels { .. });

@@ -1,4 +1,4 @@
-//! Texts that may be reports or regression seeds.
+//! The `report` target: parses reports and regression seeds.
 
 use rebound_batch::across::{Sightings, follow};
 use rebound_batch::compare::CompareReport;
@@ -7,15 +7,14 @@ use rebound_sim::scenario::phrase;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{MB, assert_explained};
-use crate::Target;
+use super::{MB, Target, assert_explained};
 
 pub(super) const TARGET: Target = Target {
     name: "report",
     body,
-    is_right: is_report,
+    is_valid: is_report,
     files: &[("scenarios", "regressions", ".json")],
-    made: Vec::new,
+    generate: Vec::new,
     cases: 1_500,
     memory: (4 * MB, 200),
 };
@@ -41,7 +40,7 @@ fn is_report(text: &str) -> bool {
     is::<RunReport>(text) || is::<SweepReport>(text) || is::<CompareReport>(text)
 }
 
-/// Reads a report, and what is written of it again.
+/// Parses a report, and checks that it survives a round trip through JSON.
 fn read<T: DeserializeOwned + Serialize>(text: &str) -> Option<T> {
     match serde_json::from_str::<T>(text) {
         Err(error) => {

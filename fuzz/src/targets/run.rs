@@ -1,4 +1,5 @@
-//! Runs of whatever is a valid scenario, told as `rebound replay` does, and from their own schedules.
+//! The `run` target: runs any valid scenario, formats its story as `rebound replay` does, and
+//! replays it from its own schedule.
 
 use std::sync::{Arc, OnceLock};
 
@@ -8,33 +9,31 @@ use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::{NoTrace, Record, Sink};
 use rebound_view::{Filter, Run, Story};
 
-use super::MB;
 use super::scenario::generated;
-use crate::Target;
+use super::{MB, Target};
 
 pub(super) const TARGET: Target = Target {
     name: "run",
     body,
-    is_right: |text| small(text).is_some(),
+    is_valid: |text| small_plan(text).is_some(),
     files: &[("scenarios", "", ".json")],
-    made: || generated(200),
+    generate: || generated(200),
     cases: 250,
     memory: (3 * MEMORY, 200),
 };
 
-/// Events of a run at most: what is wrong with a long run is wrong with a short one soon after its
-/// faults.
+/// The event limit of a run. A bug in a long run also shows in a short one, soon after its faults.
 const EVENTS: u64 = 20_000;
 
-/// Bytes of a run at most.
+/// The memory limit of a run, in bytes.
 const MEMORY: u64 = 50 * MB;
 
 fn body(text: &str) {
-    let Some(plan) = small(text) else {
+    let Some(plan) = small_plan(text) else {
         return;
     };
     let mut runner = Runner::new(Arc::clone(&plan), plan.behaviour);
-    runner.run(1, &mut Told::new(&plan, text.len().is_multiple_of(8)));
+    runner.run(1, &mut StorySink::new(&plan, text.len().is_multiple_of(8)));
     let (report, decided) = runner.record(2, &mut NoTrace);
     let schedule: Schedule = decided.into_iter().collect();
     let same = runner.follow(2, &schedule, &mut NoTrace);
@@ -44,17 +43,17 @@ fn body(text: &str) {
     );
 }
 
-/// A run as it is told.
-struct Told {
+/// A sink that formats the story of a run.
+struct StorySink {
     run: Run,
     story: Story,
     filter: Filter,
 }
 
-impl Told {
-    /// In full or condensed.
-    fn new(plan: &Arc<Plan>, full: bool) -> Told {
-        Told {
+impl StorySink {
+    /// Creates a sink for the full or the condensed story.
+    fn new(plan: &Arc<Plan>, full: bool) -> StorySink {
+        StorySink {
             run: Run::new(plan, plan.behaviour),
             story: Story::default(),
             filter: if full {
@@ -66,15 +65,15 @@ impl Told {
     }
 }
 
-impl Sink for Told {
+impl Sink for StorySink {
     fn record(&mut self, record: &Record) {
         self.run.observe(record);
         self.story.tell(&self.run, record, &self.filter);
     }
 }
 
-/// The plan of a scenario, if it is one and a small one, with hard limits.
-fn small(text: &str) -> Option<Arc<Plan>> {
+/// Parses a scenario and caps its limits. Returns `None` if it is invalid or too large.
+fn small_plan(text: &str) -> Option<Arc<Plan>> {
     let mut plan = parse(text, "input.json").ok()?;
     if plan.memory_at_work() > MEMORY {
         return None;
@@ -85,15 +84,14 @@ fn small(text: &str) -> Option<Arc<Plan>> {
     Some(Arc::new(plan))
 }
 
-/// Scenarios in which choices are followed that were not made there: of standalone servers, of a
-/// cluster and with Sentinels.
-pub(super) fn others() -> &'static [Arc<Plan>] {
-    static OTHERS: OnceLock<Vec<Arc<Plan>>> = OnceLock::new();
-    OTHERS.get_or_init(|| {
+/// Returns a standalone, a cluster and a Sentinel scenario, for following foreign schedules.
+pub(super) fn foreign_plans() -> &'static [Arc<Plan>] {
+    static PLANS: OnceLock<Vec<Arc<Plan>>> = OnceLock::new();
+    PLANS.get_or_init(|| {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios");
         let plan = |name| {
             let text = std::fs::read_to_string(format!("{folder}/{name}.json"));
-            small(&text.expect("a scenario")).expect("a small one")
+            small_plan(&text.expect("a scenario")).expect("a small one")
         };
         ["clean-failover", "cluster-failover", "sentinel-coordinated"]
             .map(plan)
@@ -101,7 +99,7 @@ pub(super) fn others() -> &'static [Arc<Plan>] {
     })
 }
 
-/// Runs a scenario with these choices, and whoever may answer what they do not name.
+/// Runs a scenario from a schedule, once with each fallback for choices that it lacks.
 pub(super) fn follow(schedule: &Schedule, plan: &Arc<Plan>) {
     let mut runner = Runner::new(Arc::clone(plan), plan.behaviour);
     for unnamed in [Unnamed::Calm, Unnamed::Seeded] {

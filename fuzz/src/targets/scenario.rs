@@ -1,23 +1,22 @@
-//! Texts that may be scenarios.
+//! The `scenario` target: parses scenario files.
 
 use rebound_sim::scenario::parse;
 use serde_json::{Value, json};
 
-use super::{MB, assert_explained};
-use crate::Target;
+use super::{MB, Target, assert_explained};
 
 pub(super) const TARGET: Target = Target {
     name: "scenario",
     body,
-    is_right: |text| parse(text, "input.json").is_ok(),
+    is_valid: |text| parse(text, "input.json").is_ok(),
     files: &[("scenarios", "", ".json")],
-    made: || generated(200),
+    generate: || generated(200),
     cases: 1_500,
     memory: (4 * MB, 200),
 };
 
-/// Random scenarios, every second with all fields of policies, loads, checks and configurations in full,
-/// so that each of them can be changed.
+/// Returns random scenarios. Every second one spells out all fields of its policies, workloads,
+/// checks and configuration, so that each can be mutated.
 pub(super) fn generated(count: u64) -> Vec<String> {
     let scenario = |seed| {
         let mut scenario = rebound_generate::scenario(seed);
@@ -49,7 +48,7 @@ fn body(text: &str) {
     let message = error.to_string();
     assert_explained(&message);
     assert_eq!(message.lines().count(), 1, "{message}");
-    // An error leads to its place, unless it is about the whole text.
+    // An error has a position, unless it concerns the whole text.
     let whole = ["is empty", "is larger than"]
         .iter()
         .any(|why| error.message.starts_with(why));

@@ -1,18 +1,17 @@
-//! Texts that may say what chance decides, followed in scenarios that know nothing of them.
+//! The `schedule` target: parses recorded random choices and follows them in unrelated scenarios.
 
 use rebound_sim::results::RecordedChoices;
 use rebound_sim::scenario::phrase;
 
-use super::run::{follow, others};
-use super::{MB, assert_explained};
-use crate::Target;
+use super::run::{follow, foreign_plans};
+use super::{MB, Target, assert_explained};
 
 pub(super) const TARGET: Target = Target {
     name: "schedule",
     body,
-    is_right: |text| serde_json::from_str::<RecordedChoices>(text).is_ok(),
+    is_valid: |text| serde_json::from_str::<RecordedChoices>(text).is_ok(),
     files: &[],
-    made: Vec::new,
+    generate: Vec::new,
     cases: 60,
     memory: (150 * MB, 200),
 };
@@ -24,7 +23,7 @@ fn body(text: &str) {
             let written = serde_json::to_string(&recorded).expect("choices are JSON");
             let again = serde_json::from_str(&written).expect("what was written");
             assert_eq!(recorded, again);
-            for plan in others() {
+            for plan in foreign_plans() {
                 follow(&recorded.choices, plan);
             }
         }

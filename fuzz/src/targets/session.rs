@@ -1,19 +1,15 @@
-//! The files of `rebound serve --record`: read, run again, and told.
+//! The `session` target: parses the files of `rebound serve --record` and replays them.
 
-use rebound_serve::{Session, SessionFile};
-use rebound_sim::trace::Record;
-use rebound_sim::world::Runner;
-use rebound_view::{Filter, Run, Story};
+use rebound_serve::SessionFile;
 
-use super::{MB, assert_explained, resp};
-use crate::Target;
+use super::{MB, Target, assert_explained, resp};
 
 pub(super) const TARGET: Target = Target {
     name: "session",
     body,
-    is_right: |text| serde_json::from_str::<SessionFile>(text).is_ok(),
+    is_valid: |text| serde_json::from_str::<SessionFile>(text).is_ok(),
     files: &[],
-    made: || {
+    generate: || {
         ["SET k 1\nINCR k\n", "SUBSCRIBE c\n*x\r\n"]
             .map(|text| resp::session(text).json())
             .into()
@@ -22,26 +18,9 @@ pub(super) const TARGET: Target = Target {
     memory: (100 * MB, 10_000),
 };
 
-/// Judges a session and tells its story; false if it is not what was recorded.
-pub(super) fn shown(session: Session) -> bool {
-    let (behaviour, seed) = (session.setting.behaviour, session.setting.seed);
-    let Some((plan, _)) = session.judge("session.json") else {
-        return false;
-    };
-    let (mut run, mut story) = (Run::new(&plan, behaviour), Story::default());
-    let mut records: Vec<Record> = Vec::new();
-    Runner::new(plan, behaviour).run(seed, &mut records);
-    let filter = Filter::all();
-    for record in &records {
-        run.observe(record);
-        story.tell(&run, record, &filter);
-    }
-    true
-}
-
 fn body(text: &str) {
     match serde_json::from_str::<SessionFile>(text).map(|file| file.session("session.json")) {
-        Ok(Ok(session)) => drop(shown(session)),
+        Ok(Ok(session)) => drop(resp::replays_identically(session)),
         Ok(Err(why)) => assert_explained(&why),
         Err(_) => {}
     }

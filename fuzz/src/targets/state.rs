@@ -1,4 +1,4 @@
-//! Files that may be states of sweeps and comparisons, put together as `rebound merge` does.
+//! The `state` target: reads checkpoints of sweeps and comparisons, as `rebound merge` does.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,15 +7,14 @@ use rebound_batch::{CompareOptions, Seeds, SweepOptions, compare, merge, sweep};
 use rebound_sim::scenario::load;
 use tempfile::tempdir;
 
-use super::{MB, assert_explained};
-use crate::Target;
+use super::{MB, Target, assert_explained};
 
 pub(super) const TARGET: Target = Target {
     name: "state",
     body,
-    is_right: |_| true,
+    is_valid: |_| true,
     files: &[],
-    made: states,
+    generate: states,
     cases: 100,
     memory: (4 * MB, 200),
 };

@@ -1,19 +1,19 @@
-//! Short texts of command lines and scenarios: commands of operators, durations, seeds, names.
+//! The `words` target: parses the short strings of command lines and scenarios, such as operator
+//! commands, durations, seed ranges and names.
 
 use rebound_batch::{Seeds, Shard};
 use rebound_engine::{ChoiceName, Duration};
 use rebound_sim::scenario::{behaviour_named, parse_command, phrase};
 use rebound_sim::valkey::AddressBook;
 
-use super::{MB, assert_explained};
-use crate::Target;
+use super::{MB, Target, assert_explained};
 
 pub(super) const TARGET: Target = Target {
     name: "words",
     body,
-    is_right: |_| true,
+    is_valid: |_| true,
     files: &[],
-    made: || EXAMPLES.map(str::to_owned).to_vec(),
+    generate: || EXAMPLES.map(str::to_owned).to_vec(),
     cases: 3_000,
     memory: (MB, 200),
 };

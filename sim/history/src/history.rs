@@ -1,134 +1,134 @@
-//! A history: what processes did to an object, from the records of their beginnings and ends.
+//! Construction of a [`History`] by pairing each invocation record with its completion.
 
 use std::collections::BTreeMap;
 
 use clojure_reader::edn::{self, Edn};
 use rebound_engine::Time;
 
-use crate::mistake::Mistake;
+use crate::call::{Invocation, KeyEffect, KeyEffects};
+use crate::error::ParseError;
 use crate::object::{ObjectKind, is_keyed, pair};
-use crate::read::records;
-use crate::record::{Record, Stage, cut, owned, shortened, untagged};
-use crate::store::{Action, Call, Effect};
-use crate::values::{ValueId, Values};
+use crate::parse::records;
+use crate::record::{HistoryRecord, RecordType, abbreviate, checked_value, truncate, untagged};
+use crate::values::{ValueId, ValueTable};
 
-/// What a history is taken for.
+/// Options for [`History::read`].
 #[derive(Clone, Debug, Default)]
-pub struct Reading {
-    /// The kind of object; if absent, it is guessed from the operations.
+pub struct ParseOptions {
+    /// The kind of object. If `None`, it is inferred from the operations.
     pub object: Option<ObjectKind>,
-    /// What it holds at first, in EDN; without it, nothing.
+    /// The object's initial value, in EDN. If `None`, the object starts empty.
     pub initial: Option<String>,
 }
 
-/// An operation, as the history tells it.
+/// An operation as it appears in the history's text, for reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
-    /// Who did it.
+pub struct OperationSummary {
+    /// The ID of the process that invoked it.
     pub process: i64,
-    /// What it did, such as `read` or `cas [1 2]`.
+    /// The function and its argument, such as `read` or `cas [1 2]`.
     pub what: String,
-    /// What it returned, if it is known.
+    /// The returned value, if known.
     pub returned: Option<String>,
-    /// The line on which it begins.
+    /// The line of the invocation.
     pub begins: usize,
-    /// The line on which it ends, if it does.
+    /// The line of the completion, if there is one.
     pub ends: Option<usize>,
 }
 
-/// How many operations there are, by what became of them.
+/// The number of operations with each outcome.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
-    /// Took effect.
+pub struct OutcomeCounts {
+    /// Operations that took effect (`:ok`).
     pub ok: usize,
-    /// Had no effect.
+    /// Operations that had no effect (`:fail`).
     pub failed: usize,
-    /// May have taken effect, or not.
+    /// Operations that may have taken effect (`:info`, or no completion).
     pub unknown: usize,
 }
 
-/// What processes did to an object.
+/// A parsed history of concurrent operations on an object.
 #[derive(Clone, Debug)]
 pub struct History {
-    /// The object.
+    /// The kind of object.
     pub object: ObjectKind,
-    /// The operations by their outcome.
-    pub counts: Counts,
+    /// The number of operations with each outcome.
+    pub counts: OutcomeCounts,
     pub(crate) initial: ValueId,
-    /// The names of keys; nothing where there is only one object.
+    /// The name of each key, or a single `nil` if the history has no keys.
     pub(crate) keys: Vec<Edn<'static>>,
-    pub(crate) values: Values,
-    /// Operations that say or may have changed something.
-    pub(crate) calls: Vec<Call>,
-    /// Of each of these.
-    pub(crate) told: Vec<Told>,
+    pub(crate) values: ValueTable,
+    /// The operations that observed a value or may have changed one.
+    pub(crate) calls: Vec<Invocation>,
+    /// Parallel to `calls`.
+    pub(crate) summaries: Vec<OperationSummary>,
 }
 
 impl History {
-    /// Reads a history: EDN as Jepsen has it, or the lines of its log. A text without operations is a
-    /// history, too.
+    /// Parses a history in Jepsen's EDN or log format. An empty text is an empty history.
     ///
     /// # Errors
-    /// If something cannot be read, or does not fit to the object: names the place.
-    pub fn read(text: &str, reading: &Reading) -> Result<History, Mistake> {
+    /// If the text is malformed, or an operation does not suit the object. The error has the
+    /// position.
+    pub fn read(text: &str, options: &ParseOptions) -> Result<History, ParseError> {
         let records = records(text)?;
-        let object = match reading.object {
+        let object = match options.object {
             Some(object) => object,
-            None => ObjectKind::guess(&records)?,
+            None => ObjectKind::infer(&records)?,
         };
-        let mut values = Values::new();
-        let initial = match &reading.initial {
+        let mut values = ValueTable::new();
+        let initial = match &options.initial {
             Some(_) if object == ObjectKind::Mutex => {
                 let what = "an initial value is given, but a mutex is free at first";
-                return Err(Mistake::of_reading(what));
+                return Err(ParseError::in_options(what));
             }
             Some(initial) => {
-                let initial = owned(1, 1, edn::read_string(initial)).map_err(|mistake| {
-                    let why = format!("the initial value is not valid EDN: {}", mistake.what);
-                    Mistake::of_reading(why)
+                let initial = checked_value(1, 1, edn::read_string(initial)).map_err(|error| {
+                    let why = format!("the initial value is not valid EDN: {}", error.what);
+                    ParseError::in_options(why)
                 })?;
                 values.id(initial)
             }
             None if object == ObjectKind::Kv => values.id(Edn::string("")),
             None => ValueId::NIL,
         };
-        let mut reader = Reader {
+        let mut builder = HistoryBuilder {
             history: History {
                 object,
-                counts: Counts::default(),
+                counts: OutcomeCounts::default(),
                 initial,
                 keys: Vec::new(),
                 values,
                 calls: Vec::new(),
-                told: Vec::new(),
+                summaries: Vec::new(),
             },
             keyed: is_keyed(object, &records),
-            numbers: BTreeMap::new(),
+            key_indexes: BTreeMap::new(),
         };
-        reader.pair_up(&records)?;
-        Ok(reader.history)
+        builder.add_all(&records)?;
+        Ok(builder.history)
     }
 }
 
-/// A history in the making.
-struct Reader {
+/// A builder of a [`History`].
+struct HistoryBuilder {
     history: History,
-    /// Whether values are pairs of a key and a value.
+    /// True if each value is a `[key value]` pair.
     keyed: bool,
-    numbers: BTreeMap<Edn<'static>, u32>,
+    key_indexes: BTreeMap<Edn<'static>, u32>,
 }
 
-impl Reader {
-    /// Finds the end of each operation.
-    fn pair_up(&mut self, records: &[Record]) -> Result<(), Mistake> {
+impl HistoryBuilder {
+    /// Matches each invocation with its completion, and adds the operations.
+    fn add_all(&mut self, records: &[HistoryRecord]) -> Result<(), ParseError> {
         let mut open: BTreeMap<i64, usize> = BTreeMap::new();
         let mut ends: BTreeMap<usize, usize> = BTreeMap::new();
         for (at, record) in records.iter().enumerate() {
             let process = record.process;
-            if record.stage == Stage::Invoke {
+            if record.kind == RecordType::Invoke {
                 if let Some(before) = open.insert(process, at) {
                     let before = records[before].line;
-                    return Err(Mistake::new(
+                    return Err(ParseError::new(
                         record.line,
                         format!(
                             "process {process} begins an operation, but its last one, of line \
@@ -140,11 +140,12 @@ impl Reader {
             }
             let begun = open.remove(&process).ok_or_else(|| {
                 let what = format!("process {process} ends an operation that it did not begin");
-                Mistake::new(record.line, what)
+                ParseError::new(record.line, what)
             })?;
             if records[begun].function != record.function {
-                let [found, expected] = [record, &records[begun]].map(|one| cut(&one.function));
-                return Err(Mistake::new(
+                let [found, expected] =
+                    [record, &records[begun]].map(|one| truncate(&one.function));
+                return Err(ParseError::new(
                     record.line,
                     format!("process {process} ends :{found}, but :{expected} is expected"),
                 ));
@@ -152,7 +153,7 @@ impl Reader {
             ends.insert(begun, at);
         }
         for (at, record) in records.iter().enumerate() {
-            if record.stage == Stage::Invoke {
+            if record.kind == RecordType::Invoke {
                 let end = ends.get(&at).map(|end| (*end, &records[*end]));
                 self.add(at, record, end)?;
             }
@@ -163,45 +164,45 @@ impl Reader {
     fn add(
         &mut self,
         at: usize,
-        begin: &Record,
-        end: Option<(usize, &Record)>,
-    ) -> Result<(), Mistake> {
+        begin: &HistoryRecord,
+        end: Option<(usize, &HistoryRecord)>,
+    ) -> Result<(), ParseError> {
         let object = self.history.object;
         if !object.functions().contains(&begin.function.as_str()) {
-            return Err(self.foreign(begin));
+            return Err(self.unsupported(begin));
         }
-        let stage = end.map_or(Stage::Info, |(_, end)| end.stage);
+        let kind = end.map_or(RecordType::Info, |(_, end)| end.kind);
         let counts = &mut self.history.counts;
-        match stage {
-            Stage::Fail => {
+        match kind {
+            RecordType::Fail => {
                 counts.failed += 1;
                 return Ok(());
             }
-            Stage::Ok => counts.ok += 1,
-            Stage::Info | Stage::Invoke => counts.unknown += 1,
+            RecordType::Ok => counts.ok += 1,
+            RecordType::Info | RecordType::Invoke => counts.unknown += 1,
         }
-        let known = end.filter(|_| stage == Stage::Ok);
+        let known = end.filter(|_| kind == RecordType::Ok);
         let action = self.action(begin, known.map(|(_, end)| end))?;
-        let looks = action.iter().all(|(_, effect)| effect.only_looks());
-        if action.is_empty() || (looks && known.is_none()) {
+        let read_only = action.iter().all(|(_, effect)| effect.is_read_only());
+        if action.is_empty() || (read_only && known.is_none()) {
             return Ok(());
         }
         let reads = ["read", "get", "txn"].contains(&begin.function.as_str());
         let what = match (reads && begin.function != "txn", &begin.value) {
             (false, value) if *value != Edn::Nil => {
-                format!("{} {}", begin.function, shortened(value))
+                format!("{} {}", begin.function, abbreviate(value))
             }
             _ => begin.function.clone(),
         };
         let returned = known
             .filter(|_| reads)
-            .map(|(_, end)| shortened(&end.value));
-        self.history.calls.push(Call {
+            .map(|(_, end)| abbreviate(&end.value));
+        self.history.calls.push(Invocation {
             invoked: Time(at as u64),
             returned: known.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
             action,
         });
-        self.history.told.push(Told {
+        self.history.summaries.push(OperationSummary {
             process: begin.process,
             what,
             returned,
@@ -213,26 +214,30 @@ impl Reader {
 
     fn key(&mut self, name: Edn<'static>) -> u32 {
         let next = self.history.keys.len() as u32;
-        let number = *self.numbers.entry(name.clone()).or_insert(next);
+        let number = *self.key_indexes.entry(name.clone()).or_insert(next);
         if number == next {
             self.history.keys.push(name);
         }
         number
     }
 
-    /// What an operation did, and was told if it has a known end.
-    fn action(&mut self, begin: &Record, end: Option<&Record>) -> Result<Action, Mistake> {
-        let told = end.map(|end| (end.line, end.value.clone()));
+    /// Returns an operation's effects. `end` is its completion, if it succeeded.
+    fn action(
+        &mut self,
+        begin: &HistoryRecord,
+        end: Option<&HistoryRecord>,
+    ) -> Result<KeyEffects, ParseError> {
+        let observed = end.map(|end| (end.line, end.value.clone()));
         if begin.function == "txn" {
-            let (line, steps) = told.unwrap_or((begin.line, begin.value.clone()));
+            let (line, steps) = observed.unwrap_or((begin.line, begin.value.clone()));
             return self.transaction(line, steps, end.is_some());
         }
-        let (mut value, mut told) = (begin.value.clone(), told);
+        let (mut value, mut observed) = (begin.value.clone(), observed);
         let key = if self.keyed {
             let expected = "a pair of a key and a value";
             let [key, inner] = pair(begin.line, &value, expected)?;
             value = inner;
-            if let Some((line, whole)) = &mut told {
+            if let Some((line, whole)) = &mut observed {
                 let [_, inner] = pair(*line, whole, expected)?;
                 *whole = inner;
             }
@@ -243,51 +248,51 @@ impl Reader {
         let key = self.key(key);
         let values = &mut self.history.values;
         let effect = match begin.function.as_str() {
-            "read" | "get" => told.and_then(|(_, told)| self.seen(told)),
-            "write" | "put" => Some(Effect::Write(values.id(value))),
-            "append" if matches!(value, Edn::Str(_)) => Some(Effect::Append(values.id(value))),
+            "read" | "get" => observed.and_then(|(_, observed)| self.read_effect(observed)),
+            "write" | "put" => Some(KeyEffect::Write(values.id(value))),
+            "append" if matches!(value, Edn::Str(_)) => Some(KeyEffect::Append(values.id(value))),
             "append" => {
-                let found = shortened(&value);
+                let found = abbreviate(&value);
                 let what = format!("{found} is appended, but a string is expected");
-                return Err(Mistake::new(begin.line, what));
+                return Err(ParseError::new(begin.line, what));
             }
             "cas" => {
                 let [from, to] = pair(begin.line, &value, "a pair of the old and the new value")?;
-                Some(Effect::Swap(values.id(from), values.id(to)))
+                Some(KeyEffect::Swap(values.id(from), values.id(to)))
             }
-            "acquire" => Some(Effect::Swap(ValueId::NIL, values.id(Edn::key("held")))),
-            "release" => Some(Effect::Swap(values.id(Edn::key("held")), ValueId::NIL)),
-            _ => return Err(self.foreign(begin)),
+            "acquire" => Some(KeyEffect::Swap(ValueId::NIL, values.id(Edn::key("held")))),
+            "release" => Some(KeyEffect::Swap(values.id(Edn::key("held")), ValueId::NIL)),
+            _ => return Err(self.unsupported(begin)),
         };
         Ok(effect.map(|effect| (key, effect)).into_iter().collect())
     }
 
-    /// What a read was told. Where something is held from the beginning, `nil` says that it is not
-    /// known what was read.
-    fn seen(&mut self, told: Edn<'static>) -> Option<Effect> {
-        if told != Edn::Nil {
-            return Some(Effect::Read(self.history.values.id(told)));
+    /// Returns the effect of a read. If the object has an initial value, `nil` means that the
+    /// result is unknown, so the read has no effect.
+    fn read_effect(&mut self, observed: Edn<'static>) -> Option<KeyEffect> {
+        if observed != Edn::Nil {
+            return Some(KeyEffect::Read(self.history.values.id(observed)));
         }
         let nothing = self.history.object == ObjectKind::Kv || self.history.initial == ValueId::NIL;
-        nothing.then_some(Effect::Read(self.history.initial))
+        nothing.then_some(KeyEffect::Read(self.history.initial))
     }
 
-    /// Reads and writes that took effect together.
+    /// Returns the effects of a `:txn`, which apply atomically.
     fn transaction(
         &mut self,
         line: usize,
         steps: Edn<'static>,
         known: bool,
-    ) -> Result<Action, Mistake> {
+    ) -> Result<KeyEffects, ParseError> {
         let expected = "steps such as [:r key value] and [:w key value]";
         let wrong = |found: &Edn<'_>| {
-            let found = shortened(found);
-            Mistake::new(line, format!("{found}, but {expected} are expected"))
+            let found = abbreviate(found);
+            ParseError::new(line, format!("{found}, but {expected} are expected"))
         };
         let (Edn::Vector(list) | Edn::List(list)) = &steps else {
             return Err(wrong(&steps));
         };
-        let mut action = Action::new();
+        let mut action = KeyEffects::new();
         for step in list {
             let step = untagged(step.clone());
             let (Edn::Vector(parts) | Edn::List(parts)) = &step else {
@@ -298,12 +303,12 @@ impl Reader {
             };
             let value = value.clone();
             let effect = match &**function {
-                "r" | "read" if known => self.seen(value),
+                "r" | "read" if known => self.read_effect(value),
                 "r" | "read" => None,
-                "w" | "write" => Some(Effect::Write(self.history.values.id(value))),
+                "w" | "write" => Some(KeyEffect::Write(self.history.values.id(value))),
                 "incr" => {
-                    let told = known.then(|| self.history.values.id(value));
-                    Some(Effect::Increment(told))
+                    let observed = known.then(|| self.history.values.id(value));
+                    Some(KeyEffect::Increment(observed))
                 }
                 _ => return Err(wrong(&step)),
             };
@@ -314,12 +319,12 @@ impl Reader {
         Ok(action)
     }
 
-    /// An operation that the object does not have.
-    fn foreign(&self, record: &Record) -> Mistake {
-        let found = cut(&record.function);
+    /// Returns the error for an operation that the object does not support.
+    fn unsupported(&self, record: &HistoryRecord) -> ParseError {
+        let found = truncate(&record.function);
         let object = self.history.object;
         let expected = object.functions().join(", :");
-        Mistake::new(
+        ParseError::new(
             record.line,
             format!(
                 "the operation :{found}, but a {} has only :{expected}",

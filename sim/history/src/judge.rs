@@ -1,118 +1,116 @@
-//! Whether a history is linearizable, and if not, up to where it is.
+//! The linearizability check of a [`History`], and the explanation of violations.
 
 use clojure_reader::edn::Edn;
 
-use crate::history::{History, Told};
+use crate::call::{FailurePoint, Invocation, KeyEffect};
+use crate::distinct_writes;
+use crate::history::{History, OperationSummary};
 use crate::object::ObjectKind;
-use crate::parts::{Part, parts};
-use crate::plain;
-use crate::record::shortened;
-use crate::search::{MOST_OPEN, Search, Undecided, moments};
-use crate::store::{Call, Effect, Store};
-use crate::values::{ValueId, Values};
+use crate::partition::{Partition, partition};
+use crate::record::abbreviate;
+use crate::search::{LinearizationSearch, MAX_OPEN, Undecided, boundaries};
+use crate::store::StoreSpec;
+use crate::values::{ValueId, ValueTable};
 
-/// Steps that are taken to place one operation, where values repeat.
-const MOST_STEPS: u32 = 1_000_000;
+/// The step limit for linearizing one operation in the general search.
+const MAX_STEPS: u32 = 1_000_000;
 
-/// The same where it is known already which one has no place, and only the states before it are
-/// asked for.
-const MOST_STEPS_TO_TELL: u32 = 10_000;
+/// The step limit in the second search, which only lists the states before a known violation.
+const MAX_STEPS_TO_EXPLAIN: u32 = 10_000;
 
-/// The most states that an explanation names.
-const MOST_TOLD: usize = 8;
+/// The limit on states that a violation lists.
+const MAX_LISTED_STATES: usize = 8;
 
-/// What is found of a history.
+/// The result of a linearizability check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Judgement {
-    /// There is an order that explains everything.
+    /// Some sequential order explains every result.
     Linearizable,
-    /// There is none. For each object without an order: the first operation that has no place in it.
-    /// They are sorted by when they ended.
-    NotLinearizable(Vec<Misfit>),
-    /// It was given up. Says why.
+    /// No sequential order does. Holds the first violation of each affected object, sorted by
+    /// completion.
+    NotLinearizable(Vec<Violation>),
+    /// The search reached a limit, which the message names.
     Undecided(String),
 }
 
-/// An operation that has no place in any order of what came before it.
+/// The first operation on an object that cannot be linearized.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Misfit {
-    /// The keys of the object; none where there is only one object.
+pub struct Violation {
+    /// The object's keys; empty if the history has no keys.
     pub keys: Vec<String>,
     /// The operation.
-    pub operation: Told,
-    /// How many operations on the object had ended before it did. They have an order.
+    pub operation: OperationSummary,
+    /// The number of operations on the object that completed earlier. Those are linearizable.
     pub before: usize,
-    /// What the object could hold then, the first few.
+    /// The first few states that the object could have had at that point.
     pub possible: Vec<String>,
-    /// How many more states there were.
+    /// The number of further states that `possible` omits.
     pub more: usize,
-    /// A value that it was told and that no operation had written.
+    /// A value that the operation read although no operation had written it.
     pub unwritten: Option<String>,
 }
 
-/// An operation without a place, by number, and what each key could hold then.
-pub(crate) struct Found {
-    pub(crate) last: usize,
-    pub(crate) possible: Vec<Vec<Edn<'static>>>,
-}
-
 impl History {
-    /// Whether there is an order of all operations that explains what each was told.
+    /// Checks whether some sequential order of the operations explains all their results.
     pub fn judge(&self) -> Judgement {
         let mut values = self.values.clone();
-        let mut misfits = Vec::new();
+        let mut violations = Vec::new();
         let mut undecided = None;
-        for part in parts(self.keys.len(), &self.calls) {
-            let calls: Vec<Call> = part.calls.iter().map(|at| self.local(&part, *at)).collect();
-            let decided = match plain::operations(&calls, self.initial, &values) {
-                Some(operations) => plain::decide(&operations, &values),
+        for part in partition(self.keys.len(), &self.calls) {
+            let calls: Vec<Invocation> = part
+                .calls
+                .iter()
+                .map(|at| self.local_call(&part, *at))
+                .collect();
+            let decided = match distinct_writes::operations(&calls, self.initial, &values) {
+                Some(operations) => distinct_writes::check(&operations, &values),
                 None => self.search(&calls, part.keys.len(), &mut values),
             };
             match decided {
                 Ok(None) => {}
-                Ok(Some(found)) => misfits.push(self.misfit(&part, &calls, found)),
-                Err(why) => undecided = undecided.or(Some(self.given_up(&part, why))),
+                Ok(Some(found)) => violations.push(self.violation(&part, &calls, found)),
+                Err(why) => undecided = undecided.or(Some(self.describe_limit(&part, why))),
             }
         }
-        misfits.sort_by_key(|misfit| misfit.operation.ends);
+        violations.sort_by_key(|violation| violation.operation.ends);
         match undecided {
-            _ if !misfits.is_empty() => Judgement::NotLinearizable(misfits),
+            _ if !violations.is_empty() => Judgement::NotLinearizable(violations),
             Some(why) => Judgement::Undecided(why),
             None => Judgement::Linearizable,
         }
     }
 
-    /// A call with its keys numbered as in its part.
-    fn local(&self, part: &Part, at: usize) -> Call {
+    /// Returns a call with its keys renumbered within its partition.
+    fn local_call(&self, part: &Partition, at: usize) -> Invocation {
         let call = &self.calls[at];
         let place = |key: &u32| part.keys.binary_search(key).map_or(0, |at| at as u32);
         let action = call.action.iter();
-        Call {
+        Invocation {
             action: action.map(|(key, effect)| (place(key), *effect)).collect(),
             ..*call
         }
     }
 
-    /// The first of the calls that has no place, if there is one.
+    /// Returns the first call that cannot be linearized, if any.
     ///
     /// # Errors
-    /// If it is not decided.
+    /// If the search reaches a limit.
     fn search(
         &self,
-        calls: &[Call],
+        calls: &[Invocation],
         keys: usize,
-        values: &mut Values,
-    ) -> Result<Option<Found>, Undecided> {
+        values: &mut ValueTable,
+    ) -> Result<Option<FailurePoint>, Undecided> {
         let before = values.len();
-        let mut go = |told: bool, most_steps| {
+        let mut run_search = |exact: bool, max_steps| {
             let first = vec![self.initial; keys];
-            let store = Store::new(calls, first, values, told);
+            let store = StoreSpec::new(calls, first, values, exact);
             let spans = calls.iter().map(|call| (call.invoked, call.returned));
-            let mut search = Search::new(store, most_steps);
-            let decided = search.go(&moments(spans)).map(|last| {
+            let mut search = LinearizationSearch::new(store, max_steps);
+            let decided = search.run(&boundaries(spans)).map(|last| {
                 let held = search.holds().into_iter();
                 let possible = held.map(|holds| search.object.held(holds));
-                last.map(|last| Found {
+                last.map(|last| FailurePoint {
                     last,
                     possible: possible.collect(),
                 })
@@ -121,68 +119,68 @@ impl History {
             values.truncate(before);
             decided
         };
-        let Some(found) = go(false, MOST_STEPS)? else {
+        let Some(found) = run_search(false, MAX_STEPS)? else {
             return Ok(None);
         };
-        // Once more, now to tell apart what could be held then.
-        let told = go(true, MOST_STEPS_TO_TELL).ok().flatten();
-        Ok(Some(told.unwrap_or(Found {
+        // Search again without merging unobserved values, so that the report can list them.
+        let exact = run_search(true, MAX_STEPS_TO_EXPLAIN).ok().flatten();
+        Ok(Some(exact.unwrap_or(FailurePoint {
             possible: Vec::new(),
             ..found
         })))
     }
 
-    fn misfit(&self, part: &Part, calls: &[Call], found: Found) -> Misfit {
+    fn violation(&self, part: &Partition, calls: &[Invocation], found: FailurePoint) -> Violation {
         let last = &calls[found.last];
         let names = part.keys.iter().map(|key| &self.keys[*key as usize]);
         let names: Vec<String> = match &self.keys[..] {
             [Edn::Nil] => Vec::new(),
-            _ => names.map(shortened).collect(),
+            _ => names.map(abbreviate).collect(),
         };
-        let written = |told: ValueId| {
+        let written = |observed: ValueId| {
             let mut begun = calls.iter().filter(|call| call.invoked < last.returned);
             begun.any(|call| {
                 call.action.iter().any(|(_, effect)| match effect {
-                    Effect::Write(value) | Effect::Swap(_, value) => *value == told,
-                    Effect::Append(_) | Effect::Increment(_) => true,
-                    Effect::Read(_) => false,
+                    KeyEffect::Write(value) | KeyEffect::Swap(_, value) => *value == observed,
+                    KeyEffect::Append(_) | KeyEffect::Increment(_) => true,
+                    KeyEffect::Read(_) => false,
                 })
             })
         };
         let unwritten = last.action.iter().find_map(|(_, effect)| {
-            let Effect::Read(told) = effect else {
+            let KeyEffect::Read(observed) = effect else {
                 return None;
             };
-            (*told != self.initial && !written(*told)).then_some(*told)
+            (*observed != self.initial && !written(*observed)).then_some(*observed)
         });
         let mut possible: Vec<String> = found
             .possible
             .iter()
-            .map(|held| self.state_in_words(held, &names))
+            .map(|held| self.describe_state(held, &names))
             .collect();
         possible.sort_unstable();
         possible.dedup();
-        let more = possible.len().saturating_sub(MOST_TOLD);
-        possible.truncate(MOST_TOLD);
-        Misfit {
+        let more = possible.len().saturating_sub(MAX_LISTED_STATES);
+        possible.truncate(MAX_LISTED_STATES);
+        Violation {
             keys: names,
-            operation: self.told[part.calls[found.last]].clone(),
+            operation: self.summaries[part.calls[found.last]].clone(),
             before: calls
                 .iter()
                 .filter(|call| call.returned < last.returned)
                 .count(),
             possible,
             more,
-            unwritten: unwritten.map(|value| shortened(self.values.get(value))),
+            unwritten: unwritten.map(|value| abbreviate(self.values.get(value))),
         }
     }
 
-    fn state_in_words(&self, held: &[Edn<'static>], names: &[String]) -> String {
+    fn describe_state(&self, held: &[Edn<'static>], names: &[String]) -> String {
         let value = |value: &Edn<'static>| match (self.object, value) {
             (ObjectKind::Mutex, Edn::Nil) => "free".to_owned(),
             (ObjectKind::Mutex, _) => "held".to_owned(),
             (_, Edn::Nil) => "nothing".to_owned(),
-            (_, value) => shortened(value),
+            (_, value) => abbreviate(value),
         };
         match held {
             [one] => value(one),
@@ -196,16 +194,16 @@ impl History {
         }
     }
 
-    /// Why a part is not decided.
-    fn given_up(&self, part: &Part, why: Undecided) -> String {
+    /// Describes the limit that the search of a partition reached.
+    fn describe_limit(&self, part: &Partition, why: Undecided) -> String {
         let on = match (&self.keys[..], &part.keys[..]) {
             ([Edn::Nil], _) => String::new(),
-            (_, [key]) => format!(" on key {}", shortened(&self.keys[*key as usize])),
+            (_, [key]) => format!(" on key {}", abbreviate(&self.keys[*key as usize])),
             (_, keys) => format!(" on {} keys", keys.len()),
         };
         match why {
             Undecided::TooManyOpen(open) => {
-                format!("{open} operations{on} were open at once, and the limit is {MOST_OPEN}")
+                format!("{open} operations{on} were open at once, and the limit is {MAX_OPEN}")
             }
             Undecided::TooLong(open) => format!(
                 "the search ran out of steps or memory while placing one \

@@ -1,9 +1,9 @@
-//! Histories of concurrent operations, and whether they are linearizable: whether each operation
-//! could have taken effect at one instant between its beginning and its end.
+//! Linearizability checking of concurrent histories. A history is linearizable if each operation
+//! could have taken effect at one instant between its invocation and its completion.
 //!
 //! ```
 //! use rebound_engine::Time;
-//! use rebound_history::single::{Action, Operation, Value, judge, prepare};
+//! use rebound_history::single::{Action, Operation, Value, is_linearizable, prepare};
 //!
 //! let operation = |invoked, returned, action| Operation {
 //!     invoked: Time(invoked),
@@ -16,20 +16,20 @@
 //!     operation(30, 40, Action::Read(Value::Text(1))),
 //! ];
 //! // The two writes overlap: either may have been the last.
-//! assert_eq!(judge(&history), Ok(true));
+//! assert_eq!(is_linearizable(&history), Ok(true));
 //! history.push(operation(50, 60, Action::Read(Value::Text(2))));
-//! assert_eq!(judge(&history), Ok(false));
-//! // Nobody read the third one, and it may never have taken effect.
+//! assert_eq!(is_linearizable(&history), Ok(false));
+//! // A write of unknown outcome that is never read can be dropped.
 //! history.truncate(3);
 //! history.push(operation(25, Time::NEVER.nanos(), Action::Write(3)));
 //! assert_eq!(prepare(&history).len(), 3);
 //! ```
 //!
-//! [`single`] is for those who make histories themselves, in which every write has a value of its own.
-//! [`History`] reads those of others:
+//! [`single`] checks histories that are built in memory and whose writes have distinct values.
+//! [`History`] parses and checks any history in Jepsen's formats:
 //!
 //! ```
-//! use rebound_history::{History, Judgement, Reading};
+//! use rebound_history::{History, Judgement, ParseOptions};
 //!
 //! let text = r#"
 //!     {:process 0, :type :invoke, :f :write, :value 1}
@@ -38,30 +38,34 @@
 //!     {:process 2, :type :invoke, :f :read,  :value nil}
 //!     {:process 2, :type :ok,     :f :read,  :value 2}
 //! "#;
-//! let history = History::read(text, &Reading::default())?;
+//! let history = History::read(text, &ParseOptions::default())?;
 //! // Process 1 was never answered, but what process 2 read shows that it succeeded.
 //! assert_eq!(history.judge(), Judgement::Linearizable);
-//! # Ok::<(), rebound_history::Mistake>(())
+//! # Ok::<(), rebound_history::ParseError>(())
 //! ```
 
+mod call;
+mod compat;
+mod distinct_writes;
+mod error;
+mod export;
 mod history;
 mod judge;
-mod mistake;
 mod object;
-mod parts;
-mod plain;
-mod read;
+mod observations;
+mod parse;
+mod partition;
 mod record;
 mod search;
 pub mod single;
 mod store;
 mod values;
-mod wanted;
-mod write;
 
-pub use history::{Counts, History, Reading, Told};
-pub use judge::{Judgement, Misfit};
-pub use mistake::Mistake;
+#[doc(hidden)]
+pub use compat::root::*;
+pub use error::ParseError;
+pub use export::{RecordedOperation, to_edn};
+pub use history::{History, OperationSummary, OutcomeCounts, ParseOptions};
+pub use judge::{Judgement, Violation};
 pub use object::ObjectKind;
-pub use search::{MOST_OPEN, Undecided};
-pub use write::{Recorded, edn};
+pub use search::{MAX_OPEN, Undecided};

@@ -1,27 +1,27 @@
-//! The kinds of objects, and what their operations are called.
+//! The supported kinds of object, and the names of their operations.
 
 use clojure_reader::edn::Edn;
 
-use crate::mistake::Mistake;
-use crate::record::{Record, Stage, cut, shortened};
+use crate::error::ParseError;
+use crate::record::{HistoryRecord, RecordType, abbreviate, truncate};
 
-/// What operations are carried out on.
+/// The sequential specification that a history is checked against.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum ObjectKind {
     /// A value that is read and written.
     Register,
     /// A register with compare-and-set.
     CasRegister,
-    /// Registers with names. One operation may read and write several of them.
+    /// Named registers. One operation may read and write several of them.
     MultiRegister,
     /// A lock.
     Mutex,
-    /// Texts by name, which are read, written and appended to.
+    /// Named strings with `get`, `put` and `append`.
     Kv,
 }
 
 impl ObjectKind {
-    /// All of them.
+    /// All kinds, in the order in which inference tries them.
     pub const ALL: [ObjectKind; 5] = [
         ObjectKind::Register,
         ObjectKind::CasRegister,
@@ -30,7 +30,7 @@ impl ObjectKind {
         ObjectKind::Kv,
     ];
 
-    /// Its name on the command line.
+    /// Returns the name used on the command line.
     pub const fn name(self) -> &'static str {
         match self {
             ObjectKind::Register => "register",
@@ -41,7 +41,7 @@ impl ObjectKind {
         }
     }
 
-    /// What its operations are called.
+    /// Returns the values of `:f` that this kind supports.
     pub(crate) const fn functions(self) -> &'static [&'static str] {
         match self {
             ObjectKind::Register => &["read", "write"],
@@ -52,11 +52,11 @@ impl ObjectKind {
         }
     }
 
-    /// The first kind that has all operations of a history.
+    /// Returns the first kind that supports every operation of a history.
     ///
     /// # Errors
-    /// If none has: names the operation that does not fit.
-    pub(crate) fn guess(records: &[Record]) -> Result<ObjectKind, Mistake> {
+    /// If no kind does. The error names the first operation that does not fit.
+    pub(crate) fn infer(records: &[HistoryRecord]) -> Result<ObjectKind, ParseError> {
         let mut fits = ObjectKind::ALL.to_vec();
         for record in records {
             let has = |kind: &ObjectKind| kind.functions().contains(&record.function.as_str());
@@ -67,8 +67,8 @@ impl ObjectKind {
                 } else {
                     "read, write, cas, txn, acquire, release, get, put or append".into()
                 };
-                let found = format!("the operation :{}", cut(&record.function));
-                return Err(Mistake::new(
+                let found = format!("the operation :{}", truncate(&record.function));
+                return Err(ParseError::new(
                     record.line,
                     format!("{found}, but {expected} is expected"),
                 ));
@@ -79,15 +79,15 @@ impl ObjectKind {
     }
 }
 
-/// Whether the values of registers are pairs of a key and a value, as in histories of many
-/// independent registers: then every read begins with `[key nil]`.
-pub(crate) fn is_keyed(kind: ObjectKind, records: &[Record]) -> bool {
+/// Returns true if values are `[key value]` pairs, as in Jepsen's histories of independent
+/// registers. In those, every read is invoked with `[key nil]`.
+pub(crate) fn is_keyed(kind: ObjectKind, records: &[HistoryRecord]) -> bool {
     if !matches!(kind, ObjectKind::Register | ObjectKind::CasRegister) {
         return false;
     }
     let mut telling = records
         .iter()
-        .filter(|record| record.stage == Stage::Invoke && record.function != "write")
+        .filter(|record| record.kind == RecordType::Invoke && record.function != "write")
         .peekable();
     telling.peek().is_some()
         && telling.all(|record| match (record.function.as_str(), &record.value) {
@@ -97,22 +97,22 @@ pub(crate) fn is_keyed(kind: ObjectKind, records: &[Record]) -> bool {
         })
 }
 
-/// The two values of a pair.
+/// Splits a pair into its two values.
 ///
 /// # Errors
-/// If the value is no pair. The message says what was expected.
+/// If the value is not a pair. The message includes `expected`.
 pub(crate) fn pair(
     line: usize,
     value: &Edn<'static>,
     expected: &str,
-) -> Result<[Edn<'static>; 2], Mistake> {
+) -> Result<[Edn<'static>; 2], ParseError> {
     if let Edn::Vector(pair) | Edn::List(pair) = value
         && let [one, other] = &pair[..]
     {
         return Ok([one.clone(), other.clone()]);
     }
-    let found = shortened(value);
-    Err(Mistake::new(
+    let found = abbreviate(value);
+    Err(ParseError::new(
         line,
         format!("{found}, but {expected} is expected"),
     ))

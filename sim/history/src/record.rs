@@ -1,70 +1,70 @@
-//! One line of a history: a process begins something, or learns how it ended.
+//! The records of a history: the invocation or the completion of an operation.
 
 use clojure_reader::edn::Edn;
 use clojure_reader::error::Error;
 
-use crate::mistake::Mistake;
+use crate::error::ParseError;
 
-/// What a record says of an operation.
+/// The `:type` of a record.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Stage {
-    /// It begins.
+pub(crate) enum RecordType {
+    /// The operation begins.
     Invoke,
-    /// It took effect.
+    /// The operation took effect.
     Ok,
-    /// It had no effect.
+    /// The operation had no effect.
     Fail,
-    /// It may have taken effect, or may still do so, or never will.
+    /// The operation may have taken effect, and may still do so later.
     Info,
 }
 
-impl Stage {
-    /// Its name in a history.
+impl RecordType {
+    /// Returns the keyword, without its colon.
     pub(crate) const fn name(self) -> &'static str {
         match self {
-            Stage::Invoke => "invoke",
-            Stage::Ok => "ok",
-            Stage::Fail => "fail",
-            Stage::Info => "info",
+            RecordType::Invoke => "invoke",
+            RecordType::Ok => "ok",
+            RecordType::Fail => "fail",
+            RecordType::Info => "info",
         }
     }
 
-    /// By its name in a history.
-    pub(crate) fn named(name: &str) -> Option<Stage> {
-        match name {
-            "invoke" => Some(Stage::Invoke),
-            "ok" => Some(Stage::Ok),
-            "fail" => Some(Stage::Fail),
-            "info" => Some(Stage::Info),
-            _ => None,
-        }
+    /// Parses a keyword without its colon.
+    pub(crate) fn named(name: &str) -> Option<RecordType> {
+        let all = [
+            RecordType::Invoke,
+            RecordType::Ok,
+            RecordType::Fail,
+            RecordType::Info,
+        ];
+        all.into_iter().find(|kind| kind.name() == name)
     }
 }
 
-/// A record of a process.
+/// One entry of a history.
 #[derive(Clone, Debug)]
-pub(crate) struct Record {
-    /// Where it stands, from 1.
+pub(crate) struct HistoryRecord {
+    /// Counted from 1.
     pub(crate) line: usize,
     pub(crate) process: i64,
-    pub(crate) stage: Stage,
-    /// The name of the operation.
+    pub(crate) kind: RecordType,
+    /// The value of `:f`.
     pub(crate) function: String,
-    /// The key, where it stands beside the value.
+    /// The value of `:key`, if the record has one.
     pub(crate) key: Option<Edn<'static>>,
     pub(crate) value: Edn<'static>,
 }
 
-impl Record {
-    /// The record that a map is; none if it is of something that is no process, such as a nemesis.
+impl HistoryRecord {
+    /// Converts an EDN map. Returns `None` if `:process` is not a number, as for the nemesis.
     ///
     /// # Errors
-    /// If it is no map, or lacks something.
-    pub(crate) fn of(line: usize, map: Edn<'static>) -> Result<Option<Record>, Mistake> {
+    /// If the value is not a map, or a required field is missing or invalid.
+    pub(crate) fn of(line: usize, map: Edn<'static>) -> Result<Option<HistoryRecord>, ParseError> {
         let map = untagged(map);
         let Edn::Map(_) = &map else {
-            let found = shortened(&map);
-            return Err(Mistake::new(
+            let found = abbreviate(&map);
+            return Err(ParseError::new(
                 line,
                 format!("{found}, but a map with :process, :type and :f is expected"),
             ));
@@ -73,32 +73,35 @@ impl Record {
         let named = |name: &str| match field(name) {
             Some(Edn::Key(value)) => Ok(value.to_string()),
             Some(Edn::Str(value)) => Ok(value.to_string()),
-            Some(other) => Err(Mistake::new(
+            Some(other) => Err(ParseError::new(
                 line,
-                format!(":{name} is {}, but a keyword is expected", shortened(other)),
+                format!(
+                    ":{name} is {}, but a keyword is expected",
+                    abbreviate(other)
+                ),
             )),
-            None => Err(Mistake::new(line, format!("a record without :{name}"))),
+            None => Err(ParseError::new(line, format!("a record without :{name}"))),
         };
         let process = match field("process") {
             Some(Edn::Int(process)) => *process,
             Some(_) => return Ok(None),
-            None => return Err(Mistake::new(line, "a record without :process")),
+            None => return Err(ParseError::new(line, "a record without :process")),
         };
-        let stage = named("type")?;
-        let stage = Stage::named(&stage).ok_or_else(|| {
-            Mistake::new(
+        let kind = named("type")?;
+        let kind = RecordType::named(&kind).ok_or_else(|| {
+            ParseError::new(
                 line,
                 format!(
                     ":type is :{}, but :invoke, :ok, :fail or :info is expected",
-                    cut(&stage)
+                    truncate(&kind)
                 ),
             )
         })?;
         let value = |name| field(name).cloned().map(untagged);
-        Ok(Some(Record {
+        Ok(Some(HistoryRecord {
             line,
             process,
-            stage,
+            kind,
             function: named("f")?,
             key: value("key"),
             value: value("value").unwrap_or(Edn::Nil),
@@ -106,25 +109,24 @@ impl Record {
     }
 }
 
-/// How deep collections may lie in each other. Histories need a few levels, and whoever walks through
-/// a value needs room for each.
-const DEEPEST: usize = 100;
+/// The nesting limit for values. Histories need only a few levels, and traversals are recursive.
+const MAX_DEPTH: usize = 100;
 
-/// A value that was read at a place.
+/// Takes ownership of a value that was parsed at `line` and `column`.
 ///
 /// # Errors
-/// If it could not be read, or is nested too deep.
-pub(crate) fn owned(
+/// If parsing failed, or the value is nested too deeply.
+pub(crate) fn checked_value(
     line: usize,
     column: usize,
     read: Result<Edn<'_>, Error>,
-) -> Result<Edn<'static>, Mistake> {
-    let value = read.map_err(|error| Mistake::of_edn(&error, line, column))?;
+) -> Result<Edn<'static>, ParseError> {
+    let value = read.map_err(|error| ParseError::from_edn(&error, line, column))?;
     let mut ahead = vec![(&value, 0)];
     while let Some((value, depth)) = ahead.pop() {
-        if depth > DEEPEST {
-            let what = format!("a value of more than {DEEPEST} levels");
-            return Err(Mistake::new(line, what));
+        if depth > MAX_DEPTH {
+            let what = format!("a value of more than {MAX_DEPTH} levels");
+            return Err(ParseError::new(line, what));
         }
         let below = depth + 1;
         if let Edn::Vector(items) | Edn::List(items) = value {
@@ -141,7 +143,7 @@ pub(crate) fn owned(
     Ok(value.into_owned())
 }
 
-/// A value without its tags: a record prints as a map with one.
+/// Strips tags, since Clojure prints a record as a tagged map.
 pub(crate) fn untagged(mut value: Edn<'static>) -> Edn<'static> {
     while let Edn::Tagged(_, inner) = &mut value {
         value = std::mem::replace(inner, Edn::Nil);
@@ -149,15 +151,15 @@ pub(crate) fn untagged(mut value: Edn<'static>) -> Edn<'static> {
     value
 }
 
-/// A value as it is written, if that is not long.
-pub(crate) fn shortened(value: &Edn<'_>) -> String {
-    cut(&value.to_string())
+/// Formats a value for a message, truncated.
+pub(crate) fn abbreviate(value: &Edn<'_>) -> String {
+    truncate(&value.to_string())
 }
 
-/// What a message repeats of a text: its beginning.
-pub(crate) fn cut(text: &str) -> String {
-    const LONGEST: usize = 60;
-    match text.char_indices().nth(LONGEST) {
+/// Truncates a text for a message.
+pub(crate) fn truncate(text: &str) -> String {
+    const MAX_CHARS: usize = 60;
+    match text.char_indices().nth(MAX_CHARS) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
     }

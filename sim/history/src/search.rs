@@ -1,33 +1,32 @@
-//! The search for an order: just-in-time linearization with memory of what was seen (Wing and
-//! Gong, "Testing and Verifying Concurrent Objects", 1993; Lowe, "Testing for Linearizability",
-//! 2017).
+//! Just-in-time linearization with memoization (Wing and Gong, "Testing and Verifying Concurrent
+//! Objects", 1993; Lowe, "Testing for Linearizability", 2017).
 //!
-//! The history is gone through in the order of time, with the set of all states that the object can
-//! be in. An operation that ends must have taken effect in each of them, possibly after others in
-//! progress; states in which it cannot have are dropped. If none is left, there is no order. Where
-//! no operation is in progress, a state is a value and nothing more, so what the search needs does
-//! not grow with the history.
+//! The search walks the history in time order and keeps the set of states that the object can be
+//! in. When an operation completes, it must have taken effect in each state, possibly after other
+//! open operations. States in which it cannot are dropped, and if none is left the history is not
+//! linearizable. With no operation open, a state is only a value, so memory does not grow with the
+//! length of the history.
 //!
-//! What operations do, and which states need not be told apart, is for the [`Object`] to say.
+//! A [`Specification`] defines the operations, and the states that may be merged.
 
 use std::collections::{BTreeSet, VecDeque};
 
 use rebound_engine::Time;
 
-/// How many operations on an object may be in progress at the same time.
-pub const MOST_OPEN: usize = 128;
+/// The limit on concurrent operations on one object.
+pub const MAX_OPEN: usize = 128;
 
-/// Why a search was given up.
+/// The limit that a search reached.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Undecided {
-    /// More operations were in progress than it can hold: this many.
+    /// This many operations were open at once, which exceeds [`MAX_OPEN`].
     TooManyOpen(usize),
-    /// It took too many steps or too much memory to place one operation, with this many in progress.
+    /// Linearizing one operation took too many steps or too much memory, with this many open.
     TooLong(usize),
 }
 
-/// A state that an object can be in: its value, which of the operations in progress have taken
-/// effect, one bit each, and what operations without an end have done.
+/// A state of the search: the object's value, a bit for each open operation that has taken effect,
+/// and the operations of unknown outcome that have been used up.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Configuration<V, S> {
     pub(crate) holds: V,
@@ -35,57 +34,69 @@ pub(crate) struct Configuration<V, S> {
     pub(crate) spent: S,
 }
 
-/// A configuration of an object.
-pub(crate) type State<O> = Configuration<<O as Object>::Holds, <O as Object>::Spent>;
+/// The [`Configuration`] of a specification.
+pub(crate) type SearchState<O> =
+    Configuration<<O as Specification>::Contents, <O as Specification>::Spent>;
 
-type States<O> = BTreeSet<State<O>>;
+type SearchStates<O> = BTreeSet<SearchState<O>>;
 
-/// An object on which operations are carried out.
-pub(crate) trait Object {
-    /// What it can hold.
-    type Holds: Copy + Ord;
-    /// What operations without an end have done to it, if they have no bits.
+/// The sequential specification of an object, with its reductions of the state space.
+pub(crate) trait Specification {
+    /// The object's value.
+    type Contents: Copy + Ord;
+    /// The usage of operations of unknown outcome, for specifications that give them no bits.
     type Spent: Copy + Ord + Default;
 
-    /// What it holds at first.
-    fn first(&self) -> Self::Holds;
+    /// Returns the initial value.
+    fn initial(&self) -> Self::Contents;
 
-    /// An operation begins. Says whether it is one with a bit.
-    fn begins(&mut self, index: usize) -> bool;
+    /// Registers an invocation. Returns true if the operation needs a bit.
+    fn on_invoke(&mut self, index: usize) -> bool;
 
-    /// An operation has ended.
-    fn ended(&mut self, index: usize);
+    /// Registers a completion.
+    fn on_complete(&mut self, index: usize);
 
-    /// A state with everything that may as well take effect at once.
-    fn settled(&self, open: &Open, state: State<Self>) -> State<Self>;
+    /// Applies every open operation that can take effect immediately without loss of generality.
+    fn settle(&self, open: &OpenOperations, state: SearchState<Self>) -> SearchState<Self>;
 
-    /// What it holds after an operation in progress has taken effect, if that can be.
-    fn effect(&mut self, open: &Open, state: State<Self>, index: usize) -> Option<Self::Holds>;
+    /// Returns the value after an open operation takes effect, or `None` if it cannot.
+    fn apply(
+        &mut self,
+        open: &OpenOperations,
+        state: SearchState<Self>,
+        index: usize,
+    ) -> Option<Self::Contents>;
 
-    /// Adds the states to which operations without bits can bring it.
-    fn lingering(&mut self, _open: &Open, _state: State<Self>, _to: &mut Vec<State<Self>>) {}
+    /// Appends the states that operations without bits can reach from `state`.
+    fn apply_indeterminate(
+        &mut self,
+        _open: &OpenOperations,
+        _state: SearchState<Self>,
+        _to: &mut Vec<SearchState<Self>>,
+    ) {
+    }
 
-    /// Whether everything that can come of a state can come of another one of these, too.
-    fn is_covered(&self, _state: State<Self>, _others: &States<Self>) -> bool {
+    /// Returns true if one of `others` can reach everything that `state` can.
+    fn is_dominated(&self, _state: SearchState<Self>, _others: &SearchStates<Self>) -> bool {
         false
     }
 
-    /// Whether it takes too much memory to go on.
+    /// Returns true if the memory limit has been reached.
     fn is_full(&self) -> bool {
         false
     }
 }
 
-/// Operations in progress, by bit.
+/// The open operations, indexed by bit.
 #[derive(Debug, Default)]
-pub(crate) struct Open(Vec<Option<usize>>);
+pub(crate) struct OpenOperations(Vec<Option<usize>>);
 
-impl Open {
+impl OpenOperations {
     fn count(&self) -> usize {
         self.0.iter().flatten().count()
     }
 
-    /// Those that have not taken effect in a state, with their bits.
+    /// Returns the bit and index of each operation that is not in `done`.
     pub(crate) fn pending(&self, done: u128) -> impl Iterator<Item = (u128, usize)> {
         let open = self.0.iter().enumerate();
         open.filter_map(move |(bit, index)| Some((1 << bit, (*index)?)))
@@ -95,7 +106,7 @@ impl Open {
     fn add(&mut self, index: usize) -> Result<(), Undecided> {
         let slot = match self.0.iter().position(Option::is_none) {
             Some(slot) => slot,
-            None if self.0.len() < MOST_OPEN => {
+            None if self.0.len() < MAX_OPEN => {
                 self.0.push(None);
                 self.0.len() - 1
             }
@@ -106,95 +117,100 @@ impl Open {
     }
 }
 
-/// When something begins or ends: the time, whether it ends, and which operation it is. At one
-/// time, what begins comes before what ends: then they may overlap.
-pub(crate) type Moment = (Time, bool, usize);
+/// An invocation or a completion. At equal times invocations sort first, so that the operations
+/// count as overlapping.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Boundary {
+    pub(crate) at: Time,
+    pub(crate) ends: bool,
+    pub(crate) index: usize,
+}
 
-/// The beginnings and the ends of operations, in order of time.
-pub(crate) fn moments(spans: impl Iterator<Item = (Time, Time)>) -> Vec<Moment> {
-    let mut moments: Vec<Moment> = Vec::with_capacity(spans.size_hint().0 * 2);
+/// Returns the invocations and completions of the given intervals, in time order.
+pub(crate) fn boundaries(spans: impl Iterator<Item = (Time, Time)>) -> Vec<Boundary> {
+    let mut boundaries: Vec<Boundary> = Vec::with_capacity(spans.size_hint().0 * 2);
     for (index, (invoked, returned)) in spans.enumerate() {
-        moments.push((invoked, false, index));
+        let boundary = |at, ends| Boundary { at, ends, index };
+        boundaries.push(boundary(invoked, false));
         if returned < Time::NEVER {
-            moments.push((returned, true, index));
+            boundaries.push(boundary(returned, true));
         }
     }
-    moments.sort_unstable();
-    moments
+    boundaries.sort_unstable();
+    boundaries
 }
 
-/// A search in progress.
-pub(crate) struct Search<O: Object> {
+/// The state of a running search.
+pub(crate) struct LinearizationSearch<O: Specification> {
     pub(crate) object: O,
-    open: Open,
-    /// In order and each once, while the search goes on. Mostly there is one.
-    states: Vec<State<O>>,
-    /// Steps that are taken to end one operation: others that take effect before it in some state.
-    most_steps: u32,
+    open: OpenOperations,
+    /// Sorted and deduplicated during the search. There is usually only one.
+    states: Vec<SearchState<O>>,
+    /// The limit on successor states that one completion may generate.
+    max_steps: u32,
 }
 
-impl<O: Object> Search<O> {
-    pub(crate) fn new(object: O, most_steps: u32) -> Search<O> {
-        let open = Open::default();
-        let first = object.settled(
+impl<O: Specification> LinearizationSearch<O> {
+    pub(crate) fn new(object: O, max_steps: u32) -> LinearizationSearch<O> {
+        let open = OpenOperations::default();
+        let first = object.settle(
             &open,
             Configuration {
-                holds: object.first(),
+                holds: object.initial(),
                 done: 0,
                 spent: O::Spent::default(),
             },
         );
-        Search {
+        LinearizationSearch {
             object,
             open,
             states: vec![first],
-            most_steps,
+            max_steps,
         }
     }
 
-    /// Goes through a history, up to the first operation that cannot have taken effect by its end,
-    /// if there is one.
+    /// Runs the search. Returns the first operation that cannot be linearized, if any.
     ///
     /// # Errors
-    /// If it is not decided.
-    pub(crate) fn go(&mut self, moments: &[Moment]) -> Result<Option<usize>, Undecided> {
-        for (_, ends, index) in moments {
-            match ends {
-                true if !self.end(*index)? => return Ok(Some(*index)),
-                true => {}
-                false => self.begin(*index)?,
+    /// If the search reaches a limit.
+    pub(crate) fn run(&mut self, boundaries: &[Boundary]) -> Result<Option<usize>, Undecided> {
+        for boundary in boundaries {
+            if !boundary.ends {
+                self.begin(boundary.index)?;
+            } else if !self.end(boundary.index)? {
+                return Ok(Some(boundary.index));
             }
         }
         Ok(None)
     }
 
     fn begin(&mut self, index: usize) -> Result<(), Undecided> {
-        if self.object.begins(index) {
+        if self.object.on_invoke(index) {
             self.open.add(index)?;
         }
         self.settle_all();
         Ok(())
     }
 
-    /// An operation ends. Says whether it can have taken effect; if not, the states are those without
-    /// it.
+    /// Handles a completion. Returns false if the operation cannot have taken effect; the states
+    /// are then all those reachable without it.
     fn end(&mut self, index: usize) -> Result<bool, Undecided> {
         let Some(slot) = self.open.0.iter().position(|open| *open == Some(index)) else {
             return Ok(true);
         };
         let bit = 1 << slot;
         if matches!(self.states[..], [only] if only.done & bit != 0) {
-            self.object.ended(index);
+            self.object.on_complete(index);
         } else {
-            let (kept, seen) = self.ended(bit)?;
+            let (kept, seen) = self.linearize(bit)?;
             if kept.is_empty() {
                 self.states.extend(seen);
                 return Ok(false);
             }
-            self.object.ended(index);
+            self.object.on_complete(index);
             let needed = kept
                 .iter()
-                .filter(|state| !self.object.is_covered(**state, &kept));
+                .filter(|state| !self.object.is_dominated(**state, &kept));
             self.states.clear();
             self.states.extend(needed);
         }
@@ -206,10 +222,10 @@ impl<O: Object> Search<O> {
         Ok(true)
     }
 
-    /// The states in which the operation with this bit has taken effect, and those in which others
-    /// have, but not yet this one.
-    fn ended(&mut self, bit: u128) -> Result<(States<O>, States<O>), Undecided> {
-        let (done, ahead): (Vec<State<O>>, Vec<State<O>>) =
+    /// Explores breadth-first. Returns the states in which the operation with this bit has taken
+    /// effect, and the states visited in which it has not.
+    fn linearize(&mut self, bit: u128) -> Result<(SearchStates<O>, SearchStates<O>), Undecided> {
+        let (done, ahead): (Vec<SearchState<O>>, Vec<SearchState<O>>) =
             self.states.iter().partition(|state| state.done & bit != 0);
         let mut kept = BTreeSet::from_iter(done);
         let mut ahead = VecDeque::from(ahead);
@@ -217,9 +233,10 @@ impl<O: Object> Search<O> {
         let mut steps = 0;
         let mut after = Vec::new();
         while let Some(state) = ahead.pop_front() {
-            self.object.lingering(&self.open, state, &mut after);
+            self.object
+                .apply_indeterminate(&self.open, state, &mut after);
             for (other, next) in self.open.pending(state.done) {
-                if let Some(holds) = self.object.effect(&self.open, state, next) {
+                if let Some(holds) = self.object.apply(&self.open, state, next) {
                     after.push(Configuration {
                         holds,
                         done: state.done | other,
@@ -229,13 +246,13 @@ impl<O: Object> Search<O> {
             }
             for after in after.drain(..) {
                 steps += 1;
-                if steps > self.most_steps || self.object.is_full() {
+                if steps > self.max_steps || self.object.is_full() {
                     return Err(Undecided::TooLong(self.open.count()));
                 }
-                let after = self.object.settled(&self.open, after);
+                let after = self.object.settle(&self.open, after);
                 if after.done & bit != 0 {
                     kept.insert(after);
-                } else if !self.object.is_covered(after, &seen) && seen.insert(after) {
+                } else if !self.object.is_dominated(after, &seen) && seen.insert(after) {
                     ahead.push_back(after);
                 }
             }
@@ -245,14 +262,14 @@ impl<O: Object> Search<O> {
 
     fn settle_all(&mut self) {
         for state in &mut self.states {
-            *state = self.object.settled(&self.open, *state);
+            *state = self.object.settle(&self.open, *state);
         }
         self.states.sort_unstable();
         self.states.dedup();
     }
 
-    /// What the object can hold now.
-    pub(crate) fn holds(&self) -> BTreeSet<O::Holds> {
+    /// Returns the values that the object can currently have.
+    pub(crate) fn holds(&self) -> BTreeSet<O::Contents> {
         self.states.iter().map(|state| state.holds).collect()
     }
 }

@@ -1,9 +1,9 @@
-//! Keys with values that operations read, write, swap and append to. Values may repeat.
+//! The general specification: keys that are read, written, swapped and appended to, with values
+//! that may repeat.
 //!
-//! An operation without a known outcome has no end, and histories pile such operations up. Those that
-//! do the same are interchangeable, so a state counts how many of each kind have taken effect. A
-//! state with which fewer of them were spent can do all that one with more can, which is then left
-//! out.
+//! An operation of unknown outcome never completes, so such operations accumulate. Identical ones
+//! are interchangeable, so a state only counts how many of each kind have taken effect. A state
+//! that has used fewer of them dominates one that has used more, which is dropped.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,81 +11,44 @@ use std::collections::{BTreeMap, BTreeSet};
 use clojure_reader::edn::Edn;
 use rebound_engine::Time;
 
-use crate::search::{Configuration, Object, Open, State};
-use crate::values::{ValueId, Values};
-use crate::wanted::Wanted;
+use crate::call::{Invocation, KeyEffect, KeyEffects, text};
+use crate::observations::Observations;
+use crate::search::{Configuration, OpenOperations, SearchState, Specification};
+use crate::values::{ValueId, ValueTable};
 
-/// What an operation does to a key.
+/// The memory limit of a search, for values and states.
+const MAX_BYTES: usize = 256 << 20;
+
+/// An interned list of each key's value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Effect {
-    /// Returns this value.
-    Read(ValueId),
-    /// Sets this value.
-    Write(ValueId),
-    /// Finds the first value and sets the second.
-    Swap(ValueId, ValueId),
-    /// Adds to the end of a text.
-    Append(ValueId),
-    /// Adds one, and returns this number, if that is known.
-    Increment(Option<ValueId>),
-}
+pub(crate) struct ContentsId(u32);
 
-impl Effect {
-    /// Whether it leaves everything as it is.
-    pub(crate) fn only_looks(self) -> bool {
-        match self {
-            Effect::Read(_) => true,
-            Effect::Swap(from, to) => from == to,
-            Effect::Write(_) | Effect::Append(_) | Effect::Increment(_) => false,
-        }
-    }
-}
-
-/// What an operation does, effect after effect at one instant, each to the key of this number.
-pub(crate) type Action = Vec<(u32, Effect)>;
-
-/// An operation from its beginning to its end.
-#[derive(Clone, Debug)]
-pub(crate) struct Call {
-    pub(crate) invoked: Time,
-    /// Never, if its outcome is unknown.
-    pub(crate) returned: Time,
-    pub(crate) action: Action,
-}
-
-/// Bytes of values and states that a search may keep.
-const MOST_BYTES: usize = 256 << 20;
-
-/// What the keys hold, by number.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct HoldsId(u32);
-
-/// How many operations without an end have taken effect, of each kind that has, by number.
+/// An interned list of how many operations of unknown outcome have taken effect, by kind.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SpentId(u32);
 
-/// Things by number.
+/// An interner for lists.
 #[derive(Debug)]
-struct Numbered<T> {
+struct ListInterner<T> {
     list: Vec<Vec<T>>,
     ids: BTreeMap<Vec<T>, u32>,
 }
 
-impl<T: Ord + Clone> Numbered<T> {
-    fn of(first: Vec<T>) -> Numbered<T> {
-        Numbered {
+impl<T: Ord + Clone> ListInterner<T> {
+    fn of(first: Vec<T>) -> ListInterner<T> {
+        ListInterner {
             list: vec![first.clone()],
             ids: BTreeMap::from([(first, 0)]),
         }
     }
 
-    fn id(&mut self, thing: Vec<T>) -> u32 {
-        if let Some(id) = self.ids.get(&thing) {
+    fn id(&mut self, list: Vec<T>) -> u32 {
+        if let Some(id) = self.ids.get(&list) {
             return *id;
         }
         let id = self.list.len() as u32;
-        self.list.push(thing.clone());
-        self.ids.insert(thing, id);
+        self.list.push(list.clone());
+        self.ids.insert(list, id);
         id
     }
 
@@ -95,72 +58,78 @@ impl<T: Ord + Clone> Numbered<T> {
     }
 }
 
-/// The keys, as a search sees them.
-pub(crate) struct Store<'a> {
-    calls: &'a [Call],
-    values: &'a mut Values,
-    holds: Numbered<ValueId>,
-    spent: Numbered<(u32, u32)>,
-    /// Kinds of operations without an end that have begun, and how many there are of each.
-    lingering: Vec<(&'a Action, u32)>,
-    /// What is still to be seen; without it, values that nobody sees are told apart.
-    wanted: Option<Wanted>,
+/// The specification of a set of keys.
+pub(crate) struct StoreSpec<'a> {
+    calls: &'a [Invocation],
+    values: &'a mut ValueTable,
+    holds: ListInterner<ValueId>,
+    spent: ListInterner<(u32, u32)>,
+    /// Each kind of invoked operation of unknown outcome, with its count.
+    indeterminate: Vec<(&'a KeyEffects, u32)>,
+    /// If present, values that will not be observed are merged.
+    observations: Option<Observations>,
 }
 
-impl<'a> Store<'a> {
-    /// Keys with these values at first. Values that nobody is still to see are taken for one, unless
-    /// they are to be told.
+impl<'a> StoreSpec<'a> {
+    /// Creates the specification with these initial values. Values that will not be observed are
+    /// merged, unless `exact` is true.
     pub(crate) fn new(
-        calls: &'a [Call],
+        calls: &'a [Invocation],
         first: Vec<ValueId>,
-        values: &'a mut Values,
-        told: bool,
-    ) -> Store<'a> {
-        let wanted = (!told).then(|| Wanted::new(first.len(), calls, values));
-        Store {
-            wanted,
+        values: &'a mut ValueTable,
+        exact: bool,
+    ) -> StoreSpec<'a> {
+        let observations = (!exact).then(|| Observations::new(first.len(), calls, values));
+        StoreSpec {
+            observations,
             calls,
             values,
-            holds: Numbered::of(first),
-            spent: Numbered::of(Vec::new()),
-            lingering: Vec::new(),
+            holds: ListInterner::of(first),
+            spent: ListInterner::of(Vec::new()),
+            indeterminate: Vec::new(),
         }
     }
 
-    /// The value of each key.
-    pub(crate) fn held(&self, id: HoldsId) -> Vec<Edn<'static>> {
+    /// Returns the value of each key.
+    pub(crate) fn held(&self, id: ContentsId) -> Vec<Edn<'static>> {
         let values = self.holds.list[id.0 as usize].iter();
         values
             .map(|value| self.values.get(*value).clone())
             .collect()
     }
 
-    /// What is held after an action, if it can be carried out.
-    fn after(&mut self, holds: HoldsId, action: &Action) -> Option<HoldsId> {
+    /// Returns the values after an action, or `None` if it is impossible.
+    fn after(&mut self, holds: ContentsId, action: &KeyEffects) -> Option<ContentsId> {
         let mut held = Cow::Borrowed(&self.holds.list[holds.0 as usize]);
         for (key, effect) in action {
             let now = held[*key as usize];
-            let next = changed(self.values, self.wanted.as_ref(), *key, now, *effect)?;
+            let next = apply_effect(self.values, self.observations.as_ref(), *key, now, *effect)?;
             if next != now {
                 held.to_mut()[*key as usize] = next;
             }
         }
         Some(match held {
             Cow::Borrowed(_) => holds,
-            Cow::Owned(held) => HoldsId(self.holds.id(held)),
+            Cow::Owned(held) => ContentsId(self.holds.id(held)),
         })
     }
 
-    /// Whether the same is in progress, and ends before this one or at all: wherever the two take
-    /// effect, they may as well do so in that order.
-    fn has_elder(&self, open: &Open, done: u128, action: &Action, returned: (Time, usize)) -> bool {
+    /// Returns true if an identical open operation completes earlier. That one can be linearized
+    /// first without loss of generality.
+    fn has_earlier_twin(
+        &self,
+        open: &OpenOperations,
+        done: u128,
+        action: &KeyEffects,
+        returned: (Time, usize),
+    ) -> bool {
         open.pending(done).any(|(_, other)| {
             let elder = &self.calls[other];
             (elder.returned, other) < returned && elder.action == *action
         })
     }
 
-    /// Whether no more was spent of anything.
+    /// Returns true if `less` uses at most as many operations of each kind as `more`.
     fn is_less(&self, less: SpentId, more: SpentId) -> bool {
         let more = &self.spent.list[more.0 as usize];
         let less = &self.spent.list[less.0 as usize];
@@ -171,50 +140,44 @@ impl<'a> Store<'a> {
     }
 }
 
-/// What a key holds after an effect, if that can be.
-fn changed(
-    values: &mut Values,
-    wanted: Option<&Wanted>,
+/// Returns a key's value after an effect, or `None` if the effect is impossible.
+fn apply_effect(
+    values: &mut ValueTable,
+    observations: Option<&Observations>,
     key: u32,
     now: ValueId,
-    effect: Effect,
+    effect: KeyEffect,
 ) -> Option<ValueId> {
-    let set = |value| match wanted {
-        Some(wanted) if !wanted.has(key, value, values) => ValueId::UNSEEN,
+    let set = |value| match observations {
+        Some(observations) if !observations.has(key, value, values) => ValueId::UNSEEN,
         Some(_) | None => value,
     };
     match effect {
-        Effect::Read(told) => (told == now).then_some(now),
-        Effect::Write(value) => Some(set(value)),
-        Effect::Swap(from, to) => (from == now).then(|| set(to)),
-        // Whoever does not see it does not see what it begins, either.
-        Effect::Append(_) if now == ValueId::UNSEEN => Some(now),
-        Effect::Append(end) => {
+        KeyEffect::Read(observed) => (observed == now).then_some(now),
+        KeyEffect::Write(value) => Some(set(value)),
+        KeyEffect::Swap(from, to) => (from == now).then(|| set(to)),
+        // No observed string starts with the current value, so none starts with an extension of it.
+        KeyEffect::Append(_) if now == ValueId::UNSEEN => Some(now),
+        KeyEffect::Append(end) => {
             let whole = [text(values.get(now))?, text(values.get(end))?].concat();
-            let seen = wanted.is_none_or(|wanted| wanted.has_text(key, &whole));
+            let seen = observations.is_none_or(|observations| observations.has_text(key, &whole));
             Some(if seen {
                 values.id(Edn::string(whole))
             } else {
                 ValueId::UNSEEN
             })
         }
-        Effect::Increment(told) => {
+        KeyEffect::Increment(observed) => {
             let number = incremented(values, now)?;
-            told.is_none_or(|told| told == number).then_some(number)
+            observed
+                .is_none_or(|observed| observed == number)
+                .then_some(number)
         }
     }
 }
 
-/// What can be appended to. Nothing counts as an empty text.
-pub(crate) fn text<'a>(value: &'a Edn<'static>) -> Option<&'a str> {
-    if let Edn::Str(text) = value {
-        return Some(text);
-    }
-    (*value == Edn::Nil).then_some("")
-}
-
-/// A number and one more. Nothing counts as zero.
-fn incremented(values: &mut Values, now: ValueId) -> Option<ValueId> {
+/// Returns the value plus one. `nil` counts as zero.
+fn incremented(values: &mut ValueTable, now: ValueId) -> Option<ValueId> {
     let number = if let Edn::Int(number) = values.get(now) {
         *number
     } else if now == ValueId::NIL {
@@ -225,41 +188,41 @@ fn incremented(values: &mut Values, now: ValueId) -> Option<ValueId> {
     Some(values.id(Edn::Int(number.checked_add(1)?)))
 }
 
-impl Object for Store<'_> {
-    type Holds = HoldsId;
+impl Specification for StoreSpec<'_> {
+    type Contents = ContentsId;
     type Spent = SpentId;
 
-    fn first(&self) -> HoldsId {
-        HoldsId(0)
+    fn initial(&self) -> ContentsId {
+        ContentsId(0)
     }
 
-    fn begins(&mut self, index: usize) -> bool {
+    fn on_invoke(&mut self, index: usize) -> bool {
         let call = &self.calls[index];
         if call.returned < Time::NEVER {
             return true;
         }
-        let alike = self.lingering.iter_mut();
+        let alike = self.indeterminate.iter_mut();
         match alike.into_iter().find(|(kind, _)| **kind == call.action) {
             Some((_, count)) => *count += 1,
-            None => self.lingering.push((&call.action, 1)),
+            None => self.indeterminate.push((&call.action, 1)),
         }
         false
     }
 
-    fn ended(&mut self, index: usize) {
-        if let Some(wanted) = &mut self.wanted {
-            wanted.ended(&self.calls[index], self.values);
+    fn on_complete(&mut self, index: usize) {
+        if let Some(observations) = &mut self.observations {
+            observations.on_complete(&self.calls[index], self.values);
         }
     }
 
-    /// What only looks, and sees what there is, takes effect.
-    fn settled(&self, open: &Open, mut state: State<Self>) -> State<Self> {
+    /// Applies the read-only operations that match the current values.
+    fn settle(&self, open: &OpenOperations, mut state: SearchState<Self>) -> SearchState<Self> {
         let held = &self.holds.list[state.holds.0 as usize];
         for (bit, index) in open.pending(state.done) {
-            let sees = |(key, effect): &(u32, Effect)| match effect {
-                Effect::Read(value) => held[*key as usize] == *value,
-                Effect::Swap(from, to) => from == to && held[*key as usize] == *from,
-                Effect::Write(_) | Effect::Append(_) | Effect::Increment(_) => false,
+            let sees = |(key, effect): &(u32, KeyEffect)| match effect {
+                KeyEffect::Read(value) => held[*key as usize] == *value,
+                KeyEffect::Swap(from, to) => from == to && held[*key as usize] == *from,
+                KeyEffect::Write(_) | KeyEffect::Append(_) | KeyEffect::Increment(_) => false,
             };
             if self.calls[index].action.iter().all(sees) {
                 state.done |= bit;
@@ -268,21 +231,31 @@ impl Object for Store<'_> {
         state
     }
 
-    fn effect(&mut self, open: &Open, state: State<Self>, index: usize) -> Option<HoldsId> {
+    fn apply(
+        &mut self,
+        open: &OpenOperations,
+        state: SearchState<Self>,
+        index: usize,
+    ) -> Option<ContentsId> {
         let call = &self.calls[index];
-        if call.action.iter().all(|(_, effect)| effect.only_looks()) {
-            // It takes effect at once where it can.
+        if call.action.iter().all(|(_, effect)| effect.is_read_only()) {
+            // `settle` applies read-only operations as soon as they match.
             return None;
         }
-        if self.has_elder(open, state.done, &call.action, (call.returned, index)) {
+        if self.has_earlier_twin(open, state.done, &call.action, (call.returned, index)) {
             return None;
         }
         self.after(state.holds, &call.action)
     }
 
-    fn lingering(&mut self, open: &Open, state: State<Self>, to: &mut Vec<State<Self>>) {
-        for kind in 0..self.lingering.len() {
-            let (action, begun) = self.lingering[kind];
+    fn apply_indeterminate(
+        &mut self,
+        open: &OpenOperations,
+        state: SearchState<Self>,
+        to: &mut Vec<SearchState<Self>>,
+    ) {
+        for kind in 0..self.indeterminate.len() {
+            let (action, begun) = self.indeterminate[kind];
             let mut spent = self.spent.list[state.spent.0 as usize].clone();
             let place = spent.binary_search_by_key(&(kind as u32), |(kind, _)| *kind);
             match place {
@@ -290,10 +263,10 @@ impl Object for Store<'_> {
                 Ok(at) => spent[at].1 += 1,
                 Err(at) => spent.insert(at, (kind as u32, 1)),
             }
-            if self.has_elder(open, state.done, action, (Time::NEVER, usize::MAX)) {
+            if self.has_earlier_twin(open, state.done, action, (Time::NEVER, usize::MAX)) {
                 continue;
             }
-            // What changes nothing is better kept for later.
+            // Do not use up an operation that changes nothing.
             let after = self.after(state.holds, action);
             let Some(holds) = after.filter(|after| *after != state.holds) else {
                 continue;
@@ -306,7 +279,7 @@ impl Object for Store<'_> {
         }
     }
 
-    fn is_covered(&self, state: State<Self>, others: &BTreeSet<State<Self>>) -> bool {
+    fn is_dominated(&self, state: SearchState<Self>, others: &BTreeSet<SearchState<Self>>) -> bool {
         let with = |spent| Configuration { spent, ..state };
         let alike = others.range(with(SpentId(0))..=with(SpentId(u32::MAX)));
         alike
@@ -315,6 +288,6 @@ impl Object for Store<'_> {
     }
 
     fn is_full(&self) -> bool {
-        self.values.bytes() + self.holds.bytes() + self.spent.bytes() > MOST_BYTES
+        self.values.bytes() + self.holds.bytes() + self.spent.bytes() > MAX_BYTES
     }
 }

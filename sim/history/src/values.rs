@@ -1,11 +1,11 @@
-//! Values by number, so that states that hold them are small.
+//! Interned EDN values, which keep search states small.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use clojure_reader::edn::Edn;
 
-/// A value, by its number.
+/// The ID of an interned value.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ValueId(u32);
 
@@ -13,42 +13,41 @@ impl ValueId {
     /// `nil`: no value.
     pub(crate) const NIL: ValueId = ValueId(0);
 
-    /// A value that nobody is still to see.
+    /// Any value that no remaining operation observes.
     pub(crate) const UNSEEN: ValueId = ValueId(1);
 
     pub(crate) const fn number(self) -> u32 {
         self.0
     }
 
-    /// The value of this number.
-    pub(crate) const fn numbered(number: u32) -> ValueId {
+    pub(crate) const fn from_number(number: u32) -> ValueId {
         ValueId(number)
     }
 }
 
-/// All values of a history.
+/// The interner for a history's values.
 #[derive(Clone, Debug)]
-pub(crate) struct Values {
+pub(crate) struct ValueTable {
     list: Vec<Rc<Edn<'static>>>,
     ids: BTreeMap<Rc<Edn<'static>>, ValueId>,
-    /// Bytes of text that the values hold.
+    /// The total length of the string values.
     bytes: usize,
 }
 
-impl Values {
-    pub(crate) fn new() -> Values {
-        let mut values = Values {
+impl ValueTable {
+    pub(crate) fn new() -> ValueTable {
+        let mut values = ValueTable {
             list: Vec::new(),
             ids: BTreeMap::new(),
             bytes: 0,
         };
         values.id(Edn::Nil);
-        // No history can hold a symbol without a name.
+        // Reserves `UNSEEN`: an empty symbol cannot occur in a history.
         values.id(Edn::symbol(""));
         values
     }
 
-    /// The number of a value.
+    /// Interns a value.
     pub(crate) fn id(&mut self, value: Edn<'static>) -> ValueId {
         if let Some(id) = self.ids.get(&value) {
             return *id;
@@ -67,12 +66,11 @@ impl Values {
         &self.list[id.0 as usize]
     }
 
-    /// How many there are.
     pub(crate) fn len(&self) -> usize {
         self.list.len()
     }
 
-    /// Forgets all but the first ones.
+    /// Removes all but the first `len` values.
     pub(crate) fn truncate(&mut self, len: usize) {
         for value in self.list.drain(len..) {
             self.ids.remove(&value);
@@ -82,7 +80,7 @@ impl Values {
         }
     }
 
-    /// Bytes of text that the values hold.
+    /// Returns the total length of the string values.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }

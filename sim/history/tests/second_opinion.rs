@@ -5,7 +5,7 @@ use porcupine_rs::{CheckResult, Model, Operation, check_operations_timeout};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
-use rebound_history::{History, Judgement, Reading};
+use rebound_history::{History, Judgement, ParseOptions};
 
 /// What a key holds: no value is empty, a number is one element, a text is one for each letter.
 type Held = Vec<u8>;
@@ -260,7 +260,7 @@ fn histories_of_both_kinds_are_tried() {
         let fine = (0..200).filter(|_| {
             let tree = choices().new_tree(&mut runner).expect("choices");
             let text = recorded(of, &tree.current()).text;
-            let history = History::read(&text, &Reading::default()).expect("a history");
+            let history = History::read(&text, &ParseOptions::default()).expect("a history");
             history.judge() == Judgement::Linearizable
         });
         let fine = fine.count();
@@ -271,7 +271,7 @@ fn histories_of_both_kinds_are_tried() {
 /// Both checkers say the same.
 fn agree(of: Of, choices: &[Choice]) -> Result<(), TestCaseError> {
     let recorder = recorded(of, choices);
-    let history = History::read(&recorder.text, &Reading::default()).expect("a history");
+    let history = History::read(&recorder.text, &ParseOptions::default()).expect("a history");
     let ours = match history.judge() {
         Judgement::Linearizable => CheckResult::Ok,
         Judgement::NotLinearizable(_) => CheckResult::Illegal,

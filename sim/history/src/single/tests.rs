@@ -10,26 +10,26 @@ fn at(millis: u64) -> Time {
     Time::ZERO + Duration::millis(millis)
 }
 
-fn operation(from: u64, until: Option<u64>, action: Action) -> Operation {
+fn operation(from: u64, prefix_until: Option<u64>, action: Action) -> Operation {
     Operation {
         invoked: at(from),
-        returned: until.map_or(Time::NEVER, at),
+        returned: prefix_until.map_or(Time::NEVER, at),
         action,
     }
 }
 
-fn set(write: u32, from: u64, until: u64) -> Operation {
-    operation(from, Some(until), Action::Write(write))
+fn set(write: u32, from: u64, prefix_until: u64) -> Operation {
+    operation(from, Some(prefix_until), Action::Write(write))
 }
 
-fn get(value: Option<u32>, from: u64, until: u64) -> Operation {
+fn get(value: Option<u32>, from: u64, prefix_until: u64) -> Operation {
     let value = value.map_or(Value::Absent, Value::Text);
-    operation(from, Some(until), Action::Read(value))
+    operation(from, Some(prefix_until), Action::Read(value))
 }
 
 fn verdict(history: &[Operation]) -> Result<bool, Undecided> {
     let prepared: Vec<Operation> = prepare(history).into_iter().map(|(_, one)| one).collect();
-    judge(&prepared)
+    is_linearizable(&prepared)
 }
 
 #[test]
@@ -84,7 +84,9 @@ fn a_write_of_unknown_outcome_takes_effect_at_any_time_or_never() {
 
 #[test]
 fn a_counter_goes_up_by_one() {
-    let incr = |told, from, until| operation(from, Some(until), Action::Increment(Some(told)));
+    let incr = |observed, from, prefix_until| {
+        operation(from, Some(prefix_until), Action::Increment(Some(observed)))
+    };
     let lost = operation(5, None, Action::Increment(None));
     assert_eq!(verdict(&[incr(1, 0, 9), lost, incr(3, 10, 19)]), Ok(true));
     assert_eq!(verdict(&[incr(1, 0, 9), incr(3, 10, 19)]), Ok(false));
@@ -116,8 +118,11 @@ fn what_is_too_much_is_not_decided() {
         get(Some(1), 70, 80),
         get(Some(0), 90, 95),
     ];
-    assert!(matches!(judge_within(&late, 1), Err(Undecided::TooLong(_))));
-    assert_eq!(judge(&late), Ok(false));
+    assert!(matches!(
+        is_linearizable_within(&late, 1),
+        Err(Undecided::TooLong(_))
+    ));
+    assert_eq!(is_linearizable(&late), Ok(false));
 }
 
 /// The register as `stateright` has it.
@@ -148,17 +153,17 @@ impl SequentialSpec for Register {
 
 /// What `stateright` says of a history: each operation is a thread of its own.
 fn reference(history: &[Operation]) -> bool {
-    let mut moments: Vec<(Time, bool, usize)> = Vec::new();
+    let mut boundaries: Vec<(Time, bool, usize)> = Vec::new();
     for (index, one) in history.iter().enumerate() {
-        moments.push((one.invoked, false, index));
+        boundaries.push((one.invoked, false, index));
         if one.returned < Time::NEVER {
-            moments.push((one.returned, true, index));
+            boundaries.push((one.returned, true, index));
         }
     }
-    moments.sort_unstable();
+    boundaries.sort_unstable();
     let mut tester = LinearizabilityTester::new(Register(None));
-    for (_, ends, index) in moments {
-        let (does, told) = match history[index].action {
+    for (_, ends, index) in boundaries {
+        let (does, observed) = match history[index].action {
             Action::Read(Value::Text(write)) => (Does::Read, Some(Some(write))),
             Action::Read(_) => (Does::Read, Some(None)),
             Action::Write(write) => (Does::Write(write), None),
@@ -166,7 +171,7 @@ fn reference(history: &[Operation]) -> bool {
             Action::Increment(_) => unreachable!("not generated"),
         };
         if ends {
-            tester.on_return(index, told).expect("begun");
+            tester.on_return(index, observed).expect("begun");
         } else {
             tester.on_invoke(index, does).expect("new");
         }
@@ -208,8 +213,8 @@ fn carried_out(drafts: &[Draft]) -> Vec<Operation> {
             Action::Read(_) | Action::Increment(_) => {}
         }
         let known = known || matches!(action, Action::Read(_));
-        let until = known.then_some(from + effect + rest);
-        history[index] = Some(operation(from, until, action));
+        let prefix_until = known.then_some(from + effect + rest);
+        history[index] = Some(operation(from, prefix_until, action));
     }
     history.into_iter().flatten().collect()
 }
@@ -230,8 +235,8 @@ proptest! {
         lies in prop::collection::vec((0..8_usize, 0..9_usize), 0..3),
     ) {
         let mut history = carried_out(&drafts);
-        for (index, told) in lies {
-            let written = match history.get(told).map(|one| one.action) {
+        for (index, observed) in lies {
+            let written = match history.get(observed).map(|one| one.action) {
                 Some(Action::Write(write)) => Value::Text(write),
                 _ => Value::Absent,
             };

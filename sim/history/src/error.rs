@@ -1,50 +1,50 @@
-//! What is wrong with a history, and where.
+//! Errors in the text of a history.
 
 use std::fmt;
 
 use clojure_reader::error::{Code, Error};
 
-/// A mistake in a history. [`fmt::Display`] gives its place and what was found and expected there.
+/// An error from parsing a history. It displays as the position and the problem.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
-    /// The line, from 1; none if it is not the text that is wrong.
+pub struct ParseError {
+    /// The line, counted from 1; `None` if the error is in the options.
     pub line: Option<usize>,
-    /// The column, from 1, if it is known.
+    /// The column, counted from 1, if known.
     pub column: Option<usize>,
-    /// What was found, and what was expected.
+    /// A description of the problem.
     pub what: String,
 }
 
-impl Mistake {
-    pub(crate) fn new(line: usize, what: impl Into<String>) -> Mistake {
-        Mistake {
+impl ParseError {
+    pub(crate) fn new(line: usize, what: impl Into<String>) -> ParseError {
+        ParseError {
             line: Some(line),
             column: None,
             what: what.into(),
         }
     }
 
-    /// What is wrong with what the history is taken for.
-    pub(crate) fn of_reading(what: impl Into<String>) -> Mistake {
-        Mistake {
+    /// Creates an error in the options, which has no position.
+    pub(crate) fn in_options(what: impl Into<String>) -> ParseError {
+        ParseError {
             line: None,
             column: None,
             what: what.into(),
         }
     }
 
-    /// What is wrong with EDN that begins at a line and a column.
-    pub(crate) fn of_edn(error: &Error, line: usize, column: usize) -> Mistake {
+    /// Converts an error in an EDN value that begins at `line` and `column`.
+    pub(crate) fn from_edn(error: &Error, line: usize, column: usize) -> ParseError {
         let (down, right) = (error.line.unwrap_or(1), error.column.unwrap_or(1));
-        Mistake {
+        ParseError {
             line: Some(line + down - 1),
             column: Some(if down == 1 { column + right - 1 } else { right }),
-            what: words(&error.code),
+            what: describe(&error.code),
         }
     }
 }
 
-fn words(code: &Code) -> String {
+fn describe(code: &Code) -> String {
     let what = match code {
         Code::HashMapDuplicateKey => "a duplicate map key",
         Code::SetDuplicateKey => "a duplicate set element",
@@ -61,7 +61,7 @@ fn words(code: &Code) -> String {
     what.to_owned()
 }
 
-impl fmt::Display for Mistake {
+impl fmt::Display for ParseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(line) = self.line {
             write!(f, "line {line}")?;
@@ -74,4 +74,4 @@ impl fmt::Display for Mistake {
     }
 }
 
-impl std::error::Error for Mistake {}
+impl std::error::Error for ParseError {}

@@ -1,58 +1,58 @@
-//! The parts of a text: groups in brackets, strings and words. That is all that JSON, JSON Lines, EDN
-//! and command lines have in common, and enough to change them without breaking them.
+//! A lenient tokenizer for bracketed groups, strings and words. JSON, JSON Lines, EDN and command
+//! lines share this structure, which suffices to mutate them without breaking their syntax.
 
 use std::ops::Range;
 
-/// Where the parts of a text are.
+/// The byte ranges of a text's values and entries.
 #[derive(Debug, Default)]
-pub(crate) struct Parts {
+pub(crate) struct Spans {
     /// Groups with their brackets, strings with their quotes, words.
     pub values: Vec<Range<usize>>,
-    /// What stands between brackets, commas and, outside of all brackets, ends of lines.
+    /// The spans between brackets, commas and top-level line breaks.
     pub entries: Vec<Range<usize>>,
 }
 
-/// A group that is not closed yet.
-struct Group {
+/// A bracketed group that is still open.
+struct OpenGroup {
     from: usize,
-    /// Where the entry around it begins.
+    /// The start of the enclosing entry.
     entry: usize,
 }
 
-impl Parts {
-    /// Finds them, also in a text that is damaged.
-    pub fn of(text: &str) -> Parts {
+impl Spans {
+    /// Tokenizes a text, which may be malformed.
+    pub fn of(text: &str) -> Spans {
         let bytes = text.as_bytes();
-        let mut parts = Parts::default();
-        let mut open: Vec<Group> = Vec::new();
+        let mut spans = Spans::default();
+        let mut open: Vec<OpenGroup> = Vec::new();
         let (mut at, mut entry) = (0, 0);
         while let Some(byte) = bytes.get(at) {
             let from = at;
             at += 1;
             match byte {
                 b'[' | b'{' | b'(' => {
-                    open.push(Group { from, entry });
+                    open.push(OpenGroup { from, entry });
                     entry = at;
                 }
                 b']' | b'}' | b')' => {
-                    parts.entry(text, entry..from);
+                    spans.entry(text, entry..from);
                     if let Some(group) = open.pop() {
-                        parts.values.push(group.from..at);
+                        spans.values.push(group.from..at);
                         entry = group.entry;
                     }
                 }
                 b',' => {
-                    parts.entry(text, entry..from);
+                    spans.entry(text, entry..from);
                     entry = at;
                 }
                 b'\n' if open.is_empty() => {
-                    parts.entry(text, entry..from);
+                    spans.entry(text, entry..from);
                     entry = at;
                 }
                 b'"' => {
                     at = end_of_string(bytes, at);
-                    parts.values.push(from..at);
-                    // A colon behind a name belongs to neither.
+                    spans.values.push(from..at);
+                    // The colon after a name belongs to neither the name nor the value.
                     at += usize::from(bytes.get(at) == Some(&b':'));
                 }
                 byte if byte.is_ascii_whitespace() => {}
@@ -60,12 +60,12 @@ impl Parts {
                     let ends =
                         |byte: &u8| byte.is_ascii_whitespace() || b"[]{}(),\"".contains(byte);
                     at += bytes[at..].iter().take_while(|byte| !ends(byte)).count();
-                    parts.values.push(from..at);
+                    spans.values.push(from..at);
                 }
             }
         }
-        parts.entry(text, entry..text.len());
-        parts
+        spans.entry(text, entry..text.len());
+        spans
     }
 
     fn entry(&mut self, text: &str, range: Range<usize>) {
@@ -75,7 +75,7 @@ impl Parts {
     }
 }
 
-/// Behind the quote that ends the string whose contents begin at `at`.
+/// Returns the offset after the closing quote of the string whose contents begin at `at`.
 fn end_of_string(bytes: &[u8], mut at: usize) -> usize {
     while let Some(byte) = bytes.get(at) {
         match byte {
@@ -87,7 +87,7 @@ fn end_of_string(bytes: &[u8], mut at: usize) -> usize {
     bytes.len()
 }
 
-/// The name of an entry such as `"at": "1s"`, in its quotes.
+/// Returns the name of an entry such as `"at": "1s"`, including its quotes.
 pub(crate) fn name(entry: &str) -> Option<&str> {
     let entry = entry.trim_start();
     let end = end_of_string(entry.strip_prefix('"')?.as_bytes(), 0) + 1;
@@ -125,15 +125,15 @@ mod tests {
             ("SET 5 x", &["SET", "5", "x"], &["SET 5 x"]),
             ("]\"é", &["\"é"], &["]\"é"]),
         ] {
-            let mut parts = Parts::of(text);
-            parts
+            let mut spans = Spans::of(text);
+            spans
                 .values
                 .retain(|value| !(value.len() == text.len() && text.starts_with('{')));
-            parts
+            spans
                 .entries
                 .retain(|entry| !(entry.len() == text.len() && text.starts_with('{')));
-            assert_eq!(texts(text, parts.values), values, "{text}");
-            assert_eq!(texts(text, parts.entries), entries, "{text}");
+            assert_eq!(texts(text, spans.values), values, "{text}");
+            assert_eq!(texts(text, spans.entries), entries, "{text}");
         }
     }
 

@@ -1,36 +1,36 @@
-//! The texts in which histories come: EDN as Jepsen keeps it, and the lines of its log.
+//! Parsers for Jepsen's two history formats: EDN and log lines.
 
 use clojure_reader::edn;
 
-use crate::mistake::Mistake;
-use crate::record::{Record, Stage, cut, owned};
+use crate::error::ParseError;
+use crate::record::{HistoryRecord, RecordType, checked_value, truncate};
 
-/// The records of a text, in order.
+/// Parses the records of a text, in order.
 ///
 /// # Errors
-/// If it is neither EDN nor a log, or a record cannot be read.
-pub(crate) fn records(text: &str) -> Result<Vec<Record>, Mistake> {
-    let mut place = Place::new(text);
-    place.skip_blanks();
-    match place.rest().chars().next() {
+/// If the text is in neither format, or a record is malformed.
+pub(crate) fn records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
+    let mut cursor = Cursor::new(text);
+    cursor.skip_blanks();
+    match cursor.rest().chars().next() {
         None => Ok(Vec::new()),
-        Some('[' | '(' | '{' | '#') => in_edn(place),
-        Some(_) => in_log(text),
+        Some('[' | '(' | '{' | '#') => parse_edn(cursor),
+        Some(_) => parse_log(text),
     }
 }
 
-/// A place in a text.
-struct Place<'a> {
+/// A position in a text.
+struct Cursor<'a> {
     text: &'a str,
     at: usize,
     line: usize,
-    /// Where the line begins.
+    /// The byte offset of the current line.
     line_start: usize,
 }
 
-impl<'a> Place<'a> {
-    fn new(text: &'a str) -> Place<'a> {
-        Place {
+impl<'a> Cursor<'a> {
+    fn new(text: &'a str) -> Cursor<'a> {
+        Cursor {
             text,
             at: 0,
             line: 1,
@@ -72,33 +72,33 @@ impl<'a> Place<'a> {
     }
 }
 
-/// Maps in a vector or a list, or one after the other. They are read one at a time, so that a
-/// mistake has a place.
-fn in_edn(mut place: Place<'_>) -> Result<Vec<Record>, Mistake> {
-    let (opened, closes) = (place.line, closing(place.rest()));
+/// Parses maps, either bare or inside one vector or list. They are parsed one at a time, so that
+/// each record has a line number.
+fn parse_edn(mut cursor: Cursor<'_>) -> Result<Vec<HistoryRecord>, ParseError> {
+    let (opened, closes) = (cursor.line, closing(cursor.rest()));
     if closes.is_some() {
-        place.advance(1);
+        cursor.advance(1);
     }
     let mut records = Vec::new();
     loop {
-        place.skip_blanks();
-        let rest = place.rest();
+        cursor.skip_blanks();
+        let rest = cursor.rest();
         if rest.is_empty() {
             return match closes {
                 None => Ok(records),
-                Some(end) => Err(Mistake::new(
-                    place.line,
+                Some(end) => Err(ParseError::new(
+                    cursor.line,
                     format!("the end, but `{end}` is expected for line {opened}"),
                 )),
             };
         }
         if closes.is_some_and(|end| rest.starts_with(end)) {
-            place.advance(1);
-            place.skip_blanks();
-            return match place.rest().chars().next() {
+            cursor.advance(1);
+            cursor.skip_blanks();
+            return match cursor.rest().chars().next() {
                 None => Ok(records),
-                Some(found) => Err(Mistake::new(
-                    place.line,
+                Some(found) => Err(ParseError::new(
+                    cursor.line,
                     format!("`{found}` after the end of the history"),
                 )),
             };
@@ -108,13 +108,13 @@ fn in_edn(mut place: Place<'_>) -> Result<Vec<Record>, Mistake> {
             left = after;
             map
         });
-        let map = owned(place.line, place.column(), map)?;
-        records.extend(Record::of(place.line, map)?);
-        place.advance(rest.len() - left.len());
+        let map = checked_value(cursor.line, cursor.column(), map)?;
+        records.extend(HistoryRecord::of(cursor.line, map)?);
+        cursor.advance(rest.len() - left.len());
     }
 }
 
-/// What closes the collection that a text begins with, if it is one of several records.
+/// Returns the closing delimiter if the text begins with a vector or a list.
 fn closing(text: &str) -> Option<char> {
     match text.chars().next() {
         Some('[') => Some(']'),
@@ -123,53 +123,53 @@ fn closing(text: &str) -> Option<char> {
     }
 }
 
-/// Lines such as `INFO  jepsen.util - 3  :ok  :read  1`. A log has other lines, too.
-fn in_log(text: &str) -> Result<Vec<Record>, Mistake> {
+/// Parses lines such as `INFO  jepsen.util - 3  :ok  :read  1`, and skips all others.
+fn parse_log(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
     let mut records = Vec::new();
     for (number, line) in text.lines().enumerate() {
-        records.extend(logged(number + 1, line)?);
+        records.extend(parse_log_line(number + 1, line)?);
     }
     if records.is_empty() {
         let found = text.trim_start().lines().next().unwrap_or_default();
-        return Err(Mistake::new(
+        return Err(ParseError::new(
             1,
             format!(
                 "`{}`, but a history is expected: EDN that begins with `[` or `{{`, or lines \
                  such as `INFO jepsen.util - 3 :ok :read 1`",
-                cut(found)
+                truncate(found)
             ),
         ));
     }
     Ok(records)
 }
 
-/// The record that a line of a log has, if it has one.
-fn logged(number: usize, line: &str) -> Result<Option<Record>, Mistake> {
-    let Some((_, said)) = line.split_once(" - ") else {
+/// Parses one log line. Returns `None` if it is not a record.
+fn parse_log_line(number: usize, line: &str) -> Result<Option<HistoryRecord>, ParseError> {
+    let Some((_, message)) = line.split_once(" - ") else {
         return Ok(None);
     };
-    let mut words = said.trim_start().splitn(2, char::is_whitespace);
+    let mut words = message.trim_start().splitn(2, char::is_whitespace);
     let process = words.next().and_then(|word| word.parse::<i64>().ok());
     let rest = words.next().unwrap_or_default().trim_start();
     let mut words = rest.splitn(2, char::is_whitespace);
     let keyword = |word: Option<&str>| Some(word?.strip_prefix(':')?.to_owned());
-    let stage = keyword(words.next()).and_then(|name| Stage::named(&name));
-    let (Some(process), Some(stage)) = (process, stage) else {
+    let kind = keyword(words.next()).and_then(|name| RecordType::named(&name));
+    let (Some(process), Some(kind)) = (process, kind) else {
         return Ok(None);
     };
     let rest = words.next().unwrap_or_default().trim_start();
     let mut words = rest.splitn(2, char::is_whitespace);
     let function = keyword(words.next()).ok_or_else(|| {
-        let what = format!("`{}`, but a keyword is expected", cut(rest));
-        Mistake::new(number, what)
+        let what = format!("`{}`, but a keyword is expected", truncate(rest));
+        ParseError::new(number, what)
     })?;
     let value = words.next().unwrap_or("nil");
     let column = line.len() - value.len() + 1;
-    let value = owned(number, column, edn::read_string(value))?;
-    Ok(Some(Record {
+    let value = checked_value(number, column, edn::read_string(value))?;
+    Ok(Some(HistoryRecord {
         line: number,
         process,
-        stage,
+        kind,
         function,
         key: None,
         value,

@@ -1,35 +1,37 @@
-//! Histories of one key whose written values are all different: they are judged as those of a
-//! simulated run are, which takes little however many operations are in progress.
+//! The fast check for a single key whose written values are all distinct.
+//!
+//! Such a history is converted for [`crate::single`], which stays cheap at any concurrency.
 
 use std::collections::BTreeSet;
 
 use clojure_reader::edn::Edn;
 
-use crate::judge::Found;
+use crate::call::{FailurePoint, Invocation, KeyEffect};
 use crate::search::Undecided;
-use crate::single::{Action, Operation, Value, judge, prepare, shortest, until};
-use crate::store::{Call, Effect};
-use crate::values::{ValueId, Values};
+use crate::single::{
+    Action, Operation, Value, first_violation, is_linearizable, prefix_until, prepare,
+};
+use crate::values::{ValueId, ValueTable};
 
-/// The operations, if they are such a history.
+/// Converts the calls, or returns `None` if they need the general search.
 pub(crate) fn operations(
-    calls: &[Call],
+    calls: &[Invocation],
     initial: ValueId,
-    values: &Values,
+    values: &ValueTable,
 ) -> Option<Vec<Operation>> {
-    let effects: Option<Vec<Effect>> = calls.iter().map(one_effect).collect();
+    let effects: Option<Vec<KeyEffect>> = calls.iter().map(one_effect).collect();
     let effects = effects?;
-    let counter = |effect: &Effect| matches!(effect, Effect::Increment(_));
+    let counter = |effect: &KeyEffect| matches!(effect, KeyEffect::Increment(_));
     let counter = effects.iter().any(counter);
     let mut written = BTreeSet::new();
     for effect in &effects {
         let fits = match effect {
-            Effect::Write(ValueId::NIL) | Effect::Read(_) | Effect::Increment(_) => true,
-            Effect::Write(value) => {
+            KeyEffect::Write(ValueId::NIL) | KeyEffect::Read(_) | KeyEffect::Increment(_) => true,
+            KeyEffect::Write(value) => {
                 let number = matches!(values.get(*value), Edn::Int(_));
                 written.insert(*value) && !(counter && number)
             }
-            Effect::Swap(..) | Effect::Append(_) => false,
+            KeyEffect::Swap(..) | KeyEffect::Append(_) => false,
         };
         if !fits {
             return None;
@@ -41,14 +43,16 @@ pub(crate) fn operations(
         Some(number) if counter => Value::Number(number),
         Some(_) | None => Value::Foreign,
     };
-    let operation = |(call, effect): (&Call, &Effect)| {
+    let operation = |(call, effect): (&Invocation, &KeyEffect)| {
         let action = match effect {
-            Effect::Read(value) => Action::Read(read(*value)),
-            Effect::Write(ValueId::NIL) => Action::Remove,
-            Effect::Write(value) => Action::Write(value.number()),
-            Effect::Increment(None) => Action::Increment(None),
-            Effect::Increment(Some(told)) => Action::Increment(Some(number_of(values.get(*told))?)),
-            Effect::Swap(..) | Effect::Append(_) => return None,
+            KeyEffect::Read(value) => Action::Read(read(*value)),
+            KeyEffect::Write(ValueId::NIL) => Action::Remove,
+            KeyEffect::Write(value) => Action::Write(value.number()),
+            KeyEffect::Increment(None) => Action::Increment(None),
+            KeyEffect::Increment(Some(observed)) => {
+                Action::Increment(Some(number_of(values.get(*observed))?))
+            }
+            KeyEffect::Swap(..) | KeyEffect::Append(_) => return None,
         };
         Some(Operation {
             invoked: call.invoked,
@@ -62,14 +66,14 @@ pub(crate) fn operations(
     calls.iter().zip(&effects).map(operation).collect()
 }
 
-fn one_effect(call: &Call) -> Option<Effect> {
+fn one_effect(call: &Invocation) -> Option<KeyEffect> {
     match &call.action[..] {
         [(_, effect)] => Some(*effect),
         _ => None,
     }
 }
 
-/// The number that a counter has, if it is one.
+/// Returns the value as a counter, if it is one.
 fn number_of(value: &Edn<'_>) -> Option<u32> {
     let Edn::Int(number) = value else {
         return None;
@@ -77,43 +81,46 @@ fn number_of(value: &Edn<'_>) -> Option<u32> {
     u32::try_from(*number).ok()
 }
 
-/// The first of the operations that has no place, if there is one.
+/// Returns the first operation that cannot be linearized, if any.
 ///
 /// # Errors
-/// If it is not decided.
-pub(crate) fn decide(all: &[Operation], values: &Values) -> Result<Option<Found>, Undecided> {
-    let fine = judge(&alone(prepare(all)))?;
-    Ok((!fine).then(|| first_misfit(all, values)))
+/// If the search reaches a limit.
+pub(crate) fn check(
+    all: &[Operation],
+    values: &ValueTable,
+) -> Result<Option<FailurePoint>, Undecided> {
+    let fine = is_linearizable(&without_indexes(prepare(all)))?;
+    Ok((!fine).then(|| explain_violation(all, values)))
 }
 
-fn alone(prepared: Vec<(usize, Operation)>) -> Vec<Operation> {
+fn without_indexes(prepared: Vec<(usize, Operation)>) -> Vec<Operation> {
     prepared.into_iter().map(|(_, one)| one).collect()
 }
 
-/// Of operations without an order: the first one that has no place, and the values that a read in
-/// its stead could have returned.
-fn first_misfit(all: &[Operation], values: &Values) -> Found {
-    let last = shortest(all);
+/// Finds the first violation of a non-linearizable history, and the values that a read in its place
+/// could have returned.
+fn explain_violation(all: &[Operation], values: &ValueTable) -> FailurePoint {
+    let last = first_violation(all);
     let ends = all[last].returned;
     let mut history = all.to_vec();
     let possible = |value: &Value| {
         history[last].action = Action::Read(*value);
-        judge(&alone(until(&history, ends))) == Ok(true)
+        is_linearizable(&without_indexes(prefix_until(&history, ends))) == Ok(true)
     };
     let possible = candidates(all, last).into_iter().filter(possible);
     let named = possible.map(|value| match value {
         Value::Absent | Value::Foreign => vec![Edn::Nil],
-        Value::Text(number) => vec![values.get(ValueId::numbered(number)).clone()],
+        Value::Text(number) => vec![values.get(ValueId::from_number(number)).clone()],
         Value::Number(number) => vec![Edn::Int(i64::from(number))],
     });
-    Found {
+    FailurePoint {
         last,
         possible: named.collect(),
     }
 }
 
-/// The values that there may have been when an operation ended: all but those that were surely
-/// overwritten before it began.
+/// Returns the values that operation `last` might have seen: all except those that were certainly
+/// overwritten before its invocation.
 fn candidates(all: &[Operation], last: usize) -> BTreeSet<Value> {
     let (begins, ends) = (all[last].invoked, all[last].returned);
     let over = |one: &&Operation| one.returned < begins && !matches!(one.action, Action::Read(_));

@@ -1,0 +1,19 @@
+//! Former names of public items.
+
+pub mod root {
+    pub use crate::MAX_OPEN as MOST_OPEN;
+    pub use crate::OperationSummary as Told;
+    pub use crate::OutcomeCounts as Counts;
+    pub use crate::ParseError as Mistake;
+    pub use crate::ParseOptions as Reading;
+    pub use crate::RecordedOperation as Recorded;
+    pub use crate::Violation as Misfit;
+    pub use crate::to_edn as edn;
+}
+
+pub mod single {
+    pub use crate::single::MAX_STEPS as MOST_STEPS;
+    pub use crate::single::first_violation as shortest;
+    pub use crate::single::is_linearizable as judge;
+    pub use crate::single::prefix_until as until;
+}

@@ -1,0 +1,119 @@
+//! Export of a run's history in Jepsen's EDN format, one map per line.
+
+use std::collections::BTreeSet;
+
+use clojure_reader::edn::Edn;
+use rebound_engine::Time;
+
+use crate::record::RecordType;
+use crate::search::{Boundary, boundaries};
+use crate::single::{Action, Operation, Value};
+
+/// An operation of a run, with the labels for its export.
+#[derive(Clone, Debug)]
+pub struct RecordedOperation {
+    /// The key's number.
+    pub key: u32,
+    /// The operation.
+    pub operation: Operation,
+    /// The name of the client.
+    pub client: String,
+    /// The command that the operation belongs to.
+    pub command: String,
+    /// The name of the node that replied.
+    pub node: Option<String>,
+}
+
+/// Formats operations as a Jepsen history.
+///
+/// Each becomes a transaction of one step: `[:r key value]`, `[:w key value]` or `[:incr key
+/// value]`. A written value is the write's number as a string, to distinguish it from a counter.
+/// Processes do not correspond to clients, because a Jepsen process has one open operation at a
+/// time and stops after an unknown outcome.
+pub fn to_edn(operations: &[RecordedOperation]) -> String {
+    let spans = operations.iter().map(|one| &one.operation);
+    let boundaries = boundaries(spans.map(|one| (one.invoked, one.returned)));
+    let mut text = String::new();
+    let mut free = BTreeSet::new();
+    let mut processes = vec![0; operations.len()];
+    let mut begun = 0;
+    let last = boundaries.last().map_or(Time::ZERO, |boundary| boundary.at);
+    let lost = (0..operations.len()).filter(|index| {
+        let returned = operations[*index].operation.returned;
+        returned == Time::NEVER
+    });
+    let boundaries = boundaries.iter().map(|&Boundary { at, ends, index }| {
+        (
+            at,
+            if ends {
+                RecordType::Ok
+            } else {
+                RecordType::Invoke
+            },
+            index,
+        )
+    });
+    let boundaries = boundaries.chain(lost.map(|index| (last, RecordType::Info, index)));
+    for (number, (at, kind, index)) in boundaries.enumerate() {
+        match kind {
+            RecordType::Invoke => {
+                processes[index] = free.pop_first().unwrap_or(begun);
+                begun = begun.max(processes[index] + 1);
+            }
+            RecordType::Ok => {
+                free.insert(processes[index]);
+            }
+            RecordType::Fail | RecordType::Info => {}
+        }
+        let process = processes[index];
+        text.push_str(&format_record(
+            number,
+            at,
+            process,
+            kind,
+            &operations[index],
+        ));
+    }
+    text
+}
+
+fn format_record(
+    number: usize,
+    at: Time,
+    process: u32,
+    kind: RecordType,
+    one: &RecordedOperation,
+) -> String {
+    let completed = kind == RecordType::Ok;
+    let step = match one.operation.action {
+        Action::Read(value) => format!(":r {} {}", one.key, format_read(value, completed)),
+        Action::Write(value) => format!(":w {} \"{value}\"", one.key),
+        Action::Remove => format!(":w {} nil", one.key),
+        Action::Increment(Some(value)) if completed => format!(":incr {} {value}", one.key),
+        Action::Increment(_) => format!(":incr {} nil", one.key),
+    };
+    let text = |text: &str| Edn::string(text.to_owned());
+    let mut line = format!(
+        "{{:index {number}, :time {}, :process {process}, :type :{}, :f :txn, \
+         :value [[{step}]], :client {}, :command {}",
+        at.nanos(),
+        kind.name(),
+        text(&one.client),
+        text(&one.command)
+    );
+    if let (Some(node), true) = (&one.node, completed) {
+        line.push_str(&format!(", :node {}", text(node)));
+    }
+    line.push_str("}\n");
+    line
+}
+
+fn format_read(value: Value, completed: bool) -> String {
+    match value {
+        _ if !completed => "nil".to_owned(),
+        Value::Absent => "nil".to_owned(),
+        Value::Text(value) => format!("\"{value}\""),
+        Value::Number(value) => value.to_string(),
+        Value::Foreign => ":foreign".to_owned(),
+    }
+}
