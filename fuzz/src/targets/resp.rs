@@ -4,7 +4,7 @@
 use std::sync::{Arc, LazyLock};
 
 use rebound_generate::Draw;
-use rebound_serve::{Action, End, Reader, Session, Setting, Step};
+use rebound_serve::{ClientAction, EndReason, RequestReader, Session, SessionConfig, SessionStep};
 use rebound_sim::scenario::{Plan, behaviour_named, parse};
 use rebound_sim::trace::Record;
 use rebound_sim::world::Runner;
@@ -96,14 +96,14 @@ static PLANS: LazyLock<[Arc<Plan>; 3]> = LazyLock::new(|| {
 });
 
 /// Parses a connection's bytes, fed in chunks of `piece` bytes.
-fn actions(bytes: &[u8], on: u32, piece: usize) -> Vec<Action> {
-    let (mut reader, mut actions) = (Reader::default(), Vec::new());
+fn actions(bytes: &[u8], on: u32, piece: usize) -> Vec<ClientAction> {
+    let (mut reader, mut actions) = (RequestReader::default(), Vec::new());
     for piece in bytes.chunks(piece) {
         reader.feed(piece);
         while let Some(request) = reader.request().transpose() {
             match request {
-                Ok(words) => actions.push(Action::Send { on, words }),
-                Err(error) => return [actions, vec![Action::Garble { on, error }]].concat(),
+                Ok(words) => actions.push(ClientAction::Send { on, words }),
+                Err(error) => return [actions, vec![ClientAction::Garble { on, error }]].concat(),
             }
         }
     }
@@ -122,7 +122,7 @@ pub(super) fn session(text: &str) -> Session {
             "HELLO 3 SETNAME x\n",
             "MULTI\n",
         ]);
-        let mut all = vec![Action::Open {
+        let mut all = vec![ClientAction::Open {
             to,
             port: on as u16,
         }];
@@ -132,23 +132,23 @@ pub(super) fn session(text: &str) -> Session {
             usize::MAX,
         ));
         all.truncate(200);
-        all.extend(draw.once_in(3).then_some(Action::Close { on }));
+        all.extend(draw.once_in(3).then_some(ClientAction::Close { on }));
         let mut at_ns = 0;
         for action in all {
-            steps.push(Step { at_ns, action });
+            steps.push(SessionStep { at_ns, action });
             at_ns += draw.entry(&[0, 100_000, 2_000_000, 12_000_000]);
         }
     }
     let at_ns = *draw.entry(&[40_000_000, 300_000_000]);
-    steps.push(Step {
+    steps.push(SessionStep {
         at_ns,
-        action: Action::End(End::Stopped),
+        action: ClientAction::End(EndReason::Stopped),
     });
     steps.sort_by_key(|step| step.at_ns);
     let behaviour =
         behaviour_named(draw.entry::<&str>(&["6.2", "7.2.7", "8.0.0-rc1", "8.0.1", "9.1"]));
     let plan = Arc::clone(draw.entry(&*PLANS));
-    let setting = Setting::new(plan, behaviour.expect("a version"), seed, None);
+    let setting = SessionConfig::new(plan, behaviour.expect("a version"), seed, None);
     Session::play(setting.expect("no group"), steps)
         .expect("steps in order")
         .0

@@ -1,30 +1,31 @@
-//! A scenario's servers for real client libraries: on loopback ports, in RESP, in real time.
+//! Serves a scenario's simulated servers to real client libraries, over RESP on loopback ports
+//! and in real time.
 //!
 //! ```text
 //! sockets ─► steps ─► bridge ─► the model's network and servers ─► commands
-//!              │         └────► transcript ─► hindsight ─► the model's checks
+//!              │         └────► transcript ─► reconstruct ─► the model's checks
 //!              └─► session file
 //! ```
 //!
-//! Only one thing is real, and it is recorded: when which [`Step`] came. All else follows from the
-//! seed, so a [`Session`] gives the same replies whenever it is run again.
+//! The only nondeterministic input is the sequence of [`SessionStep`]s, which is recorded. Everything
+//! else follows from the seed, so a [`Session`] gives the same replies in every replay.
 //!
-//! That is how it is judged. While a client runs, nobody knows whether it will follow a redirect or
-//! give up. Afterwards the transcript shows it, and the session is run once more with that
-//! knowledge, as a run like any other.
+//! The checks rely on this. While a client runs, it is not known whether it will follow a redirect
+//! or give up. The complete transcript shows that, so a second pass replays the session with the
+//! trace events that simulated clients would have emitted.
 //!
 //! ```
 //! use std::sync::Arc;
-//! use rebound_serve::{Action, Session, Setting, Step, Word};
+//! use rebound_serve::{ClientAction, Session, SessionConfig, SessionStep, Arg};
 //!
 //! let plan = rebound_sim::scenario::parse(r#"{"name": "one", "nodes": [{"name": "a"}]}"#, "one")?;
 //! let behaviour = plan.behaviour;
-//! let setting = Setting::new(Arc::new(plan), behaviour, 1, None)?;
+//! let setting = SessionConfig::new(Arc::new(plan), behaviour, 1, None)?;
 //! let actions = [
-//!     Action::Open { to: 0, port: 50_000 },
-//!     Action::Send { on: 0, words: vec![Word::new("INCR"), Word::new("visits")] },
+//!     ClientAction::Open { to: 0, port: 50_000 },
+//!     ClientAction::Send { on: 0, words: vec![Arg::new("INCR"), Arg::new("visits")] },
 //! ];
-//! let steps = actions.map(|action| Step { at_ns: 0, action });
+//! let steps = actions.map(|action| SessionStep { at_ns: 0, action });
 //! let (_, replies) = Session::play(setting, steps.into())?;
 //! assert_eq!(replies[0], b":1\r\n");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
@@ -32,18 +33,21 @@
 
 mod bridge;
 mod commands;
-mod hindsight;
+mod compat;
+mod config;
 mod live;
+mod reconstruct;
 mod report;
 mod resp;
 mod session;
-mod setting;
 mod step;
 mod transcript;
 
-pub use live::{Addresses, Listener, Options, Served, Server};
+#[doc(hidden)]
+pub use compat::root::*;
+pub use config::SessionConfig;
+pub use live::{Addresses, ListenAddress, LiveServer, Options, ServeOutcome};
 pub use report::{ClientReport, WireReport};
-pub use resp::{Reader, Word};
+pub use resp::{Arg, RequestReader};
 pub use session::{Session, SessionFile};
-pub use setting::Setting;
-pub use step::{Action, End, Step};
+pub use step::{ClientAction, EndReason, SessionStep};

@@ -1,35 +1,38 @@
-//! What the wire showed of each client. A run's report says what that meant for its commands.
+//! Wire-level statistics of each real client. The run's report covers the outcomes of their
+//! commands.
 
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
-use rebound_sim::client::{CommandOutcome, Note};
+use rebound_sim::client::{ClientEvent, CommandOutcome};
 use rebound_sim::guests::Guest;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::commands::Side;
-use crate::hindsight::Hindsight;
-use crate::setting::Setting;
+use crate::commands::ServerKind;
+use crate::config::SessionConfig;
+use crate::reconstruct::Reconstruction;
 use crate::transcript::Transcript;
 
-/// What a session shows beside a run's report.
+/// The wire-level statistics of a session.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct WireReport {
     /// The clients, in the order of their first connections with a command.
     pub clients: Vec<ClientReport>,
-    /// Commands that were answered as unknown, and how often.
+    /// The number of requests for each command that was rejected as unknown.
     pub unknown_commands: BTreeMap<String, u64>,
-    /// If `stale-read` or `linearizability` is on: how many keys they cannot judge.
+    /// The number of keys that `stale-read` and `linearizability` cannot check; zero if both are
+    /// off.
     pub keys_not_judged: usize,
 }
 
-/// A real client.
+/// The statistics of one real client.
 #[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub struct ClientReport {
-    /// By `CLIENT SETNAME`, by its library, or by the port of its first connection.
+    /// The name from `CLIENT SETNAME`, or else the library's name, or else the port of the first
+    /// connection.
     pub name: String,
-    /// What it said by `CLIENT SETINFO`: name and version.
+    /// The library's name and version from `CLIENT SETINFO`.
     pub library: Option<String>,
     /// Connections that nodes accepted from it.
     pub connections: u64,
@@ -37,35 +40,35 @@ pub struct ClientReport {
     pub sentinel_connections: u64,
     /// Requests of any kind.
     pub requests: u64,
-    /// Replies `REDIRECT`, `MOVED` and `ASK`.
+    /// `REDIRECT`, `MOVED` and `ASK` replies.
     pub redirects: u64,
-    /// Those that it followed.
+    /// Redirects that it followed.
     pub hops: u64,
-    /// The most that it followed for one command.
+    /// The most redirects that it followed for one command.
     pub longest_chain: u32,
-    /// Other error replies by their first word, whether its application saw them or not.
+    /// Other error replies by error code, whether or not they reached the application.
     pub error_replies: BTreeMap<String, u64>,
-    /// The longest time between two commands that were served, or from the last one until it left, in
-    /// nanoseconds. Unlike an outage, it includes the time in which it sent nothing.
+    /// The longest time between two successful commands, or from the last one until the client
+    /// left, in nanoseconds. Unlike an outage, it includes time in which the client sent nothing.
     pub longest_gap_ns: u64,
 }
 
 impl WireReport {
     pub(crate) fn of(
-        setting: &Setting,
+        setting: &SessionConfig,
         transcript: &Transcript,
-        hindsight: &Hindsight,
+        reconstruction: &Reconstruction,
     ) -> WireReport {
         let named = |guest: &Guest| ClientReport {
             name: guest.name.clone(),
             ..ClientReport::default()
         };
-        let mut clients: Vec<ClientReport> = hindsight.guests.iter().map(named).collect();
-        for (on, connection) in (0..).zip(&transcript.connections) {
-            let client = &mut clients[hindsight.owner(on).0 as usize];
-            match connection.side {
-                Side::Node => client.connections += 1,
-                Side::Sentinel => client.sentinel_connections += 1,
+        let mut clients: Vec<ClientReport> = reconstruction.guests.iter().map(named).collect();
+        for (conn, connection) in (0..).zip(&transcript.connections) {
+            let client = &mut clients[reconstruction.owner(conn).0 as usize];
+            match connection.server_kind {
+                ServerKind::Node => client.connections += 1,
+                ServerKind::Sentinel => client.sentinel_connections += 1,
             }
             if let Some(library) = &connection.client.library {
                 let version = connection.client.version.as_ref();
@@ -74,7 +77,7 @@ impl WireReport {
             }
         }
         for exchange in &transcript.exchanges {
-            let client = &mut clients[hindsight.owner(exchange.connection).0 as usize];
+            let client = &mut clients[reconstruction.owner(exchange.connection).0 as usize];
             client.requests += 1;
             if exchange
                 .answer
@@ -86,20 +89,23 @@ impl WireReport {
             }
         }
         let mut served: Vec<Vec<Time>> = vec![Vec::new(); clients.len()];
-        for (moment, id, note) in &hindsight.notes {
+        for (moment, id, event) in &reconstruction.events {
             let client = &mut clients[id.0 as usize];
-            if let Note::Hop { hops, .. } = note {
+            if let ClientEvent::Hop { hops, .. } = event {
                 client.hops += 1;
                 client.longest_chain = client.longest_chain.max(*hops);
-            } else if let Note::Ended {
+            } else if let ClientEvent::Ended {
                 outcome: CommandOutcome::Served,
                 ..
-            } = note
+            } = event
             {
                 served[id.0 as usize].push(moment.at);
             }
         }
-        for ((client, mut times), left) in clients.iter_mut().zip(served).zip(&hindsight.departures)
+        for ((client, mut times), left) in clients
+            .iter_mut()
+            .zip(served)
+            .zip(&reconstruction.departures)
         {
             times.push(left.at);
             let gaps = times
@@ -112,7 +118,11 @@ impl WireReport {
         WireReport {
             clients,
             unknown_commands: transcript.unknown.clone(),
-            keys_not_judged: if is_on { hindsight.history.left_out } else { 0 },
+            keys_not_judged: if is_on {
+                reconstruction.history.left_out
+            } else {
+                0
+            },
         }
     }
 }

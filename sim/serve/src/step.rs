@@ -1,71 +1,76 @@
-//! What real clients do, as far as servers see it.
+//! The steps of a session: the actions of real clients, as the servers see them.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::resp::Word;
+use crate::resp::Arg;
 
-/// Something that came from outside.
+/// A client's action with its time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Step {
-    /// When, in nanoseconds of virtual time.
+#[serde(rename = "Step")]
+pub struct SessionStep {
+    /// The virtual time in nanoseconds.
     pub at_ns: u64,
-    /// What.
+    /// The action.
     #[serde(rename = "do")]
-    pub action: Action,
+    pub action: ClientAction,
 }
 
-/// What came. Connections are numbered from zero, in the order in which they were opened.
+/// An action of a real client. Connections are numbered from zero, in the order in which they were
+/// opened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Action {
+#[serde(rename = "Action")]
+pub enum ClientAction {
     /// A client opens a connection.
     Open {
-        /// To whom, counted from zero: the scenario's nodes, then its names, then its Sentinels.
+        /// The listener, counted from zero: the scenario's nodes, then its host names, then its
+        /// Sentinels.
         to: u16,
         /// The client's own port.
         port: u16,
     },
-    /// It sends a request.
+    /// A client sends a request.
     Send {
         /// The connection.
         on: u32,
         /// The command and its arguments.
-        words: Vec<Word>,
+        words: Vec<Arg>,
     },
-    /// It sends something that is not RESP.
+    /// A client sends bytes that are not valid RESP.
     Garble {
         /// The connection.
         on: u32,
-        /// What is wrong, as Valkey says it.
+        /// Valkey's description of the protocol error.
         error: String,
     },
-    /// It closes a connection.
+    /// A client closes a connection.
     Close {
         /// The connection.
         on: u32,
     },
-    /// Nobody is served any longer.
-    End(End),
+    /// The session ends.
+    End(EndReason),
 }
 
-/// Why a session ends.
+/// The reason that a session ends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-pub enum End {
+#[serde(rename = "End")]
+pub enum EndReason {
     /// The scenario is over.
     Over,
-    /// The program that was served has ended.
+    /// The client program has exited.
     Left,
-    /// A signal has come, or the parent process is gone.
+    /// A signal arrived, or the parent process exited.
     Stopped,
-    /// Requests and values take all the memory that they may.
+    /// Requests and values have reached the memory limit.
     Full,
 }
 
-/// Whether steps can have happened, with this many listeners.
-pub(crate) fn check(steps: &[Step], listeners: usize) -> Result<(), String> {
+/// Checks that the steps are in order and refer only to existing listeners and connections.
+pub(crate) fn check(steps: &[SessionStep], listeners: usize) -> Result<(), String> {
     let (mut latest, mut opened) = (0, 0);
     for (place, step) in steps.iter().enumerate() {
         let wrong = |what: String| Err(format!("steps[{place}]: {what}"));
@@ -77,22 +82,26 @@ pub(crate) fn check(steps: &[Step], listeners: usize) -> Result<(), String> {
         }
         latest = step.at_ns;
         match &step.action {
-            Action::Open { to, .. } if usize::from(*to) >= listeners => {
+            ClientAction::Open { to, .. } if usize::from(*to) >= listeners => {
                 return wrong(format!(
                     "there is no listener {to}: expected less than {listeners}"
                 ));
             }
-            Action::Open { .. } => opened += 1,
-            Action::Send { on, .. } | Action::Garble { on, .. } | Action::Close { on }
+            ClientAction::Open { .. } => opened += 1,
+            ClientAction::Send { on, .. }
+            | ClientAction::Garble { on, .. }
+            | ClientAction::Close { on }
                 if *on >= opened =>
             {
                 return wrong(format!("connection {on} has not been opened"));
             }
-            Action::Send { words, .. } if words.is_empty() => {
+            ClientAction::Send { words, .. } if words.is_empty() => {
                 return wrong("there are no words: expected a command".to_owned());
             }
-            Action::Send { .. } | Action::Garble { .. } | Action::Close { .. } | Action::End(_) => {
-            }
+            ClientAction::Send { .. }
+            | ClientAction::Garble { .. }
+            | ClientAction::Close { .. }
+            | ClientAction::End(_) => {}
         }
     }
     Ok(())

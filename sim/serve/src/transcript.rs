@@ -1,4 +1,4 @@
-//! What went over the real clients' connections, and when.
+//! The transcript of a session: every connection, request and reply, with times.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -6,65 +6,65 @@ use std::ops::Range;
 use rebound_engine::Time;
 use rebound_sim::valkey::{CallId, CommandKind, Flags, MessageId, NodeId, Reply, WriteId};
 
-use crate::commands::{Client, Mode, Side, Spec, Store};
-use crate::resp::Word;
-use crate::step::End;
+use crate::commands::{ClientInfo, ConnectionMode, ContentStore, ServedCommand, ServerKind};
+use crate::resp::Arg;
+use crate::step::EndReason;
 
-/// An instant at which clients did something or were handed something. Each has a number of its own,
-/// which is the same whenever the session is run.
+/// One input to the bridge: a step or a network event. Its number is the same in every pass over
+/// the session.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Moment {
+pub(crate) struct InputMoment {
     pub number: u64,
     pub at: Time,
 }
 
-/// A session so far.
+/// The record of a session so far.
 #[derive(Debug, Default)]
 pub(crate) struct Transcript {
-    pub connections: Vec<Connection>,
-    /// By [`CallId`].
-    pub exchanges: Vec<Exchange>,
-    pub store: Store,
-    /// What became of subscriptions at nodes, and on which connection.
-    pub subscriptions: Vec<(Moment, u32, Subscription)>,
-    /// How often each command that Rebound lacks was said.
+    pub connections: Vec<ClientConnection>,
+    /// Indexed by [`CallId`].
+    pub exchanges: Vec<WireExchange>,
+    pub store: ContentStore,
+    /// Subscription events at nodes, with their connections.
+    pub subscriptions: Vec<(InputMoment, u32, SubscriptionEvent)>,
+    /// The number of requests for each command that Rebound does not implement.
     pub unknown: BTreeMap<String, u64>,
-    pub latest: Moment,
-    pub end: Option<End>,
+    pub latest: InputMoment,
+    pub end: Option<EndReason>,
 }
 
 impl Transcript {
-    pub(crate) fn exchange(&self, call: CallId) -> &Exchange {
+    pub(crate) fn exchange(&self, call: CallId) -> &WireExchange {
         &self.exchanges[call.0 as usize]
     }
 
-    pub(crate) fn connection(&self, number: u32) -> &Connection {
+    pub(crate) fn connection(&self, number: u32) -> &ClientConnection {
         &self.connections[number as usize]
     }
 }
 
 /// A real client's connection.
 #[derive(Debug)]
-pub(crate) struct Connection {
-    /// What the server keeps of it.
-    pub client: Client,
-    /// Its mode as of the replies that have arrived.
-    pub mode: Mode,
-    pub side: Side,
-    /// The node that has read from it.
+pub(crate) struct ClientConnection {
+    /// The server's state for the connection.
+    pub client: ClientInfo,
+    /// The mode as of the replies delivered so far.
+    pub mode: ConnectionMode,
+    pub server_kind: ServerKind,
+    /// The node that has read from the connection.
     pub node: Option<NodeId>,
-    /// Whether the simulated network has made it. The real one did at once.
+    /// True once the simulated connection is established. The real one was accepted immediately.
     pub is_connected: bool,
-    /// Whether it is closed after the last request's reply.
+    /// True if the connection closes after the reply to its last request.
     pub is_quitting: bool,
-    pub closed: Option<(Moment, Closer)>,
+    pub closed: Option<(InputMoment, ClosedBy)>,
     /// Requests without a reply, in order.
     pub unanswered: VecDeque<CallId>,
 }
 
-/// Who closed a connection.
+/// The cause of a connection's close.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Closer {
+pub(crate) enum ClosedBy {
     Client,
     /// The server, or the network.
     Server,
@@ -72,62 +72,63 @@ pub(crate) enum Closer {
     End,
 }
 
-/// A request, and what became of it.
+/// A request with its effects and its reply.
 #[derive(Debug)]
-pub(crate) struct Exchange {
+pub(crate) struct WireExchange {
     pub connection: u32,
-    /// Empty for what was not RESP.
-    pub words: Vec<Word>,
-    pub spec: Option<&'static Spec>,
+    /// Empty for a protocol error.
+    pub args: Vec<Arg>,
+    pub spec: Option<&'static ServedCommand>,
     pub kind: CommandKind,
-    /// Whether it is a data command that only a real server knows.
+    /// True for a data command that only a real server implements.
     pub is_other_data: bool,
-    /// In a cluster, the numbers of its keys.
+    /// The IDs of its keys, in a cluster.
     pub keys: Vec<u32>,
-    pub sent: Moment,
-    /// The numbers of the writes that it made.
+    pub sent: InputMoment,
+    /// The IDs of its writes.
     pub writes: Range<u32>,
-    /// If it is a plain command on one key and was carried out: the key, and what that had afterwards.
+    /// For an executed `GET`, `SET`, `DEL` or `INCR` without options, the key and its latest write
+    /// afterwards.
     pub subject: Option<(u32, Option<WriteId>)>,
-    pub answer: Option<(Moment, Reply)>,
-    /// The reply, shortened.
-    pub told: String,
+    pub answer: Option<(InputMoment, Reply)>,
+    /// A summary of the reply.
+    pub reply_summary: String,
 }
 
-impl Exchange {
-    /// Whether an application wanted it: what a library says by itself is not about data.
-    pub(crate) fn is_about_data(&self) -> bool {
+impl WireExchange {
+    /// Returns true for a data command. Only these count as the application's, not the library's.
+    pub(crate) fn is_data_command(&self) -> bool {
         let data = Flags::READ.with(Flags::WRITE).with(Flags::MAY_REPLICATE);
         self.kind.flags().any(data) || self.kind == CommandKind::EvalNoWrites || self.is_other_data
     }
 
-    /// The first word of its reply, if that is an error or a redirect.
+    /// Returns the reply's error code, if it is an error or a redirect.
     pub(crate) fn error_code(&self) -> Option<&str> {
-        self.told.strip_prefix('-')?.split(' ').next()
+        self.reply_summary.strip_prefix('-')?.split(' ').next()
     }
 
-    /// The request, shortened, and without a password.
-    pub(crate) fn said(&self) -> String {
-        let auth = self.words.iter().position(|word| word.is("auth"));
+    /// Returns a summary of the request, without any password.
+    pub(crate) fn request_summary(&self) -> String {
+        let auth = self.args.iter().position(|arg| arg.is("auth"));
         let shown = auth.map_or(4, |place| place + 1).min(4);
-        let words = self.words.iter().take(shown).map(Word::to_string);
-        let more = (self.words.len() > shown).then(|| "…".to_owned());
-        if self.words.is_empty() {
+        let args = self.args.iter().take(shown).map(Arg::to_string);
+        let more = (self.args.len() > shown).then(|| "…".to_owned());
+        if self.args.is_empty() {
             "bytes that are not RESP".to_owned()
         } else {
-            words.chain(more).collect::<Vec<_>>().join(" ")
+            args.chain(more).collect::<Vec<_>>().join(" ")
         }
     }
 }
 
-/// Something that happened to a subscriber.
+/// An event of a subscriber's connection.
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum Subscription {
-    /// A channel was confirmed, which this request had asked for.
+pub(crate) enum SubscriptionEvent {
+    /// The subscription to a channel was confirmed, in reply to this request.
     Joined(u32, CallId),
-    /// The client gave up a channel.
+    /// The client unsubscribed from a channel, or closed the connection.
     Left(u32),
-    /// It lost a channel with its connection.
+    /// The server closed a connection that was subscribed to this channel.
     Lost(u32),
     Heard(MessageId),
 }

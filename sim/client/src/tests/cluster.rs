@@ -3,11 +3,11 @@
 use super::*;
 use crate::event::ClientEvent;
 
-pub(super) fn complete_move(slot: u16, to: Addr) -> Does {
+pub(super) fn moved(slot: u16, to: Addr) -> Does {
     redirect_by(RedirectKind::Moved(HashSlot(slot)), to)
 }
 
-pub(super) fn start_refresh(slot: u16, to: Addr) -> Does {
+pub(super) fn ask(slot: u16, to: Addr) -> Does {
     redirect_by(RedirectKind::Ask(HashSlot(slot)), to)
 }
 
@@ -36,7 +36,7 @@ fn sharded(lower: Addr, upper_half: Addr) -> impl FnMut(Addr, Command, Time) -> 
             if owner == addr {
                 served(command)
             } else {
-                complete_move(slot.0, owner)
+                moved(slot.0, owner)
             }
         }
     }
@@ -217,8 +217,8 @@ fn ask_is_followed_after_asking_and_changes_nothing() {
                 served(command)
             }
             None => served(command),
-            Some(slot) if upper(slot) == (addr == NEW) => start_refresh(slot.0, other(addr)),
-            Some(slot) if !std::mem::take(&mut asked) => complete_move(slot.0, other(addr)),
+            Some(slot) if upper(slot) == (addr == NEW) => ask(slot.0, other(addr)),
+            Some(slot) if !std::mem::take(&mut asked) => moved(slot.0, other(addr)),
             Some(_) => served(command),
         }
     });
@@ -250,7 +250,7 @@ fn asking_goes_before_multi() {
     rig.run(ms(1_000), move |addr, command, _| {
         asked |= command == Command::Asking;
         match command {
-            Command::Set(..) | Command::Get(_) if !asked => start_refresh(1, other(addr)),
+            Command::Set(..) | Command::Get(_) if !asked => ask(1, other(addr)),
             Command::Exec if !asked => error(ErrorKind::ExecAbort),
             _ => served(command),
         }
@@ -275,7 +275,7 @@ fn every_library_has_its_cap() {
     ] {
         let mut rig = writer(policy(name).expect("known"), 1);
         rig.run(ms(200), |addr, command, _| match slot_of(command) {
-            Some(slot) => complete_move(slot.0, other(addr)),
+            Some(slot) => moved(slot.0, other(addr)),
             None => served(command),
         });
         let ended = rig.ended();
@@ -288,7 +288,7 @@ fn every_library_has_its_cap() {
     }
     let mut go = writer(policy("valkey-go-cluster").expect("known"), 1);
     go.run(ms(200), |addr, command, _| match slot_of(command) {
-        Some(slot) => complete_move(slot.0, other(addr)),
+        Some(slot) => moved(slot.0, other(addr)),
         None => served(command),
     });
     assert_eq!(go.ended(), []);
@@ -406,7 +406,7 @@ fn moved_to_one_s_own_address_is_resent_or_redialled() {
         let mut rig = writer(policy(name).expect("known"), 1);
         let mut once = true;
         rig.run(ms(500), move |addr, command, _| match slot_of(command) {
-            Some(slot) if std::mem::take(&mut once) => complete_move(slot.0, addr),
+            Some(slot) if std::mem::take(&mut once) => moved(slot.0, addr),
             _ => served(command),
         });
         served_all(&rig, 1);
@@ -533,7 +533,7 @@ fn a_command_that_was_sent_back_has_bounced() {
     rig.run(ms(100), move |addr, command, _| match slot_of(command) {
         Some(slot) if left > 0 => {
             left -= 1;
-            complete_move(slot.0, other(addr))
+            moved(slot.0, other(addr))
         }
         _ => served(command),
     });

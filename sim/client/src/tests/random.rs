@@ -50,7 +50,7 @@ fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Does +
     let mut dice = dice.iter();
     let redirect = move |to| {
         if cluster {
-            cluster::complete_move(5, to)
+            cluster::moved(5, to)
         } else {
             redirect(to)
         }
@@ -61,7 +61,7 @@ fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Does +
             (0..60, Command::Get(_) | Command::Set(..) | Command::Exec | Command::BlPop { .. }) => {
                 redirect(other(addr))
             }
-            (50..60, Command::Del(..)) if cluster => cluster::start_refresh(7, other(addr)),
+            (50..60, Command::Del(..)) if cluster => cluster::ask(7, other(addr)),
             (50..60, Command::MGet(..)) if cluster => error(ErrorKind::TryAgain),
             (50..60, Command::Incr(..)) if cluster => error(ErrorKind::ClusterDown),
             (60..65, _) => Does::Hangs,

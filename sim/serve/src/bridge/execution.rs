@@ -1,42 +1,49 @@
-//! The servers' side: a request has arrived, and is carried out.
+//! The server side of the bridge: executes a real client's request once it reaches a simulated node
+//! or Sentinel.
 
 use rebound_sim::sentinel::Survey;
 use rebound_sim::valkey::{CallId, CommandKind, ErrorKind, Module, ModuleContext, Outcome, Reply};
 
-use super::{Bridge, Outside};
-use crate::commands::{Answer, Call, Halt, Identity, Mode, Spec};
+use super::{Bridge, Frontend};
+use crate::commands::{
+    CommandCall, CommandError, ConnectionMode, HandlerResult, ServedCommand, ServerIdentity,
+};
 use crate::resp::{Frame, Protocol};
 
-/// Different unknown commands that are listed by name.
-const MOST_UNKNOWN: usize = 100;
+/// The limit on distinct unknown commands that are counted by name.
+const MAX_UNKNOWN_COMMANDS: usize = 100;
 
-/// What the model's reply to a request stands for.
+/// The content of a reply. The model's `Reply` only refers to it while it crosses the network.
 #[derive(Debug, Default)]
-pub(super) struct Prepared {
+pub(super) struct PreparedReply {
     pub frame: Option<Frame>,
-    /// What the connection has become by it.
-    pub mode: Option<Mode>,
-    /// Of `EXEC`: the requests whose replies it carries.
+    /// The connection's new mode, if the request changed it.
+    pub mode: Option<ConnectionMode>,
+    /// For `EXEC`, the queued requests whose replies it contains.
     pub queued: Vec<CallId>,
 }
 
-impl<O: Outside> Bridge<'_, O> {
+impl<O: Frontend> Bridge<'_, O> {
     pub(super) fn prepare(&mut self, call: CallId, frame: Frame) {
         self.size += frame.size();
         self.prepared.entry(call).or_default().frame = Some(frame);
     }
 
-    pub(super) fn take_prepared(&mut self, call: CallId) -> Prepared {
+    pub(super) fn take_prepared(&mut self, call: CallId) -> PreparedReply {
         let prepared = self.prepared.remove(&call).unwrap_or_default();
         self.size -= prepared.frame.as_ref().map_or(0, Frame::size);
         prepared
     }
 
-    /// A request as its command sees it, and that command.
-    fn call_of(&mut self, call: CallId, server: Identity) -> (Call<'_>, Option<&'static Spec>) {
+    /// Returns the execution context of a request, and its entry in the command table.
+    fn context_of(
+        &mut self,
+        call: CallId,
+        server: ServerIdentity,
+    ) -> (CommandCall<'_>, Option<&'static ServedCommand>) {
         let exchange = &self.transcript.exchanges[call.0 as usize];
-        let call = Call {
-            words: &exchange.words,
+        let call = CommandCall {
+            args: &exchange.args,
             client: &mut self.transcript.connections[exchange.connection as usize].client,
             store: &mut self.transcript.store,
             setting: self.setting,
@@ -45,50 +52,50 @@ impl<O: Outside> Bridge<'_, O> {
         (call, exchange.spec)
     }
 
-    /// Keeps what a request has come to, and returns what the model is to know of it.
-    fn settle(&mut self, call: CallId, answer: Answer) -> Outcome {
+    /// Stores a handler's result, and returns the outcome that the model sees.
+    fn settle(&mut self, call: CallId, answer: HandlerResult) -> Outcome {
         let (frame, reply) = match answer {
             Ok(frame) => (frame, Reply::Module(call)),
-            Err(Halt::Mistake(text)) => (Frame::Error(text), Reply::Module(call)),
-            Err(Halt::Refused(error, text)) => (Frame::Error(text), Reply::Error(error)),
-            Err(Halt::Unknown { what, text }) => {
+            Err(CommandError::Usage(text)) => (Frame::Error(text), Reply::Module(call)),
+            Err(CommandError::Refused(error, text)) => (Frame::Error(text), Reply::Error(error)),
+            Err(CommandError::Unknown { what, text }) => {
                 let unknown = &mut self.transcript.unknown;
-                let has_room = unknown.len() < MOST_UNKNOWN || unknown.contains_key(&what);
+                let has_room = unknown.len() < MAX_UNKNOWN_COMMANDS || unknown.contains_key(&what);
                 let name = if has_room { what } else { "others".to_owned() };
                 *unknown.entry(name).or_default() += 1;
                 (Frame::Error(text), Reply::Error(ErrorKind::UnknownCommand))
             }
-            Err(Halt::Deferred(outcome)) => return outcome,
+            Err(CommandError::Deferred(outcome)) => return outcome,
         };
         self.prepare(call, frame);
         Outcome::Reply(reply)
     }
 
-    fn refusal(&mut self, id: CallId, server: Identity) -> Option<ErrorKind> {
-        let (call, spec) = self.call_of(id, server);
-        if call.words.is_empty() {
-            // It was not RESP, and its reply is prepared.
+    fn check_admission(&mut self, id: CallId, server: ServerIdentity) -> Option<ErrorKind> {
+        let (call, spec) = self.context_of(id, server);
+        if call.args.is_empty() {
+            // A protocol error, whose reply has already been prepared.
             return Some(ErrorKind::UnknownCommand);
         }
-        let halt = call.admit(spec).err()?;
-        let Outcome::Reply(Reply::Error(error)) = self.settle(id, Err(halt)) else {
+        let failure = call.admit(spec).err()?;
+        let Outcome::Reply(Reply::Error(error)) = self.settle(id, Err(failure)) else {
             unreachable!("a refusal is an error");
         };
         Some(error)
     }
 
-    /// Carries out a request that was admitted. Also returns its connection's mode, if that is new.
+    /// Executes an admitted request. Also returns the connection's mode if it has changed.
     fn execute(
         &mut self,
         id: CallId,
-        server: Identity,
-        act: impl FnOnce(&mut Call, &Spec) -> Answer,
-    ) -> (Outcome, Option<Mode>) {
+        server: ServerIdentity,
+        act: impl FnOnce(&mut CommandCall, &ServedCommand) -> HandlerResult,
+    ) -> (Outcome, Option<ConnectionMode>) {
         let is_full = self.is_full();
-        let (mut call, spec) = self.call_of(id, server);
+        let (mut call, spec) = self.context_of(id, server);
         let before = call.client.mode.clone();
         let answer = if is_full {
-            Err(Halt::out_of_memory())
+            Err(CommandError::out_of_memory())
         } else {
             act(&mut call, spec.expect("it was admitted"))
         };
@@ -98,27 +105,27 @@ impl<O: Outside> Bridge<'_, O> {
     }
 
     pub(super) fn execute_on_sentinel(&mut self, id: CallId, sentinel: &Survey) -> bool {
-        let server = Identity {
+        let server = ServerIdentity {
             behaviour: self.setting.behaviour,
             role: None,
             requirepass: false,
         };
-        if self.refusal(id, server).is_none() {
+        if self.check_admission(id, server).is_none() {
             self.execute(id, server, |call, spec| call.on_sentinel(spec, sentinel));
         }
-        self.call_of(id, server).0.client.mode.is_subscriber()
+        self.context_of(id, server).0.client.mode.is_subscriber()
     }
 }
 
-impl<O: Outside> Module for Bridge<'_, O> {
+impl<O: Frontend> Module for Bridge<'_, O> {
     fn keys(&self, call: CallId) -> &[u32] {
         &self.transcript.exchange(call).keys
     }
 
     fn refuses(&mut self, call: CallId, node: &mut ModuleContext) -> Option<ErrorKind> {
-        let on = self.transcript.exchange(call).connection;
-        self.transcript.connections[on as usize].node = Some(node.connection().0);
-        self.refusal(call, Identity::of(node))
+        let conn = self.transcript.exchange(call).connection;
+        self.transcript.connections[conn as usize].node = Some(node.connection().0);
+        self.check_admission(call, ServerIdentity::of(node))
     }
 
     fn call(&mut self, id: CallId, node: &mut ModuleContext) -> Outcome {
@@ -129,7 +136,7 @@ impl<O: Outside> Module for Bridge<'_, O> {
             self.transcript.store.next_write(),
             self.transcript.store.changes,
         );
-        let (outcome, mode) = self.execute(id, Identity::of(node), |call, spec| {
+        let (outcome, mode) = self.execute(id, ServerIdentity::of(node), |call, spec| {
             call.on_node(spec, node)
         });
         let store = &mut self.transcript.store;
@@ -138,7 +145,7 @@ impl<O: Outside> Module for Bridge<'_, O> {
             store.subscribers.insert(node.connection(), mode);
         }
         let writes = first.0..store.next_write().0;
-        if let Some(repeat) = self.hindsight.repeats.get(&id)
+        if let Some(repeat) = self.reconstruction.repeats.get(&id)
             && !writes.is_empty()
             && repeat
                 .earlier
@@ -147,7 +154,10 @@ impl<O: Outside> Module for Bridge<'_, O> {
         {
             node.repeated(repeat.known_as, store.changes > changes);
         }
-        let subject = self.call_of(id, Identity::of(node)).0.subject(node);
+        let subject = self
+            .context_of(id, ServerIdentity::of(node))
+            .0
+            .subject(node);
         let exchange = &mut self.transcript.exchanges[id.0 as usize];
         (exchange.writes, exchange.subject) = (writes, subject);
         outcome

@@ -1,9 +1,14 @@
-//! Between real clients and the model: steps become dials and requests, and what the simulated network
-//! brings becomes bytes. It does no I/O and reads no clock.
+//! The bridge between real clients and the model.
+//!
+//! It turns session steps into simulated dials and requests, and simulated replies into bytes. It
+//! does no I/O and reads no clock.
 
 mod execution;
 mod relay;
+mod replay;
 mod replies;
+
+pub(crate) use replay::{RecordedSession, ReplayFrontend};
 
 use std::collections::BTreeMap;
 
@@ -17,15 +22,17 @@ use rebound_sim::valkey::{Addr, CallId, Command, CommandKind, Request, Tag};
 use rebound_sim::world::Runner;
 use xxhash_rust::xxh3::Xxh3;
 
-use self::execution::Prepared;
+use self::execution::PreparedReply;
 use self::relay::Relay;
-use crate::commands::{Client, Mode, Side, lookup};
-use crate::hindsight::Hindsight;
-use crate::resp::{Frame, Word};
-use crate::session::Recorded;
-use crate::setting::Setting;
-use crate::step::Action;
-use crate::transcript::{Closer, Connection, Exchange, Moment, Subscription, Transcript};
+use crate::commands::{ClientInfo, ConnectionMode, ServerKind, lookup};
+use crate::reconstruct::Reconstruction;
+use crate::resp::{Arg, Frame};
+
+use crate::config::SessionConfig;
+use crate::step::ClientAction;
+use crate::transcript::{
+    ClientConnection, ClosedBy, InputMoment, SubscriptionEvent, Transcript, WireExchange,
+};
 
 /// The commands whose subcommands do not read or write an application's data.
 const ADMINISTRATIVE: [&str; 11] = [
@@ -33,59 +40,63 @@ const ADMINISTRATIVE: [&str; 11] = [
     "script", "slowlog",
 ];
 
-/// Where steps come from and bytes go: sockets, or a recording.
-pub(crate) trait Outside {
-    /// When the next step comes, if that is before `until`.
-    fn next_step(&mut self, now: Time, until: Time, status: &Status) -> Option<Time>;
+/// The source of steps and the destination of bytes: live sockets or a recording.
+pub(crate) trait Frontend {
+    /// Returns the time of the next step, if it is before `until`.
+    fn next_step(&mut self, now: Time, until: Time, status: &BridgeStatus) -> Option<Time>;
 
-    /// That step.
-    fn take_step(&mut self, now: Time) -> Action;
+    /// Takes the step that `next_step` announced.
+    fn take_step(&mut self, now: Time) -> ClientAction;
 
-    /// Bytes for a connection.
+    /// Sends bytes to a client.
     fn send(&mut self, connection: u32, bytes: &[u8]);
 
-    /// The server's end of a connection is gone.
+    /// Reports that the server has closed a connection.
     fn hang_up(&mut self, _connection: u32, _how: Closing) {}
 
-    /// A request has got its reply.
-    fn answered(&mut self, _: &Connection, _: &Exchange) {}
+    /// Reports that a request has received its reply.
+    fn on_reply(&mut self, _: &ClientConnection, _: &WireExchange) {}
 }
 
-/// What the outside needs to know of the inside.
-pub(crate) struct Status<'a> {
-    /// Whether each of the network's servers accepts connections.
+/// The state of the simulation that a [`Frontend`] needs.
+pub(crate) struct BridgeStatus<'a> {
+    /// For each host of the network, true if it accepts connections.
     pub listening: &'a [bool],
-    /// Whether a request from before the end of the load still waits for its reply.
+    /// True if a request sent before the end of the load still awaits its reply.
     pub is_busy: bool,
-    /// Whether the session takes all the memory that it may.
+    /// True if the session has reached its memory limit.
     pub is_full: bool,
 }
 
-/// The guests of a run.
+/// The real clients of a run, as the model sees them.
 pub(crate) struct Bridge<'a, O> {
-    setting: &'a Setting,
-    hindsight: &'a Hindsight,
-    pub outside: O,
+    setting: &'a SessionConfig,
+    reconstruction: &'a Reconstruction,
+    pub frontend: O,
     pub transcript: Transcript,
-    /// Replies that are on their way.
-    prepared: BTreeMap<CallId, Prepared>,
+    /// Replies that are crossing the simulated network.
+    prepared: BTreeMap<CallId, PreparedReply>,
     /// The connections to real servers.
     relays: BTreeMap<u32, Relay>,
-    /// Whether the servers are real.
+    /// True if the servers are real binaries.
     is_real: bool,
-    /// Bytes that connections, requests and those replies take.
+    /// The approximate memory of connections, requests and prepared replies, in bytes.
     size: usize,
-    /// See [`Status::is_busy`].
+    /// The number of requests that make the session [busy](BridgeStatus::is_busy).
     awaited: usize,
     digest: Xxh3,
 }
 
-impl<'a, O: Outside> Bridge<'a, O> {
-    pub(crate) fn new(setting: &'a Setting, hindsight: &'a Hindsight, outside: O) -> Self {
+impl<'a, O: Frontend> Bridge<'a, O> {
+    pub(crate) fn new(
+        setting: &'a SessionConfig,
+        reconstruction: &'a Reconstruction,
+        frontend: O,
+    ) -> Self {
         Bridge {
             setting,
-            hindsight,
-            outside,
+            reconstruction,
+            frontend,
             transcript: Transcript::default(),
             prepared: BTreeMap::new(),
             relays: BTreeMap::new(),
@@ -96,54 +107,54 @@ impl<'a, O: Outside> Bridge<'a, O> {
         }
     }
 
-    /// Runs the scenario without hindsight.
-    pub(crate) fn run(setting: &'a Setting, outside: O, sink: &mut dyn Sink) -> Self {
-        let mut bridge = Bridge::new(setting, const { &Hindsight::NONE }, outside);
-        let mut runner = Runner::new(Recorded::nothing(setting), setting.behaviour);
+    /// Runs the first pass, in which nothing is known about the clients' commands.
+    pub(crate) fn run(setting: &'a SessionConfig, frontend: O, sink: &mut dyn Sink) -> Self {
+        let mut bridge = Bridge::new(setting, const { &Reconstruction::NONE }, frontend);
+        let mut runner = Runner::new(RecordedSession::empty_plan(setting), setting.behaviour);
         runner.host(setting.seed, &mut bridge, sink);
         bridge
     }
 
-    /// A hash of all bytes that clients were sent, and of when.
+    /// Returns a hash of all bytes sent to clients, with their times.
     pub(crate) fn digest(&self) -> String {
         format!("{:032x}", self.digest.digest128())
     }
 
     fn is_full(&self) -> bool {
-        self.size + self.transcript.store.size() > self.setting.room()
+        self.size + self.transcript.store.size() > self.setting.memory_limit()
     }
 
-    /// A new moment begins, with what is known of it by hindsight.
+    /// Starts a new moment, and emits the client events reconstructed for it.
     fn advance(&mut self, at: Time, effects: &mut Effects) {
         let number = self.transcript.latest.number + 1;
-        self.transcript.latest = Moment { number, at };
-        let notes = self.hindsight.notes(number);
-        effects.extend(notes.map(|(client, note)| (client, Effect::Note(note))));
+        self.transcript.latest = InputMoment { number, at };
+        let events = self.reconstruction.events(number);
+        effects.extend(events.map(|(client, note)| (client, Effect::Note(note))));
     }
 
     fn open(&mut self, address: Addr, port: u16, effects: &mut Effects) {
-        let on = self.transcript.connections.len() as u32;
+        let conn = self.transcript.connections.len() as u32;
         let sentinel = self.setting.plan.sentinel_listening(address);
-        self.transcript.connections.push(Connection {
-            client: Client::new(on + 1, address, port),
-            mode: Mode::default(),
-            side: sentinel.map_or(Side::Node, |_| Side::Sentinel),
+        self.transcript.connections.push(ClientConnection {
+            client: ClientInfo::new(conn + 1, address, port),
+            mode: ConnectionMode::default(),
+            server_kind: sentinel.map_or(ServerKind::Node, |_| ServerKind::Sentinel),
             node: None,
             is_connected: false,
             is_quitting: false,
             closed: None,
             unanswered: [].into(),
         });
-        self.size += 2 * size_of::<Connection>();
+        self.size += 2 * size_of::<ClientConnection>();
         effects.push((
-            self.hindsight.owner(on),
-            Effect::Dial(ConnSlot(on), address),
+            self.reconstruction.owner(conn),
+            Effect::Dial(ConnSlot(conn), address),
         ));
     }
 
-    /// A request has been read from a real socket; none if its server reads no more.
-    fn request(&mut self, on: u32, words: Vec<Word>, effects: &mut Effects) -> Option<CallId> {
-        self.size += 2 * size_of::<Exchange>() + words.iter().map(Word::size).sum::<usize>();
+    /// Records and forwards a client's request. Returns `None` if the connection is closing.
+    fn request(&mut self, conn: u32, args: Vec<Arg>, effects: &mut Effects) -> Option<CallId> {
+        self.size += 2 * size_of::<WireExchange>() + args.iter().map(Arg::size).sum::<usize>();
         let Transcript {
             connections,
             exchanges,
@@ -151,28 +162,28 @@ impl<'a, O: Outside> Bridge<'a, O> {
             latest,
             ..
         } = &mut self.transcript;
-        let connection = &mut connections[on as usize];
+        let connection = &mut connections[conn as usize];
         if connection.closed.is_some() || connection.is_quitting {
             return None;
         }
-        let spec = lookup(&words, connection.side);
-        let kind = spec.map_or(CommandKind::Unknown, |spec| store.kind(spec, &words));
+        let spec = lookup(&args, connection.server_kind);
+        let kind = spec.map_or(CommandKind::Unknown, |spec| store.kind(spec, &args));
         let routed = spec.filter(|_| self.setting.plan.cluster.is_some());
-        let keys = routed.into_iter().flat_map(|spec| spec.keys.of(&words));
+        let keys = routed.into_iter().flat_map(|spec| spec.keys.of(&args));
         let keys = keys.filter_map(|key| store.key(0, key)).collect();
         let call = CallId(exchanges.len() as u32);
-        connection.is_quitting = words.is_empty() || kind == CommandKind::Quit;
+        connection.is_quitting = args.is_empty() || kind == CommandKind::Quit;
         connection.unanswered.push_back(call);
         // A real server knows many commands that the model's table lacks. Nearly all use data.
         let is_other_data = self.is_real
             && spec.is_none()
-            && connection.side == Side::Node
-            && words.len() > 1
-            && !ADMINISTRATIVE.iter().any(|name| words[0].is(name));
-        exchanges.push(Exchange {
+            && connection.server_kind == ServerKind::Node
+            && args.len() > 1
+            && !ADMINISTRATIVE.iter().any(|name| args[0].is(name));
+        exchanges.push(WireExchange {
             is_other_data,
-            connection: on,
-            words,
+            connection: conn,
+            args,
             spec,
             kind,
             keys,
@@ -180,7 +191,7 @@ impl<'a, O: Outside> Bridge<'a, O> {
             writes: 0..0,
             subject: None,
             answer: None,
-            told: String::new(),
+            reply_summary: String::new(),
         });
         if connection.is_connected {
             self.forward(call, effects);
@@ -198,91 +209,99 @@ impl<'a, O: Outside> Bridge<'a, O> {
     fn forward(&self, call: CallId, effects: &mut Effects) {
         let exchange = self.transcript.exchange(call);
         let request = Request {
-            tag: self.hindsight.tag(call),
+            tag: self.reconstruction.tag(call),
             command: Command::Module(exchange.kind, call),
         };
-        let on = exchange.connection;
+        let conn = exchange.connection;
         effects.push((
-            self.hindsight.owner(on),
-            Effect::Send(ConnSlot(on), request),
+            self.reconstruction.owner(conn),
+            Effect::Send(ConnSlot(conn), request),
         ));
     }
 
-    fn close(&mut self, on: u32, by: Closer, effects: &mut Effects) {
+    fn close(&mut self, conn: u32, by: ClosedBy, effects: &mut Effects) {
         let transcript = &mut self.transcript;
-        let connection = &mut transcript.connections[on as usize];
+        let connection = &mut transcript.connections[conn as usize];
         if connection.closed.is_some() {
             return;
         }
         connection.closed = Some((transcript.latest, by));
-        effects.push((self.hindsight.owner(on), Effect::Close(ConnSlot(on))));
+        effects.push((
+            self.reconstruction.owner(conn),
+            Effect::Close(ConnSlot(conn)),
+        ));
         for call in std::mem::take(&mut connection.unanswered) {
             self.awaited -= usize::from(self.is_awaited(call));
             self.take_prepared(call);
         }
         let gone = match by {
-            Closer::Server => Subscription::Lost,
-            Closer::Client | Closer::End => Subscription::Left,
+            ClosedBy::Server => SubscriptionEvent::Lost,
+            ClosedBy::Client | ClosedBy::End => SubscriptionEvent::Left,
         };
-        let before = self.transcript.connection(on).mode.clone();
-        self.note_channels(on, (&before, &Mode::default()), gone);
+        let before = self.transcript.connection(conn).mode.clone();
+        self.record_channel_changes(conn, (&before, &ConnectionMode::default()), gone);
     }
 
-    fn hang_up(&mut self, on: u32, how: Closing, effects: &mut Effects) {
-        self.outside.hang_up(on, how);
-        self.close(on, Closer::Server, effects);
+    fn hang_up(&mut self, conn: u32, how: Closing, effects: &mut Effects) {
+        self.frontend.hang_up(conn, how);
+        self.close(conn, ClosedBy::Server, effects);
     }
 
-    /// Notes something of each channel that one mode has and the other has not.
-    fn note_channels(
+    /// Records an event for each channel that `one` subscribes to and `other` does not.
+    fn record_channel_changes(
         &mut self,
-        on: u32,
-        (one, other): (&Mode, &Mode),
-        what: impl Fn(u32) -> Subscription,
+        conn: u32,
+        (one, other): (&ConnectionMode, &ConnectionMode),
+        what: impl Fn(u32) -> SubscriptionEvent,
     ) {
         let transcript = &mut self.transcript;
-        if transcript.connection(on).side == Side::Node {
+        if transcript.connection(conn).server_kind == ServerKind::Node {
             for channel in one
                 .channels
                 .iter()
                 .filter(|it| !other.channels.contains(*it))
             {
                 let what = what(transcript.store.channel(channel));
-                transcript.subscriptions.push((transcript.latest, on, what));
+                transcript
+                    .subscriptions
+                    .push((transcript.latest, conn, what));
             }
         }
     }
 }
 
-impl<O: Outside> Guests for Bridge<'_, O> {
+impl<O: Frontend> Guests for Bridge<'_, O> {
     fn next_step(&mut self, now: Time, until: Time, listening: &[bool]) -> Option<Time> {
         self.transcript.latest.at = now;
-        let status = Status {
+        let status = BridgeStatus {
             listening,
             is_busy: self.awaited > 0,
             is_full: self.is_full(),
         };
-        self.outside.next_step(now, until, &status)
+        self.frontend.next_step(now, until, &status)
     }
 
     fn step(&mut self, now: Time, effects: &mut Effects) {
         self.advance(now, effects);
-        match self.outside.take_step(now) {
-            Action::Open { to, port } => self.open(Addr(to), port, effects),
-            Action::Send { on, words } => drop(self.request(on, words, effects)),
-            Action::Garble { on, error } => {
-                if let Some(call) = self.request(on, Vec::new(), effects) {
+        match self.frontend.take_step(now) {
+            ClientAction::Open { to, port } => self.open(Addr(to), port, effects),
+            ClientAction::Send {
+                on: conn,
+                words: args,
+            } => drop(self.request(conn, args, effects)),
+            ClientAction::Garble { on: conn, error } => {
+                if let Some(call) = self.request(conn, Vec::new(), effects) {
                     self.prepare(call, Frame::Error(format!("ERR Protocol error: {error}")));
                 }
             }
-            Action::Close { on } => self.close(on, Closer::Client, effects),
-            Action::End(end) => {
+            ClientAction::Close { on: conn } => self.close(conn, ClosedBy::Client, effects),
+            ClientAction::End(end) => {
                 self.transcript.end = Some(end);
-                for on in 0..self.transcript.connections.len() as u32 {
-                    self.close(on, Closer::End, effects);
+                for conn in 0..self.transcript.connections.len() as u32 {
+                    self.close(conn, ClosedBy::End, effects);
                 }
-                if let Some(first) = &self.hindsight.digest {
-                    assert_eq!(*first, self.digest(), "hindsight changes no reply");
+                if let Some(first) = &self.reconstruction.digest {
+                    assert_eq!(*first, self.digest(), "the second pass changes no reply");
                 }
             }
         }
@@ -291,16 +310,16 @@ impl<O: Outside> Guests for Bridge<'_, O> {
     fn handle(&mut self, now: Time, input: Input, effects: &mut Effects) {
         self.advance(now, effects);
         match input {
-            Input::Connected(ConnSlot(on)) => {
-                self.transcript.connections[on as usize].is_connected = true;
-                for call in &self.transcript.connection(on).unanswered {
+            Input::Connected(ConnSlot(conn)) => {
+                self.transcript.connections[conn as usize].is_connected = true;
+                for call in &self.transcript.connection(conn).unanswered {
                     self.forward(*call, effects);
                 }
             }
-            Input::ConnectFailed(ConnSlot(on), _) => self.hang_up(on, Closing::Reset, effects),
-            Input::Closed(ConnSlot(on), how) => self.hang_up(on, how, effects),
-            Input::Reply(ConnSlot(on), Tag::PUSHED, reply) => self.pushed(on, reply),
-            Input::Reply(ConnSlot(on), _, reply) => self.replied(on, reply, effects),
+            Input::ConnectFailed(ConnSlot(conn), _) => self.hang_up(conn, Closing::Reset, effects),
+            Input::Closed(ConnSlot(conn), how) => self.hang_up(conn, how, effects),
+            Input::Reply(ConnSlot(conn), Tag::PUSHED, reply) => self.deliver_push(conn, reply),
+            Input::Reply(ConnSlot(conn), _, reply) => self.deliver_reply(conn, reply, effects),
             Input::Start | Input::Wake | Input::Drain => {
                 unreachable!("only for the model's clients")
             }
@@ -321,11 +340,11 @@ impl<O: Outside> Guests for Bridge<'_, O> {
 
     fn server_wrote(
         &mut self,
-        on: ConnSlot,
+        conn: ConnSlot,
         bytes: &[u8],
         server: &RealServer<'_>,
     ) -> Vec<RealReply> {
-        self.relay_output(on, bytes, server)
+        self.relay_output(conn, bytes, server)
     }
 
     fn wall_clock(&self) -> Option<Duration> {

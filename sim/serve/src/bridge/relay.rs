@@ -10,41 +10,41 @@ use rebound_sim::guests::{RealReply, RealServer};
 use rebound_sim::real::simulated_ip;
 use rebound_sim::valkey::{CallId, Command, Reply, Request};
 
-use super::{Bridge, Outside};
-use crate::commands::Side;
-use crate::resp::tokens::{Readdress, Token, join, split_reply};
-use crate::resp::{Frame, Protocol, Word};
-use crate::setting::HOST;
+use super::{Bridge, Frontend};
+use crate::commands::ServerKind;
+use crate::config::HOST;
+use crate::resp::tokens::{AddressRewrite, RespToken, join, split_reply};
+use crate::resp::{Arg, Frame, Protocol};
 
 /// The state of one connection to a real server.
 #[derive(Debug, Default)]
 pub(super) struct Relay {
-    /// The requests that have reached the server and have no reply yet.
+    /// The requests that have reached the server and await a reply.
     pending: VecDeque<(Request, CallId)>,
-    /// The start of a reply that is not whole yet.
+    /// The start of an incomplete reply.
     partial: Vec<u8>,
-    /// Whether the connection has ever subscribed, so that arrays may be messages.
+    /// True if the connection has ever subscribed, so that arrays may be messages.
     is_subscriber: bool,
     /// The replies on their way through the simulated network, each with its summary.
     in_flight: VecDeque<(Vec<u8>, String)>,
 }
 
-fn summary(tokens: &[Token]) -> String {
+fn summary(tokens: &[RespToken]) -> String {
     let first = &tokens[0];
-    let text = Word::new(&first.text);
+    let text = Arg::new(&first.text);
     match first.kind {
-        b'-' | b'!' => Frame::Error(String::from_utf8_lossy(&text).into_owned()).brief(),
+        b'-' | b'!' => Frame::Error(String::from_utf8_lossy(&text).into_owned()).summary(),
         _ if first.kind == b'_' || (b"$*".contains(&first.kind) && first.text == b"-1") => {
-            Frame::Null.brief()
+            Frame::Null.summary()
         }
         b'*' | b'~' | b'>' => format!("an array of {text}"),
         b'%' | b'|' => format!("a map of {text}"),
-        b'$' | b'=' => Frame::Bulk(text).brief(),
+        b'$' | b'=' => Frame::Bulk(text).summary(),
         kind => format!("{}{text}", char::from(kind)),
     }
 }
 
-impl<O: Outside> Bridge<'_, O> {
+impl<O: Frontend> Bridge<'_, O> {
     /// Returns the bytes of a request that has reached a real server.
     pub(super) fn relay_request(&mut self, request: Request) -> Vec<u8> {
         let Command::Module(_, call) = request.command else {
@@ -53,12 +53,12 @@ impl<O: Outside> Bridge<'_, O> {
         let exchange = self.transcript.exchange(call);
         let relay = self.relays.entry(exchange.connection).or_default();
         relay.pending.push_back((request, call));
-        if exchange.words.is_empty() {
+        if exchange.args.is_empty() {
             // The client sent something that is not RESP. This gets it the same kind of answer.
             return b"*not-resp\r\n".to_vec();
         }
         let mut bytes = Vec::new();
-        Frame::array(exchange.words.iter().cloned().map(Frame::Bulk))
+        Frame::array(exchange.args.iter().cloned().map(Frame::Bulk))
             .encode(Protocol::Resp2, &mut bytes);
         bytes
     }
@@ -66,14 +66,14 @@ impl<O: Outside> Bridge<'_, O> {
     /// Takes what a real server has written, and returns the replies that are whole now.
     pub(super) fn relay_output(
         &mut self,
-        ConnSlot(on): ConnSlot,
+        ConnSlot(conn): ConnSlot,
         bytes: &[u8],
         server: &RealServer<'_>,
     ) -> Vec<RealReply> {
-        let mut relay = self.relays.remove(&on).unwrap_or_default();
-        let connection = &mut self.transcript.connections[on as usize];
+        let mut relay = self.relays.remove(&conn).unwrap_or_default();
+        let connection = &mut self.transcript.connections[conn as usize];
         connection.node = server.node;
-        let at_sentinel = connection.side == Side::Sentinel;
+        let at_sentinel = connection.server_kind == ServerKind::Sentinel;
         relay.partial.extend(bytes);
         let (mut replies, mut used) = (Vec::new(), 0);
         while let Some((mut tokens, length)) = split_reply(&relay.partial[used..]) {
@@ -81,9 +81,9 @@ impl<O: Outside> Bridge<'_, O> {
             let asked = relay
                 .pending
                 .front()
-                .and_then(|(_, call)| self.transcript.exchange(*call).words.first());
+                .and_then(|(_, call)| self.transcript.exchange(*call).args.first());
             let is =
-                |names: &[&str]| asked.is_some_and(|word| names.iter().any(|name| word.is(name)));
+                |names: &[&str]| asked.is_some_and(|arg| names.iter().any(|name| arg.is(name)));
             let subscribes = is(&["subscribe", "psubscribe", "ssubscribe"]);
             let names_servers = at_sentinel || is(&["cluster", "role", "info"]);
             let pushed = is_pushed(&tokens, asked, relay.is_subscriber);
@@ -106,14 +106,14 @@ impl<O: Outside> Bridge<'_, O> {
             });
         }
         relay.partial.drain(..used);
-        self.relays.insert(on, relay);
+        self.relays.insert(conn, relay);
         replies
     }
 
-    fn readdress(&self, tokens: &mut [Token]) {
+    fn readdress(&self, tokens: &mut [RespToken]) {
         for (address, _) in self.setting.listeners() {
             let simulated_port = self.setting.plan.addresses.entry(address).port;
-            let readdress = Readdress {
+            let readdress = AddressRewrite {
                 host: [simulated_ip(address), HOST].map(|ip| ip.to_string()),
                 port: [simulated_port, self.setting.port(address)].map(|port| port.to_string()),
             };
@@ -123,23 +123,23 @@ impl<O: Outside> Bridge<'_, O> {
 
     /// Hands the client the next reply of a real server, and returns its summary. Returns `None` if
     /// the connection leads to the model.
-    pub(super) fn deliver_relayed(&mut self, on: u32) -> Option<String> {
-        let (bytes, summary) = self.relays.get_mut(&on)?.in_flight.pop_front()?;
+    pub(super) fn deliver_relayed(&mut self, conn: u32) -> Option<String> {
+        let (bytes, summary) = self.relays.get_mut(&conn)?.in_flight.pop_front()?;
         self.size = self.size.saturating_sub(bytes.len());
-        self.send_bytes(on, &bytes);
+        self.send_bytes(conn, &bytes);
         Some(summary)
     }
 }
 
 /// Returns whether a reply is a message for a subscriber, and not the answer to the command `asked`.
-fn is_pushed(tokens: &[Token], asked: Option<&Word>, is_subscriber: bool) -> bool {
+fn is_pushed(tokens: &[RespToken], asked: Option<&Arg>, is_subscriber: bool) -> bool {
     let [header, first, ..] = tokens else {
         return false;
     };
     let name = String::from_utf8_lossy(&first.text);
     let may_be_pushed = header.kind == b'>' || (is_subscriber && header.kind == b'*');
     // `SUBSCRIBE a b` is confirmed twice. The first confirmation counts as its reply.
-    let confirms = asked.is_some_and(|word| word.is(&name));
+    let confirms = asked.is_some_and(|arg| arg.is(&name));
     let of_pub_sub = name.ends_with("message") || name.ends_with("subscribe");
     may_be_pushed && !confirms && (header.kind == b'>' || of_pub_sub)
 }

@@ -1,42 +1,42 @@
-//! The clients' side: a reply has come through the simulated network, and becomes bytes.
+//! The client side of the bridge: encodes a reply once it has crossed the simulated network.
 
 use rebound_net::Closing;
 use rebound_sim::guests::Effects;
 use rebound_sim::valkey::{CallId, Reply};
 
-use super::{Bridge, Outside};
+use super::{Bridge, Frontend};
 use crate::commands::event;
 use crate::resp::Frame;
-use crate::transcript::{Closer, Subscription};
+use crate::transcript::{ClosedBy, SubscriptionEvent};
 
-/// Bytes of one reply above which its connection is closed, as by `client-output-buffer-limit`.
-const LARGEST_REPLY: usize = 64 << 20;
+/// A reply of more bytes closes its connection, like `client-output-buffer-limit`.
+const MAX_REPLY_BYTES: usize = 64 << 20;
 
-impl<O: Outside> Bridge<'_, O> {
-    fn send(&mut self, on: u32, frame: &Frame) {
+impl<O: Frontend> Bridge<'_, O> {
+    fn send(&mut self, conn: u32, frame: &Frame) {
         let mut bytes = Vec::new();
-        frame.encode(self.transcript.connection(on).mode.protocol, &mut bytes);
-        self.send_bytes(on, &bytes);
+        frame.encode(self.transcript.connection(conn).mode.protocol, &mut bytes);
+        self.send_bytes(conn, &bytes);
     }
 
-    pub(super) fn send_bytes(&mut self, on: u32, bytes: &[u8]) {
+    pub(super) fn send_bytes(&mut self, conn: u32, bytes: &[u8]) {
         self.digest
             .update(&self.transcript.latest.at.nanos().to_le_bytes());
-        self.digest.update(&on.to_le_bytes());
+        self.digest.update(&conn.to_le_bytes());
         self.digest.update(bytes);
-        self.outside.send(on, bytes);
+        self.frontend.send(conn, bytes);
     }
 
-    /// A published message, an event of a Sentinel, or why a connection is turned away.
-    pub(super) fn pushed(&mut self, on: u32, reply: Reply) {
-        if self.deliver_relayed(on).is_some() {
+    /// Delivers a published message, a Sentinel event, or the error that rejects a connection.
+    pub(super) fn deliver_push(&mut self, conn: u32, reply: Reply) {
+        if self.deliver_relayed(conn).is_some() {
             return;
         }
         if let Reply::Error(error) = reply {
-            return self.send(on, &Frame::Error(error.text()[1..].to_owned()));
+            return self.send(conn, &Frame::Error(error.text()[1..].to_owned()));
         }
         let transcript = &mut self.transcript;
-        let mode = &transcript.connections[on as usize].mode;
+        let mode = &transcript.connections[conn as usize].mode;
         let message = if let Reply::Published(message) = reply {
             transcript.store.messages.get(&message).cloned()
         } else if let Reply::Sentinel(answer) = reply {
@@ -50,66 +50,66 @@ impl<O: Outside> Bridge<'_, O> {
         if let Reply::Published(message) = reply
             && mode.channels.contains(&channel)
         {
-            let heard = (transcript.latest, on, Subscription::Heard(message));
+            let heard = (transcript.latest, conn, SubscriptionEvent::Heard(message));
             self.size += 4 * size_of_val(&heard);
             transcript.subscriptions.push(heard);
         }
         for frame in mode.deliveries(&channel, &text) {
-            self.send(on, &frame);
+            self.send(conn, &frame);
         }
     }
 
-    /// The reply to the oldest request of a connection.
-    pub(super) fn replied(&mut self, on: u32, reply: Reply, effects: &mut Effects) {
-        let unanswered = &mut self.transcript.connections[on as usize].unanswered;
+    /// Delivers the reply to a connection's oldest request.
+    pub(super) fn deliver_reply(&mut self, conn: u32, reply: Reply, effects: &mut Effects) {
+        let unanswered = &mut self.transcript.connections[conn as usize].unanswered;
         let call = unanswered.pop_front().expect("each reply has a request");
         self.awaited -= usize::from(self.is_awaited(call));
-        let summary = if let Some(summary) = self.deliver_relayed(on) {
+        let summary = if let Some(summary) = self.deliver_relayed(conn) {
             summary
         } else {
-            let frame = self.frame(on, call, reply);
-            if frame.size() > LARGEST_REPLY {
-                return self.hang_up(on, Closing::Reset, effects);
+            let frame = self.frame(conn, call, reply);
+            if frame.size() > MAX_REPLY_BYTES {
+                return self.hang_up(conn, Closing::Reset, effects);
             }
-            self.send(on, &frame);
-            frame.brief()
+            self.send(conn, &frame);
+            frame.summary()
         };
         let exchange = &mut self.transcript.exchanges[call.0 as usize];
         exchange.answer = Some((self.transcript.latest, reply));
-        exchange.told = summary;
-        let connection = &self.transcript.connections[on as usize];
-        self.outside.answered(connection, exchange);
+        exchange.reply_summary = summary;
+        let connection = &self.transcript.connections[conn as usize];
+        self.frontend.on_reply(connection, exchange);
         if connection.is_quitting && connection.unanswered.is_empty() {
-            self.outside.hang_up(on, Closing::Fin);
-            self.close(on, Closer::Client, effects);
+            self.frontend.hang_up(conn, Closing::Fin);
+            self.close(conn, ClosedBy::Client, effects);
         }
     }
 
-    /// A reply in full. What it says of the connection's mode holds from it on.
-    fn frame(&mut self, on: u32, call: CallId, reply: Reply) -> Frame {
+    /// Builds the frame of a reply, and applies the change of mode that takes effect with it.
+    fn frame(&mut self, conn: u32, call: CallId, reply: Reply) -> Frame {
         if reply == Reply::Queued {
             // `EXEC` may have prepared its result already.
             return Frame::Status("QUEUED");
         }
         let prepared = self.take_prepared(call);
         if let Some(mode) = prepared.mode {
-            let own = &mut self.transcript.connections[on as usize].mode;
+            let own = &mut self.transcript.connections[conn as usize].mode;
             let before = std::mem::replace(own, mode.clone());
-            self.note_channels(on, (&before, &mode), Subscription::Left);
-            self.note_channels(on, (&mode, &before), |channel| {
-                Subscription::Joined(channel, call)
+            self.record_channel_changes(conn, (&before, &mode), SubscriptionEvent::Left);
+            self.record_channel_changes(conn, (&mode, &before), |channel| {
+                SubscriptionEvent::Joined(channel, call)
             });
         }
         match (prepared.frame, reply) {
             (Some(frame), _) => frame,
             (None, Reply::Array(_)) => {
-                let result = |call| self.frame(on, call, Reply::Module(call));
+                let result = |call| self.frame(conn, call, Reply::Module(call));
                 Frame::array(prepared.queued.into_iter().map(result))
             }
             (None, Reply::Nil) => Frame::NullArray,
             (None, Reply::Int(number)) => Frame::number(number),
             (None, Reply::Error(error)) => {
-                // The model's texts for subscribers do not name the command.
+                // The model's errors for subscribers do not name the command.
                 let name = self
                     .transcript
                     .exchange(call)

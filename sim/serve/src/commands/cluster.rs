@@ -1,4 +1,4 @@
-//! What a node says of its cluster (cluster.c, cluster_legacy.c).
+//! `CLUSTER` and related commands (cluster.c, cluster_legacy.c).
 
 use std::collections::BTreeMap;
 
@@ -8,37 +8,37 @@ use rebound_sim::valkey::{
     Reply,
 };
 
-use super::{Answer, Call, Node, native};
+use super::{CommandCall, HandlerResult, Node, native};
+use crate::config::HOST;
 use crate::resp::Frame;
-use crate::setting::HOST;
 
 fn survey(node: &Node) -> Result<ClusterSurvey, ErrorKind> {
     node.cluster().ok_or(ErrorKind::ClusterDisabled)
 }
 
-pub(super) fn readonly(_: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn readonly(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     native(node, Command::ReadOnly)
 }
 
-pub(super) fn readwrite(_: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn readwrite(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     native(node, Command::ReadWrite)
 }
 
-pub(super) fn asking(_: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn asking(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     native(node, Command::Asking)
 }
 
-pub(super) fn myid(_: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn myid(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     survey(node)?;
     Ok(Frame::text(cluster_id(node.connection().0)))
 }
 
-pub(super) fn keyslot(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn keyslot(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     survey(node)?;
-    Ok(Frame::number(HashSlot::of(&call.words[2]).0))
+    Ok(Frame::number(HashSlot::of(&call.args[2]).0))
 }
 
-pub(super) fn slots(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let members = survey(node)?.members;
     let Reply::Topology(topology) = node.call(Command::ClusterSlots) else {
         unreachable!("a node of a cluster has slots to tell");
@@ -65,7 +65,7 @@ pub(super) fn slots(call: &mut Call, node: &mut Node) -> Answer {
     })))
 }
 
-pub(super) fn shards(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let mut shards: BTreeMap<NodeId, Vec<ClusterMember>> = BTreeMap::new();
     for member in survey(node)?.members {
         shards.entry(member.shard).or_default().push(member);
@@ -103,9 +103,8 @@ pub(super) fn shards(call: &mut Call, node: &mut Node) -> Answer {
     })))
 }
 
-/// `clusterGenNodeDescription`. The bus has no real port, and the times of pings are left out: all
-/// three are zero.
-pub(super) fn nodes(call: &mut Call, node: &mut Node) -> Answer {
+/// `clusterGenNodeDescription`. The bus port and both ping times are always zero.
+pub(super) fn nodes(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (survey, (myself, _)) = (survey(node)?, node.connection());
     let mut text = String::new();
     for member in &survey.members {
@@ -143,7 +142,7 @@ pub(super) fn nodes(call: &mut Call, node: &mut Node) -> Answer {
     Ok(Frame::Verbatim(text))
 }
 
-pub(super) fn info(_: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn info(_: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (survey, (myself, _)) = (survey(node)?, node.connection());
     let members = || survey.members.iter();
     let slots = |counts: fn(&ClusterMember) -> bool| -> u64 {

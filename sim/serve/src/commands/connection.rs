@@ -1,33 +1,33 @@
-//! What a library says when it connects (networking.c, acl.c).
+//! Connection commands such as `HELLO`, `AUTH` and `CLIENT` (networking.c, acl.c).
 
 use rebound_sim::valkey::{Addr, Base, Command, ErrorKind, Role};
 
 use super::lookup::wrong_arity;
 use super::store::DATABASES;
-use super::{Answer, Call, Halt, Mode, Node, integer, native};
-use crate::resp::{Frame, Protocol, Word};
-use crate::setting::HOST;
+use super::{CommandCall, CommandError, ConnectionMode, HandlerResult, Node, integer, native};
+use crate::config::HOST;
+use crate::resp::{Arg, Frame, Protocol};
 
-/// What a server keeps of a real client's connection, beside what the model keeps.
+/// The server's state for a real client's connection, beyond what the model keeps.
 #[derive(Debug)]
-pub(crate) struct Client {
+pub(crate) struct ClientInfo {
     id: u32,
-    /// The address that it dialled, and its own port.
+    /// The address that the client dialled.
     pub address: Addr,
     pub port: u16,
-    name: Option<Word>,
-    /// The first name that it was given, by which reports know it.
-    pub first_name: Option<Word>,
-    pub library: Option<Word>,
-    pub version: Option<Word>,
+    name: Option<Arg>,
+    /// The first name that the connection was given, which reports use.
+    pub first_name: Option<Arg>,
+    pub library: Option<Arg>,
+    pub version: Option<Arg>,
     pub(super) database: u8,
     authenticated: bool,
-    pub mode: Mode,
+    pub mode: ConnectionMode,
 }
 
-impl Client {
-    pub(crate) fn new(id: u32, address: Addr, port: u16) -> Client {
-        Client {
+impl ClientInfo {
+    pub(crate) fn new(id: u32, address: Addr, port: u16) -> ClientInfo {
+        ClientInfo {
             id,
             address,
             port,
@@ -37,68 +37,68 @@ impl Client {
             version: None,
             database: 0,
             authenticated: false,
-            mode: Mode::default(),
+            mode: ConnectionMode::default(),
         }
     }
 
-    /// What it calls itself or, failing that, its library.
-    pub(crate) fn label(&self) -> Option<&Word> {
+    /// Returns the connection's first name, or else its library's name.
+    pub(crate) fn label(&self) -> Option<&Arg> {
         self.first_name.as_ref().or(self.library.as_ref())
     }
 
-    fn rename(&mut self, name: Option<Word>) {
+    fn rename(&mut self, name: Option<Arg>) {
         self.first_name = self.first_name.take().or_else(|| name.clone());
         self.name = name;
     }
 }
 
-impl Call<'_> {
+impl CommandCall<'_> {
     pub(super) fn auth_required(&self) -> bool {
         self.server.requirepass && !self.client.authenticated
     }
 
     /// `ACLAuthenticateUser`: the only user is `default`.
-    fn authenticate(&mut self, user: &[u8], password: &[u8]) -> Answer {
+    fn authenticate(&mut self, user: &[u8], password: &[u8]) -> HandlerResult {
         let wanted = self.setting.plan.password.as_ref();
         let wanted = wanted.filter(|_| self.server.requirepass);
         if user != b"default" || wanted.is_some_and(|wanted| wanted.as_bytes() != password) {
             let text = "WRONGPASS invalid username-password pair or user is disabled.";
-            return Err(Halt::Mistake(text.to_owned()));
+            return Err(CommandError::Usage(text.to_owned()));
         }
         self.client.authenticated = true;
         Ok(Frame::OK)
     }
 }
 
-/// `validateClientAttr`. An empty one removes what was there.
-fn attribute(what: &str, value: &Word) -> Result<Option<Word>, Halt> {
+/// `validateClientAttr`. An empty value clears the attribute.
+fn attribute(what: &str, value: &Arg) -> Result<Option<Arg>, CommandError> {
     if value.iter().all(u8::is_ascii_graphic) {
         Ok((!value.is_empty()).then(|| value.clone()))
     } else {
-        Err(Halt::err(format!(
+        Err(CommandError::err(format!(
             "{what} cannot contain spaces, newlines or special characters."
         )))
     }
 }
 
-pub(super) fn hello(call: &mut Call) -> Answer {
-    let protocol = match call.words.get(1).map(Word::integer) {
+pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
+    let protocol = match call.args.get(1).map(Arg::integer) {
         None => call.client.mode.protocol,
         Some(Some(2)) => Protocol::Resp2,
         Some(Some(3)) => Protocol::Resp3,
         Some(Some(_)) => {
-            return Err(Halt::Mistake(
+            return Err(CommandError::Usage(
                 "NOPROTO unsupported protocol version".to_owned(),
             ));
         }
         Some(None) => {
-            return Err(Halt::err(
+            return Err(CommandError::err(
                 "Protocol version is not an integer or out of range",
             ));
         }
     };
     let (mut login, mut name) = (None, None);
-    let mut options = call.words.get(2..).unwrap_or_default();
+    let mut options = call.args.get(2..).unwrap_or_default();
     while let [option, rest @ ..] = options {
         options = match rest {
             [user, password, rest @ ..] if option.is("auth") => {
@@ -111,7 +111,7 @@ pub(super) fn hello(call: &mut Call) -> Answer {
             }
             _ => {
                 let option = option.quoted();
-                return Err(Halt::err(format!(
+                return Err(CommandError::err(format!(
                     "Syntax error in HELLO option '{option}'"
                 )));
             }
@@ -124,7 +124,7 @@ pub(super) fn hello(call: &mut Call) -> Answer {
         let text = "NOAUTH HELLO must be called with the client already authenticated, otherwise \
                     the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the \
                     client and select the RESP protocol version at the same time";
-        return Err(Halt::Mistake(text.to_owned()));
+        return Err(CommandError::Usage(text.to_owned()));
     }
     if let Some(name) = name {
         call.client.rename(name);
@@ -149,8 +149,8 @@ pub(super) fn hello(call: &mut Call) -> Answer {
     Ok(Frame::Map(fields))
 }
 
-pub(super) fn auth(call: &mut Call) -> Answer {
-    match call.words {
+pub(super) fn auth(call: &mut CommandCall) -> HandlerResult {
+    match call.args {
         [_, _] if !call.server.requirepass => Err(ErrorKind::AuthWithoutPassword.into()),
         [_, password] => call.authenticate(b"default", password),
         [_, user, password] => call.authenticate(user, password),
@@ -158,11 +158,11 @@ pub(super) fn auth(call: &mut Call) -> Answer {
     }
 }
 
-pub(super) fn ping(call: &mut Call) -> Answer {
-    if call.words.len() > 2 {
-        return Err(Halt::Mistake(wrong_arity("ping")));
+pub(super) fn ping(call: &mut CommandCall) -> HandlerResult {
+    if call.args.len() > 2 {
+        return Err(CommandError::Usage(wrong_arity("ping")));
     }
-    let echo = call.words.get(1).cloned().map(Frame::Bulk);
+    let echo = call.args.get(1).cloned().map(Frame::Bulk);
     let mode = &call.client.mode;
     Ok(
         if mode.is_subscriber() && mode.protocol == Protocol::Resp2 {
@@ -173,69 +173,69 @@ pub(super) fn ping(call: &mut Call) -> Answer {
     )
 }
 
-pub(super) fn echo(call: &mut Call, _: &mut Node) -> Answer {
-    Ok(Frame::Bulk(call.words[1].clone()))
+pub(super) fn echo(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
+    Ok(Frame::Bulk(call.args[1].clone()))
 }
 
-pub(super) fn select(call: &mut Call, _: &mut Node) -> Answer {
-    let database = integer(&call.words[1])?;
+pub(super) fn select(call: &mut CommandCall, _: &mut Node) -> HandlerResult {
+    let database = integer(&call.args[1])?;
     let in_cluster = call.setting.plan.cluster.is_some();
     if in_cluster && database != 0 && call.server.behaviour.base < Base::V9_0 {
-        return Err(Halt::err("SELECT is not allowed in cluster mode"));
+        return Err(CommandError::err("SELECT is not allowed in cluster mode"));
     }
-    // One is the default of `cluster-databases` (9.0).
+    // `cluster-databases` defaults to 1 (9.0).
     let databases = if in_cluster { 1 } else { DATABASES.into() };
     if !(0..databases).contains(&database) {
-        return Err(Halt::err("DB index is out of range"));
+        return Err(CommandError::err("DB index is out of range"));
     }
     call.client.database = database as u8;
     Ok(Frame::OK)
 }
 
-/// The connection is closed when the reply has arrived.
-pub(super) fn quit(_: &mut Call, _: &mut Node) -> Answer {
+/// The bridge closes the connection after delivering the reply.
+pub(super) fn quit(_: &mut CommandCall, _: &mut Node) -> HandlerResult {
     Ok(Frame::OK)
 }
 
-pub(super) fn reset(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn reset(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     node.call(Command::Reset);
     call.client.name = None;
     call.client.database = 0;
     call.client.authenticated = false;
-    call.client.mode = Mode::default();
+    call.client.mode = ConnectionMode::default();
     Ok(Frame::Status("RESET"))
 }
 
-pub(super) fn id(call: &mut Call) -> Answer {
+pub(super) fn id(call: &mut CommandCall) -> HandlerResult {
     Ok(Frame::number(call.client.id))
 }
 
-pub(super) fn setname(call: &mut Call) -> Answer {
+pub(super) fn setname(call: &mut CommandCall) -> HandlerResult {
     call.client
-        .rename(attribute("Client names", &call.words[2])?);
+        .rename(attribute("Client names", &call.args[2])?);
     Ok(Frame::OK)
 }
 
-pub(super) fn getname(call: &mut Call) -> Answer {
+pub(super) fn getname(call: &mut CommandCall) -> HandlerResult {
     Ok(call.client.name.clone().into())
 }
 
-pub(super) fn setinfo(call: &mut Call) -> Answer {
-    let what = call.words[2].quoted();
-    let field = match &*call.words[2].keyword() {
+pub(super) fn setinfo(call: &mut CommandCall) -> HandlerResult {
+    let what = call.args[2].quoted();
+    let field = match &*call.args[2].keyword() {
         "lib-name" => &mut call.client.library,
         "lib-ver" => &mut call.client.version,
-        _ => return Err(Halt::err(format!("Unrecognized option '{what}'"))),
+        _ => return Err(CommandError::err(format!("Unrecognized option '{what}'"))),
     };
-    *field = attribute(&what, &call.words[3])?;
+    *field = attribute(&what, &call.args[3])?;
     Ok(Frame::OK)
 }
 
-/// The fields that say who the client is; none of those about buffers.
-pub(super) fn info(call: &mut Call) -> Answer {
+/// `CLIENT INFO`, with only the fields that identify the client.
+pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
     let client = &*call.client;
     let [name, library, version] = [&client.name, &client.library, &client.version]
-        .map(|word| word.as_ref().map(Word::quoted).unwrap_or_default());
+        .map(|arg| arg.as_ref().map(Arg::quoted).unwrap_or_default());
     Ok(Frame::Verbatim(format!(
         "id={} addr={HOST}:{} laddr={} name={name} db={} user=default resp={} lib-name={library} \
          lib-ver={version}\n",
@@ -247,8 +247,8 @@ pub(super) fn info(call: &mut Call) -> Answer {
     )))
 }
 
-pub(super) fn capa(call: &mut Call, node: &mut Node) -> Answer {
-    if call.words[2..].iter().any(|name| name.is("redirect")) {
+pub(super) fn capa(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    if call.args[2..].iter().any(|name| name.is("redirect")) {
         native(node, Command::ClientCapa)
     } else {
         native(node, Command::ClientCapaUnknown)

@@ -1,8 +1,8 @@
-//! Patterns of keys and channels (`stringmatchlen`, 8.0.1, util.c).
+//! Glob patterns for keys and channels (`stringmatchlen`, 8.0.1, util.c).
 
-/// Whether all of `text` matches.
+/// Returns true if the pattern matches all of `text`.
 pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
-    // Only the last star is ever given more, so no pattern takes exponential time.
+    // Backtrack only to the last star, so that no pattern takes exponential time.
     let mut star: Option<(&[u8], &[u8])> = None;
     while let [byte, after @ ..] = text {
         if let [b'*', rest @ ..] = pattern {
@@ -20,7 +20,7 @@ pub(super) fn matches(mut pattern: &[u8], mut text: &[u8]) -> bool {
     pattern.iter().all(|byte| *byte == b'*')
 }
 
-/// The rest of the pattern, if its beginning matches the byte.
+/// Matches one byte against the start of the pattern, and returns the rest of the pattern.
 fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     let (wanted, mut class) = match pattern {
         [] => return None,

@@ -1,17 +1,17 @@
-//! What a node says of itself: `INFO`, `ROLE` and `TIME` (`genValkeyInfoString`, server.c;
-//! `roleCommand`, replication.c). Only fields that the model has a value for are there.
+//! `INFO`, `ROLE` and `TIME` (`genValkeyInfoString`, server.c; `roleCommand`, replication.c).
+//! Fields that the model has no value for are omitted.
 
 use rebound_sim::valkey::{AddressBook, Base, LinkState, NodeId, ReplId, ReplicationSurvey};
 
-use super::{Answer, Call, Node, long_id};
-use crate::resp::{Frame, Word};
-use crate::setting::HOST;
+use super::{CommandCall, HandlerResult, Node, long_id};
+use crate::config::HOST;
+use crate::resp::{Arg, Frame};
 
 /// A section's title and its lines.
-pub(super) type Section = (&'static str, Vec<String>);
+pub(super) type InfoSection = (&'static str, Vec<String>);
 
-impl Call<'_> {
-    /// The number of a release that has the server's behaviour.
+impl CommandCall<'_> {
+    /// Returns the version number of a release with the server's behaviour.
     pub(super) fn version(&self) -> &'static str {
         match self.server.behaviour.base {
             Base::V6_2 => "6.2.14",
@@ -34,7 +34,7 @@ impl Call<'_> {
         }
     }
 
-    pub(super) fn server_section(&self, run_id: &str, port: u16) -> Section {
+    pub(super) fn server_section(&self, run_id: &str, port: u16) -> InfoSection {
         let (base, version) = (self.server.behaviour.base, self.version());
         let mut lines = if base < Base::V7_2_7 {
             vec![format!("redis_version:{version}")]
@@ -59,12 +59,12 @@ impl Call<'_> {
         ("Server", lines)
     }
 
-    /// Those of the sections that `INFO` was asked for.
-    pub(super) fn sections(&self, sections: &[Section]) -> Frame {
-        let asked = &self.words[1..];
+    /// Formats the sections that the arguments of `INFO` select.
+    pub(super) fn sections(&self, sections: &[InfoSection]) -> Frame {
+        let asked = &self.args[1..];
         let wanted = sections.iter().filter(|(title, _)| {
             let names = [title, "all", "default", "everything"];
-            let means = |word: &Word| names.iter().any(|name| word.is(name));
+            let means = |arg: &Arg| names.iter().any(|name| arg.is(name));
             asked.is_empty() || asked.iter().any(means)
         });
         let texts = wanted.map(|(title, lines)| format!("# {title}\r\n{}\r\n", lines.join("\r\n")));
@@ -72,7 +72,7 @@ impl Call<'_> {
     }
 }
 
-pub(super) fn info(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn info(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (survey, (id, _)) = (node.replication(), node.connection());
     let port = call.setting.port(AddressBook::of(id));
     let in_cluster = u8::from(call.setting.plan.cluster.is_some());
@@ -91,12 +91,12 @@ pub(super) fn info(call: &mut Call, node: &mut Node) -> Answer {
     ]))
 }
 
-/// `run_id` of a node's process.
+/// Returns the `run_id` of a node's process.
 pub(super) fn run_id(node: NodeId, process: u32) -> String {
     long_id(u64::from(process) << 16 | u64::from(node.0))
 }
 
-fn replication(call: &Call, node: &Node, survey: &ReplicationSurvey) -> Vec<String> {
+fn replication(call: &CommandCall, node: &Node, survey: &ReplicationSurvey) -> Vec<String> {
     let (server, config, link) = (node.server(), node.config(), survey.belief.link);
     let mut lines = Vec::new();
     if let Some(primary) = server.primary() {
@@ -152,7 +152,7 @@ fn replication(call: &Call, node: &Node, survey: &ReplicationSurvey) -> Vec<Stri
     lines
 }
 
-pub(super) fn role(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn role(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (survey, offset) = (node.replication(), Frame::number(node.server().offset()));
     let Some(primary) = node.server().primary() else {
         let online = survey.replicas.iter().filter(|replica| replica.online);
@@ -176,7 +176,7 @@ pub(super) fn role(call: &mut Call, node: &mut Node) -> Answer {
     ]))
 }
 
-pub(super) fn time(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn time(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let ms = call.unix_ms(node);
     Ok(Frame::array(
         [ms / 1_000, ms % 1_000 * 1_000].map(Frame::text),

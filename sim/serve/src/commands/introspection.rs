@@ -1,14 +1,14 @@
-//! `COMMAND` (server.c), by which libraries learn where a command has its keys.
+//! `COMMAND` (server.c), from which libraries learn the positions of keys.
 
 use rebound_sim::valkey::{Base, Flags};
 
 use super::lookup::lookup;
-use super::table::{Keys, Spec};
-use super::{Answer, Call, Halt};
+use super::table::{KeySpec, ServedCommand};
+use super::{CommandCall, CommandError, HandlerResult};
 use crate::resp::Frame;
 
-/// The names of commands, without their subcommands.
-fn names(call: &Call) -> Vec<&'static str> {
+/// Returns the names of all commands, without subcommands.
+fn names(call: &CommandCall) -> Vec<&'static str> {
     let names = call
         .commands()
         .filter_map(|spec| spec.name.split('|').next());
@@ -17,45 +17,44 @@ fn names(call: &Call) -> Vec<&'static str> {
     names
 }
 
-/// The commands that are asked about, or else all; none for one that is unknown.
-fn asked(call: &Call) -> Vec<Option<&'static str>> {
+/// Returns the commands named in the arguments, or all if there are none. An unknown one is `None`.
+fn asked(call: &CommandCall) -> Vec<Option<&'static str>> {
     let mut known = names(call);
-    if call.words.len() <= 2 {
+    if call.args.len() <= 2 {
         return known.into_iter().map(Some).collect();
     }
     known.extend(call.commands().map(|spec| spec.name));
-    let words = call.words[2..].iter();
-    words
-        .map(|word| known.iter().copied().find(|name| word.is(name)))
+    let args = call.args[2..].iter();
+    args.map(|arg| known.iter().copied().find(|name| arg.is(name)))
         .collect()
 }
 
-pub(super) fn count(call: &mut Call) -> Answer {
+pub(super) fn count(call: &mut CommandCall) -> HandlerResult {
     Ok(Frame::number(names(call).len()))
 }
 
 /// `COMMAND` and `COMMAND INFO`
-pub(super) fn info(call: &mut Call) -> Answer {
+pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
     let described = |name: Option<_>| name.map_or(Frame::Null, |name| describe(call, name));
     Ok(Frame::array(asked(call).into_iter().map(described)))
 }
 
-/// `addReplyCommandInfo`, with the flags that the gates go by, and without categories and tips.
-fn describe(call: &Call, name: &'static str) -> Frame {
+/// `addReplyCommandInfo`, with the flags that the gates use, and without categories and tips.
+fn describe(call: &CommandCall, name: &'static str) -> Frame {
     let spec = call.commands().find(|spec| spec.name == name);
-    let (arity, flags, keys) = spec.map_or((-2, Flags::NONE, Keys::None), |spec| {
+    let (arity, flags, keys) = spec.map_or((-2, Flags::NONE, KeySpec::None), |spec| {
         (spec.arity, spec.kind.flags(), spec.keys)
     });
     let named = [
         ("write", flags.any(Flags::WRITE)),
         ("readonly", flags.any(Flags::READ)),
-        // By this flag redis-py takes a channel for a key.
+        // redis-py routes by the channel if a command has this flag.
         ("pubsub", name == "publish" || name.ends_with("subscribe")),
         ("blocking", flags.any(Flags::BLOCKING)),
         ("loading", flags.any(Flags::LOADING)),
         ("stale", flags.any(Flags::STALE)),
         ("no_multi", flags.any(Flags::NO_MULTI)),
-        ("movablekeys", keys == Keys::Counted),
+        ("movablekeys", keys == KeySpec::Counted),
     ];
     let set = named.into_iter().filter(|(_, set)| *set);
     let set = Frame::Set(set.map(|(flag, _)| Frame::Status(flag)).collect());
@@ -63,7 +62,8 @@ fn describe(call: &Call, name: &'static str) -> Frame {
     fields.extend(keys.range().map(Frame::Integer));
     fields.push(Frame::Set(Vec::new()));
     if call.server.behaviour.base >= Base::V7_2_7 {
-        let is_own = |spec: &&Spec| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
+        let is_own =
+            |spec: &&ServedCommand| spec.name.split_once('|').is_some_and(|(of, _)| of == name);
         let subcommands = call.commands().filter(is_own);
         fields.extend([
             Frame::Set(Vec::new()),
@@ -75,7 +75,7 @@ fn describe(call: &Call, name: &'static str) -> Frame {
 }
 
 /// `addReplyCommandKeySpecs`
-fn key_spec(keys: Keys, flags: Flags) -> Option<Frame> {
+fn key_spec(keys: KeySpec, flags: Flags) -> Option<Frame> {
     let part = |kind: &str, fields: &[(&'static str, i64)]| {
         let fields = fields.iter().map(|(name, n)| (*name, Frame::Integer(*n)));
         Frame::Map(vec![
@@ -84,15 +84,15 @@ fn key_spec(keys: Keys, flags: Flags) -> Option<Frame> {
         ])
     };
     let (index, find) = match keys {
-        Keys::None => return None,
-        Keys::Counted => (
+        KeySpec::None => return None,
+        KeySpec::Counted => (
             2,
             part(
                 "keynum",
                 &[("keynumidx", 0), ("firstkey", 1), ("keystep", 1)],
             ),
         ),
-        Keys::One | Keys::Two | Keys::All | Keys::ButLast | Keys::Pairs => {
+        KeySpec::One | KeySpec::Two | KeySpec::All | KeySpec::ButLast | KeySpec::Pairs => {
             let [first, last, step] = keys.range();
             let last = if last < 0 { last } else { last - first };
             (
@@ -112,8 +112,8 @@ fn key_spec(keys: Keys, flags: Flags) -> Option<Frame> {
     ]))
 }
 
-/// The fields that `valkey-cli` needs to list and complete a command.
-pub(super) fn docs(call: &mut Call) -> Answer {
+/// `COMMAND DOCS`, with the fields that `valkey-cli` needs to list and complete a command.
+pub(super) fn docs(call: &mut CommandCall) -> HandlerResult {
     let documented = asked(call).into_iter().flatten().map(|name| {
         let summary = Frame::text(format!("See https://valkey.io/commands/{name}"));
         (
@@ -127,14 +127,16 @@ pub(super) fn docs(call: &mut Call) -> Answer {
     Ok(Frame::Map(documented.collect()))
 }
 
-pub(super) fn getkeys(call: &mut Call) -> Answer {
-    let words = &call.words[2..];
-    match lookup(words, call.server.side()) {
-        None => Err(Halt::err("Invalid command specified")),
-        Some(spec) if spec.keys == Keys::None => Err(Halt::err("The command has no key arguments")),
-        Some(spec) if !spec.takes(words) => Err(Halt::err(
+pub(super) fn getkeys(call: &mut CommandCall) -> HandlerResult {
+    let args = &call.args[2..];
+    match lookup(args, call.server.server_kind()) {
+        None => Err(CommandError::err("Invalid command specified")),
+        Some(spec) if spec.keys == KeySpec::None => {
+            Err(CommandError::err("The command has no key arguments"))
+        }
+        Some(spec) if !spec.accepts_arity(args) => Err(CommandError::err(
             "Invalid number of arguments specified for command",
         )),
-        Some(spec) => Ok(Frame::array(spec.keys.of(words).cloned().map(Frame::Bulk))),
+        Some(spec) => Ok(Frame::array(spec.keys.of(args).cloned().map(Frame::Bulk))),
     }
 }

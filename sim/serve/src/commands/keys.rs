@@ -1,92 +1,93 @@
-//! Keys of any type, and their times to live (db.c, expire.c).
+//! Commands on keys of any type, and expiry (db.c, expire.c).
 
 use rebound_sim::valkey::ErrorKind;
 
-use super::store::{DATABASES, Entry, Object};
-use super::{Answer, Call, Halt, Node, glob, integer};
-use crate::resp::{Frame, Word};
+use super::store::{DATABASES, KeyEntry, ValueObject};
+use super::{CommandCall, CommandError, HandlerResult, Node, glob, integer};
+use crate::resp::{Arg, Frame};
 
-/// How a time is meant.
+/// The unit and origin of an expiry time.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct Expiry {
-    /// Milliseconds in its unit.
+pub(super) struct ExpiryFormat {
+    /// Milliseconds per unit.
     unit: i64,
     absolute: bool,
 }
 
-impl Expiry {
-    /// As the name of a command or an option says: `expire`, `pttl`, `pxat`.
-    pub(super) fn of(keyword: &str) -> Expiry {
-        Expiry {
+impl ExpiryFormat {
+    /// Derives the format from a command or option name such as `expire`, `pttl` or `pxat`.
+    pub(super) fn of(keyword: &str) -> ExpiryFormat {
+        ExpiryFormat {
             unit: if keyword.starts_with('p') { 1 } else { 1_000 },
             absolute: keyword.ends_with("at"),
         }
     }
 
-    /// A time that must be `least` or more, in milliseconds since 1970.
+    /// Parses a time of at least `least`, and converts it to Unix milliseconds.
     pub(super) fn instant(
         self,
-        call: &Call,
+        call: &CommandCall,
         node: &Node,
-        time: &Word,
+        time: &Arg,
         least: i64,
-    ) -> Result<i64, Halt> {
+    ) -> Result<i64, CommandError> {
         let base = if self.absolute { 0 } else { call.unix_ms(node) };
         let time = Some(integer(time)?).filter(|time| *time >= least);
         let instant = time.and_then(|time| time.checked_mul(self.unit)?.checked_add(base));
-        let name = call.words[0].keyword();
-        instant.ok_or_else(|| Halt::err(format!("invalid expire time in '{name}' command")))
+        let name = call.args[0].keyword();
+        instant.ok_or_else(|| CommandError::err(format!("invalid expire time in '{name}' command")))
     }
 }
 
 /// `DEL` and `UNLINK`
-pub(super) fn del(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn del(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let mut removed = 0;
-    for key in &call.words[1..] {
+    for key in &call.args[1..] {
         removed += i64::from(call.remove(node, key)?);
     }
     Ok(Frame::Integer(removed))
 }
 
-pub(super) fn exists(call: &mut Call, node: &mut Node) -> Answer {
-    let there = call.words[1..].iter().filter_map(|key| call.get(node, key));
+pub(super) fn exists(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let there = call.args[1..].iter().filter_map(|key| call.get(node, key));
     Ok(Frame::number(there.count()))
 }
 
-fn type_name(entry: Option<Entry>) -> &'static str {
+fn type_name(entry: Option<KeyEntry>) -> &'static str {
     match entry.map(|entry| entry.object) {
         None => "none",
-        Some(Object::String(_)) => "string",
-        Some(Object::List(_)) => "list",
+        Some(ValueObject::String(_)) => "string",
+        Some(ValueObject::List(_)) => "list",
     }
 }
 
-pub(super) fn type_of(call: &mut Call, node: &mut Node) -> Answer {
-    Ok(Frame::Status(type_name(call.get(node, &call.words[1]))))
+pub(super) fn type_of(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    Ok(Frame::Status(type_name(call.get(node, &call.args[1]))))
 }
 
 /// `EXPIRE`, `PEXPIRE`, `EXPIREAT` and `PEXPIREAT`
-pub(super) fn expire(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     const OPTIONS: [&str; 4] = ["nx", "xx", "gt", "lt"];
-    let (key, given) = (&call.words[1], &call.words[3..]);
-    if let Some(other) = given
-        .iter()
-        .find(|word| !OPTIONS.contains(&&*word.keyword()))
-    {
-        return Err(Halt::err(format!("Unsupported option {}", other.quoted())));
+    let (key, given) = (&call.args[1], &call.args[3..]);
+    if let Some(other) = given.iter().find(|arg| !OPTIONS.contains(&&*arg.keyword())) {
+        return Err(CommandError::err(format!(
+            "Unsupported option {}",
+            other.quoted()
+        )));
     }
-    let [nx, xx, gt, lt] = OPTIONS.map(|option| given.iter().any(|word| word.is(option)));
+    let [nx, xx, gt, lt] = OPTIONS.map(|option| given.iter().any(|arg| arg.is(option)));
     if (nx && (xx || gt || lt)) || (gt && lt) {
         let which = if nx {
             "NX and XX, GT or LT"
         } else {
             "GT and LT"
         };
-        return Err(Halt::err(format!(
+        return Err(CommandError::err(format!(
             "{which} options at the same time are not compatible"
         )));
     }
-    let at = Expiry::of(&call.words[0].keyword()).instant(call, node, &call.words[2], i64::MIN)?;
+    let at =
+        ExpiryFormat::of(&call.args[0].keyword()).instant(call, node, &call.args[2], i64::MIN)?;
     let entry = call.get(node, key).filter(|entry| match entry.expires {
         None => !xx && !gt,
         Some(before) => !nx && (!gt || at > before) && (!lt || at < before),
@@ -94,8 +95,8 @@ pub(super) fn expire(call: &mut Call, node: &mut Node) -> Answer {
     set_expiry(call, node, entry, Some(at))
 }
 
-pub(super) fn persist(call: &mut Call, node: &mut Node) -> Answer {
-    let entry = call.get(node, &call.words[1]);
+pub(super) fn persist(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let entry = call.get(node, &call.args[1]);
     set_expiry(
         call,
         node,
@@ -105,22 +106,22 @@ pub(super) fn persist(call: &mut Call, node: &mut Node) -> Answer {
 }
 
 fn set_expiry(
-    call: &mut Call,
+    call: &mut CommandCall,
     node: &mut Node,
-    entry: Option<Entry>,
+    entry: Option<KeyEntry>,
     expires: Option<i64>,
-) -> Answer {
+) -> HandlerResult {
     let Some(entry) = entry else {
         return Ok(Frame::Integer(0));
     };
-    call.put(node, &call.words[1], Entry { expires, ..entry })?;
+    call.put(node, &call.args[1], KeyEntry { expires, ..entry })?;
     Ok(Frame::Integer(1))
 }
 
 /// `TTL` and `PTTL`
-pub(super) fn ttl(call: &mut Call, node: &mut Node) -> Answer {
-    let unit = Expiry::of(&call.words[0].keyword()).unit;
-    let expires = call.get(node, &call.words[1]).map(|entry| entry.expires);
+pub(super) fn ttl(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let unit = ExpiryFormat::of(&call.args[0].keyword()).unit;
+    let expires = call.get(node, &call.args[1]).map(|entry| entry.expires);
     Ok(Frame::Integer(match expires {
         None => -2,
         Some(None) => -1,
@@ -128,7 +129,7 @@ pub(super) fn ttl(call: &mut Call, node: &mut Node) -> Answer {
     }))
 }
 
-fn matching(call: &Call, node: &mut Node, pattern: &[u8], of_type: Option<&Word>) -> Frame {
+fn matching(call: &CommandCall, node: &mut Node, pattern: &[u8], of_type: Option<&Arg>) -> Frame {
     let mut keys = call.all_keys(node);
     keys.retain(|key| {
         let entry = call.get(node, key).filter(|_| glob::matches(pattern, key));
@@ -137,17 +138,17 @@ fn matching(call: &Call, node: &mut Node, pattern: &[u8], of_type: Option<&Word>
     Frame::array(keys.into_iter().map(Frame::Bulk))
 }
 
-pub(super) fn keys(call: &mut Call, node: &mut Node) -> Answer {
-    Ok(matching(call, node, &call.words[1], None))
+pub(super) fn keys(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    Ok(matching(call, node, &call.args[1], None))
 }
 
-/// All keys in one step: `COUNT` is only a hint.
-pub(super) fn scan(call: &mut Call, node: &mut Node) -> Answer {
-    if call.words[1].quoted().parse::<u64>().is_err() {
-        return Err(Halt::err("invalid cursor"));
+/// Returns all keys in one step, which is valid because `COUNT` is only a hint.
+pub(super) fn scan(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    if call.args[1].quoted().parse::<u64>().is_err() {
+        return Err(CommandError::err("invalid cursor"));
     }
     let (mut pattern, mut of_type) = (&b"*"[..], None);
-    for pair in call.words[2..].chunks(2) {
+    for pair in call.args[2..].chunks(2) {
         match pair {
             [option, value] if option.is("match") => pattern = value,
             [option, value] if option.is("type") => of_type = Some(value),
@@ -161,18 +162,18 @@ pub(super) fn scan(call: &mut Call, node: &mut Node) -> Answer {
     ]))
 }
 
-pub(super) fn dbsize(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn dbsize(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     Ok(Frame::number(call.all_keys(node).len()))
 }
 
 /// `FLUSHALL` and `FLUSHDB`
-pub(super) fn flush(call: &mut Call, node: &mut Node) -> Answer {
-    match &call.words[1..] {
+pub(super) fn flush(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    match &call.args[1..] {
         [] => {}
         [how] if how.is("sync") || how.is("async") => {}
         _ => return Err(ErrorKind::Syntax.into()),
     }
-    let (own, all) = (call.client.database, call.words[0].is("flushall"));
+    let (own, all) = (call.client.database, call.args[0].is("flushall"));
     for database in (0..DATABASES).filter(|database| all || *database == own) {
         call.client.database = database;
         for key in call.all_keys(node) {

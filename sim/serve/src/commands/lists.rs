@@ -1,51 +1,51 @@
-//! Lists, and waiting for their elements (t_list.c).
+//! List commands, including the blocking ones (t_list.c).
 
 use std::ops::Range;
 
 use rebound_sim::valkey::{ErrorKind, Outcome};
 
 use super::lookup::wrong_arity;
-use super::store::{List, Object};
-use super::{Answer, Call, Halt, Node, integer};
-use crate::resp::{Frame, Word};
+use super::store::{List, ValueObject};
+use super::{CommandCall, CommandError, HandlerResult, Node, integer};
+use crate::resp::{Arg, Frame};
 
 /// An end of a list.
 #[derive(Copy, Clone, Debug)]
-enum End {
+enum ListEnd {
     Left,
     Right,
 }
 
-impl End {
-    /// As a command's name says: `LPUSH`, `BRPOP`.
-    fn of(call: &Call) -> End {
-        if call.words[0].keyword().contains('l') {
-            End::Left
+impl ListEnd {
+    /// Derives the end from the command's name, such as `LPUSH` or `BRPOP`.
+    fn of(call: &CommandCall) -> ListEnd {
+        if call.args[0].keyword().contains('l') {
+            ListEnd::Left
         } else {
-            End::Right
+            ListEnd::Right
         }
     }
 
-    fn named(word: &Word) -> Result<End, ErrorKind> {
-        match &*word.keyword() {
-            "left" => Ok(End::Left),
-            "right" => Ok(End::Right),
+    fn named(arg: &Arg) -> Result<ListEnd, ErrorKind> {
+        match &*arg.keyword() {
+            "left" => Ok(ListEnd::Left),
+            "right" => Ok(ListEnd::Right),
             _ => Err(ErrorKind::Syntax),
         }
     }
 
-    fn push(self, list: &mut List, element: &Word) {
+    fn push(self, list: &mut List, element: &Arg) {
         let place = match self {
-            End::Left => list.first().map(|(place, _)| place - 1),
-            End::Right => list.last().map(|(place, _)| place + 1),
+            ListEnd::Left => list.first().map(|(place, _)| place - 1),
+            ListEnd::Right => list.last().map(|(place, _)| place + 1),
         };
         list.insert_mut(place.unwrap_or(0), element.clone());
     }
 
-    fn pop(self, list: &mut List) -> Option<Word> {
+    fn pop(self, list: &mut List) -> Option<Arg> {
         let (&place, element) = match self {
-            End::Left => list.first(),
-            End::Right => list.last(),
+            ListEnd::Left => list.first(),
+            ListEnd::Right => list.last(),
         }?;
         let element = element.clone();
         list.remove_mut(&place);
@@ -53,7 +53,8 @@ impl End {
     }
 }
 
-/// The places from one index to another; negative ones count from the end.
+/// Converts an inclusive range of indexes to positions in the list. Negative indexes count from the
+/// end.
 fn places(list: &List, from: i64, to: i64) -> Range<i64> {
     let (first, length) = (
         list.first().map_or(0, |(place, _)| *place),
@@ -64,58 +65,58 @@ fn places(list: &List, from: i64, to: i64) -> Range<i64> {
     first + from..first + to.saturating_add(1).clamp(from, length)
 }
 
-/// `getTimeoutFromObjectOrReply` (timeout.c): seconds, as milliseconds.
-fn timeout(word: &Word) -> Result<u32, Halt> {
-    match word.quoted().parse::<f64>() {
-        Ok(seconds) if seconds < 0.0 => Err(Halt::err("timeout is negative")),
+/// `getTimeoutFromObjectOrReply` (timeout.c): parses seconds and returns milliseconds.
+fn timeout(arg: &Arg) -> Result<u32, CommandError> {
+    match arg.quoted().parse::<f64>() {
+        Ok(seconds) if seconds < 0.0 => Err(CommandError::err("timeout is negative")),
         Ok(seconds) if seconds.is_finite() => Ok((seconds * 1e3).ceil() as u32),
-        Ok(_) | Err(_) => Err(Halt::err("timeout is not a float or out of range")),
+        Ok(_) | Err(_) => Err(CommandError::err("timeout is not a float or out of range")),
     }
 }
 
 /// `blockForKeys`
-fn block(call: &mut Call, keys: &[Word], timeout_ms: u32) -> Answer {
+fn block(call: &mut CommandCall, keys: &[Arg], timeout_ms: u32) -> HandlerResult {
     let keys = keys.iter().map(|key| call.key(key));
     let keys = keys.collect::<Result<_, _>>()?;
-    Err(Halt::Deferred(Outcome::Block { keys, timeout_ms }))
+    Err(CommandError::Deferred(Outcome::Block { keys, timeout_ms }))
 }
 
 /// `LPUSH` and `RPUSH`
-pub(super) fn push(call: &mut Call, node: &mut Node) -> Answer {
-    let (key, end) = (&call.words[1], End::of(call));
+pub(super) fn push(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let (key, end) = (&call.args[1], ListEnd::of(call));
     let mut list = call.list(node, key)?;
-    for element in &call.words[2..] {
+    for element in &call.args[2..] {
         end.push(&mut list, element);
     }
     let length = list.size();
-    call.update(node, key, Object::List(list))?;
+    call.update(node, key, ValueObject::List(list))?;
     Ok(Frame::number(length))
 }
 
-/// Takes up to `count` elements from a list.
+/// Pops up to `count` elements from a list.
 fn take(
-    call: &mut Call,
+    call: &mut CommandCall,
     node: &mut Node,
-    key: &Word,
-    end: End,
+    key: &Arg,
+    end: ListEnd,
     count: i64,
-) -> Result<Vec<Word>, Halt> {
+) -> Result<Vec<Arg>, CommandError> {
     let mut list = call.list(node, key)?;
-    let taken: Vec<Word> = (0..count).map_while(|_| end.pop(&mut list)).collect();
+    let taken: Vec<Arg> = (0..count).map_while(|_| end.pop(&mut list)).collect();
     if !taken.is_empty() {
-        call.update(node, key, Object::List(list))?;
+        call.update(node, key, ValueObject::List(list))?;
     }
     Ok(taken)
 }
 
 /// `LPOP` and `RPOP`
-pub(super) fn pop(call: &mut Call, node: &mut Node) -> Answer {
-    let end = End::of(call);
-    match call.words {
+pub(super) fn pop(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let end = ListEnd::of(call);
+    match call.args {
         [_, key] => Ok(take(call, node, key, end, 1)?.pop().into()),
         [_, key, count] => {
             let Some(count @ 0..) = count.integer() else {
-                return Err(Halt::err("value is out of range, must be positive"));
+                return Err(CommandError::err("value is out of range, must be positive"));
             };
             if call.get(node, key).is_none() {
                 return Ok(Frame::NullArray);
@@ -123,16 +124,16 @@ pub(super) fn pop(call: &mut Call, node: &mut Node) -> Answer {
             let taken = take(call, node, key, end, count)?;
             Ok(Frame::array(taken.into_iter().map(Frame::Bulk)))
         }
-        words => Err(Halt::Mistake(wrong_arity(&words[0].keyword()))),
+        args => Err(CommandError::Usage(wrong_arity(&args[0].keyword()))),
     }
 }
 
 /// `BLPOP` and `BRPOP`
-pub(super) fn blocking_pop(call: &mut Call, node: &mut Node) -> Answer {
-    let last = call.words.len() - 1;
-    let (keys, timeout_ms) = (&call.words[1..last], timeout(&call.words[last])?);
+pub(super) fn blocking_pop(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let last = call.args.len() - 1;
+    let (keys, timeout_ms) = (&call.args[1..last], timeout(&call.args[last])?);
     for key in keys {
-        if let Some(element) = take(call, node, key, End::of(call), 1)?.pop() {
+        if let Some(element) = take(call, node, key, ListEnd::of(call), 1)?.pop() {
             return Ok(Frame::array([key.clone(), element].map(Frame::Bulk)));
         }
     }
@@ -144,64 +145,64 @@ pub(super) fn blocking_pop(call: &mut Call, node: &mut Node) -> Answer {
 }
 
 /// `LMOVE`, `BLMOVE`, `RPOPLPUSH` and `BRPOPLPUSH`
-pub(super) fn lmove(call: &mut Call, node: &mut Node) -> Answer {
-    let (source, target) = (&call.words[1], &call.words[2]);
-    let (from, to, rest) = match &call.words[3..] {
-        [from, to, rest @ ..] => (End::named(from)?, End::named(to)?, rest),
-        rest => (End::Right, End::Left, rest),
+pub(super) fn lmove(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let (source, target) = (&call.args[1], &call.args[2]);
+    let (from, to, rest) = match &call.args[3..] {
+        [from, to, rest @ ..] => (ListEnd::named(from)?, ListEnd::named(to)?, rest),
+        rest => (ListEnd::Right, ListEnd::Left, rest),
     };
     let timeout_ms = rest.first().map(timeout).transpose()?;
     let mut list = call.list(node, source)?;
     let Some(element) = from.pop(&mut list) else {
         return match timeout_ms.filter(|_| node.may_block()) {
-            Some(timeout_ms) => block(call, &call.words[1..2], timeout_ms),
+            Some(timeout_ms) => block(call, &call.args[1..2], timeout_ms),
             None => Ok(Frame::Null),
         };
     };
     if source != target {
         let left = std::mem::replace(&mut list, call.list(node, target)?);
-        call.update(node, source, Object::List(left))?;
+        call.update(node, source, ValueObject::List(left))?;
     }
     to.push(&mut list, &element);
-    call.update(node, target, Object::List(list))?;
+    call.update(node, target, ValueObject::List(list))?;
     Ok(Frame::Bulk(element))
 }
 
-pub(super) fn llen(call: &mut Call, node: &mut Node) -> Answer {
-    Ok(Frame::number(call.list(node, &call.words[1])?.size()))
+pub(super) fn llen(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    Ok(Frame::number(call.list(node, &call.args[1])?.size()))
 }
 
-/// The list and the places that `LRANGE` or `LTRIM` names.
-fn section(call: &Call, node: &mut Node) -> Result<(List, Range<i64>), Halt> {
-    let (from, to) = (integer(&call.words[2])?, integer(&call.words[3])?);
-    let list = call.list(node, &call.words[1])?;
+/// Returns the list and the positions that `LRANGE` or `LTRIM` selects.
+fn section(call: &CommandCall, node: &mut Node) -> Result<(List, Range<i64>), CommandError> {
+    let (from, to) = (integer(&call.args[2])?, integer(&call.args[3])?);
+    let list = call.list(node, &call.args[1])?;
     let places = places(&list, from, to);
     Ok((list, places))
 }
 
-pub(super) fn lrange(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn lrange(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (list, places) = section(call, node)?;
     Ok(Frame::array(
         places.map(|place| list.get(&place).cloned().into()),
     ))
 }
 
-pub(super) fn ltrim(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn ltrim(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let (mut list, kept) = section(call, node)?;
     let all = places(&list, 0, -1);
     for place in (all.start..kept.start).chain(kept.end..all.end) {
         list.remove_mut(&place);
     }
-    call.update(node, &call.words[1], Object::List(list))?;
+    call.update(node, &call.args[1], ValueObject::List(list))?;
     Ok(Frame::OK)
 }
 
-pub(super) fn lindex(call: &mut Call, node: &mut Node) -> Answer {
-    let list = call.list(node, &call.words[1])?;
+pub(super) fn lindex(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let list = call.list(node, &call.args[1])?;
     if list.is_empty() {
         return Ok(Frame::Null);
     }
-    let index = integer(&call.words[2])?;
+    let index = integer(&call.args[2])?;
     let place = places(&list, index, index).next();
     Ok(place.and_then(|place| list.get(&place)).cloned().into())
 }

@@ -1,31 +1,34 @@
-//! Which command a request is, and what is wrong with it before any gate (`lookupCommand`,
-//! `commandCheckExistence`, `commandCheckArity` and `authRequired`, server.c).
+//! Command lookup and the checks that precede the gates (`lookupCommand`, `commandCheckExistence`,
+//! `commandCheckArity` and `authRequired`, server.c).
 
 use rebound_sim::valkey::{Base, Behaviour, CommandKind, ErrorKind};
 
-use super::table::{Handler, Spec, TABLE};
-use super::{Call, Halt};
-use crate::resp::Word;
+use super::table::{Handler, ServedCommand, TABLE};
+use super::{CommandCall, CommandError};
+use crate::resp::Arg;
 
 /// The kind of server.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Side {
+pub(crate) enum ServerKind {
     Node,
     Sentinel,
 }
 
-impl Side {
-    /// The commands that it knows, in some version.
-    fn commands(self) -> impl Iterator<Item = &'static Spec> {
+impl ServerKind {
+    /// Returns the commands that this kind of server has in any version.
+    fn commands(self) -> impl Iterator<Item = &'static ServedCommand> {
         TABLE.iter().filter(move |spec| match spec.handler {
-            Handler::Node(_) => self == Side::Node,
-            Handler::Sentinel(_) => self == Side::Sentinel,
+            Handler::Node(_) => self == ServerKind::Node,
+            Handler::Sentinel(_) => self == ServerKind::Sentinel,
             Handler::Both(_) => true,
         })
     }
 
-    /// The subcommands of a command, with their own names.
-    fn subcommands(self, name: &Word) -> impl Iterator<Item = (&'static str, &'static Spec)> {
+    /// Returns the subcommands of a container command, with their short names.
+    fn subcommands(
+        self,
+        name: &Arg,
+    ) -> impl Iterator<Item = (&'static str, &'static ServedCommand)> {
         self.commands().filter_map(|spec| {
             let (container, own) = spec.name.split_once('|')?;
             name.is(container).then_some((own, spec))
@@ -33,23 +36,25 @@ impl Side {
     }
 }
 
-/// The command that these words begin with.
-pub(crate) fn lookup(words: &[Word], side: Side) -> Option<&'static Spec> {
-    let name = words.first().filter(|name| !name.contains(&b'|'))?;
-    let plain = side.commands().find(|spec| name.is(spec.name));
-    match words.get(1) {
+/// Returns the table entry for a request.
+pub(crate) fn lookup(args: &[Arg], server_kind: ServerKind) -> Option<&'static ServedCommand> {
+    let name = args.first().filter(|name| !name.contains(&b'|'))?;
+    let plain = server_kind.commands().find(|spec| name.is(spec.name));
+    match args.get(1) {
         // Only COMMAND is both a command and a container.
         Some(second) if plain.is_none_or(|spec| spec.kind == CommandKind::Command) => {
-            let found = side.subcommands(name).find(|(own, _)| second.is(own));
+            let found = server_kind
+                .subcommands(name)
+                .find(|(own, _)| second.is(own));
             found.map(|(_, spec)| spec)
         }
         Some(_) | None => plain,
     }
 }
 
-impl Spec {
-    pub(super) fn takes(&self, words: &[Word]) -> bool {
-        let count = words.len() as i64;
+impl ServedCommand {
+    pub(super) fn accepts_arity(&self, args: &[Arg]) -> bool {
+        let count = args.len() as i64;
         count == self.arity || (self.arity < 0 && count >= -self.arity)
     }
 
@@ -73,38 +78,44 @@ pub(super) fn wrong_arity(name: &str) -> String {
     format!("{start} wrong number of arguments for '{name}' command")
 }
 
-impl Call<'_> {
-    /// The commands that this server knows.
-    pub(super) fn commands(&self) -> impl Iterator<Item = &'static Spec> + use<> {
+impl CommandCall<'_> {
+    /// Returns the commands that this server's version has.
+    pub(super) fn commands(&self) -> impl Iterator<Item = &'static ServedCommand> + use<> {
         let server = self.server;
-        (server.side().commands()).filter(move |spec| spec.exists_in(server.behaviour))
+        (server.server_kind().commands()).filter(move |spec| spec.exists_in(server.behaviour))
     }
 
-    /// The command that was looked up, if it may go on to the gates.
-    pub(crate) fn admit(&self, spec: Option<&'static Spec>) -> Result<&'static Spec, Halt> {
+    /// Checks a command's existence, arity and authentication.
+    pub(crate) fn admit(
+        &self,
+        spec: Option<&'static ServedCommand>,
+    ) -> Result<&'static ServedCommand, CommandError> {
         use CommandKind::{Auth, Hello, Quit, Reset};
         let checked = match spec.filter(|spec| spec.exists_in(self.server.behaviour)) {
-            Some(spec) if spec.takes(self.words) => Ok(spec),
-            Some(spec) => Err(Halt::Refused(ErrorKind::Arity, wrong_arity(spec.name))),
+            Some(spec) if spec.accepts_arity(self.args) => Ok(spec),
+            Some(spec) => Err(CommandError::Refused(
+                ErrorKind::Arity,
+                wrong_arity(spec.name),
+            )),
             None => Err(self.unknown()),
         };
         let exempt = spec.is_some_and(|spec| matches!(spec.kind, Auth | Hello | Quit | Reset));
-        // 9.0 asks for the password first (PR 1475).
+        // 9.0 checks authentication first (PR 1475).
         let asks = checked.is_ok() || self.server.behaviour.base >= Base::V9_0;
         if self.auth_required() && asks && !exempt {
             let error = ErrorKind::NoAuth;
-            return Err(Halt::Refused(error, error.text()[1..].to_owned()));
+            return Err(CommandError::Refused(error, error.text()[1..].to_owned()));
         }
         checked
     }
 
-    fn unknown(&self) -> Halt {
-        let (name, arguments) = (&self.words[0], &self.words[1..]);
+    fn unknown(&self) -> CommandError {
+        let (name, arguments) = (&self.args[0], &self.args[1..]);
         let is_6_2 = self.server.behaviour.base < Base::V7_2_7;
         let mut what = name.to_string().to_ascii_uppercase();
-        let text = if self.server.side().subcommands(name).next().is_some() {
+        let text = if self.server.server_kind().subcommands(name).next().is_some() {
             let Some(second) = arguments.first() else {
-                return Halt::Refused(ErrorKind::Arity, wrong_arity(&name.keyword()));
+                return CommandError::Refused(ErrorKind::Arity, wrong_arity(&name.keyword()));
             };
             let problem = if is_6_2 {
                 "Unknown subcommand or wrong number of arguments for"
@@ -126,6 +137,6 @@ impl Call<'_> {
             let name = name.quoted();
             format!("ERR unknown command {quote}{name}{quote}, with args beginning with: {listed}")
         };
-        Halt::Unknown { what, text }
+        CommandError::Unknown { what, text }
     }
 }

@@ -1,41 +1,41 @@
-//! The little of Lua that trivial scripts need: calls of commands, and a value to return.
+//! A parser for the subset of Lua that trivial scripts need: command calls and a return value.
 
-use crate::resp::Word;
+use crate::resp::Arg;
 
-/// How deep tables and calls may be nested, and how long a script may be.
-const DEEPEST: u32 = 16;
-const LONGEST: usize = 4 << 10;
+/// The nesting limit for tables and calls.
+const MAX_DEPTH: u32 = 16;
+const MAX_SCRIPT_BYTES: usize = 4 << 10;
 
 #[derive(Debug)]
 pub(super) enum Expression {
     Nil,
     Boolean(bool),
     Integer(i64),
-    String(Word),
+    String(Arg),
     /// `KEYS[n]`
     Key(usize),
     /// `ARGV[n]`
     Argument(usize),
     Table(Vec<Expression>),
-    /// `server.call(…)` or, if it is protected, `server.pcall(…)`.
+    /// `server.call(…)`, or `server.pcall(…)` if `protected`.
     Call {
-        words: Vec<Expression>,
+        args: Vec<Expression>,
         protected: bool,
         line: usize,
     },
 }
 
-/// A script's calls and, last, what it returns; nothing if it is not that simple.
+/// Returns a script's calls followed by its return value, or `None` if it is outside the subset.
 pub(super) fn parse(source: &[u8]) -> Option<Vec<Expression>> {
     let source = str::from_utf8(source)
         .ok()
-        .filter(|text| text.len() <= LONGEST)?;
+        .filter(|text| text.len() <= MAX_SCRIPT_BYTES)?;
     let rest = if source.starts_with("#!lua") {
         source.split_once('\n')?.1
     } else {
         source
     };
-    let (mut parser, mut statements) = (Parser { source, rest }, Vec::new());
+    let (mut parser, mut statements) = (LuaParser { source, rest }, Vec::new());
     while !parser.eat("return") && !parser.rest.is_empty() {
         let statement = parser.expression(0);
         statements.push(statement.filter(|it| matches!(it, Expression::Call { .. }))?);
@@ -50,20 +50,20 @@ pub(super) fn parse(source: &[u8]) -> Option<Vec<Expression>> {
     parser.rest.trim().is_empty().then_some(statements)
 }
 
-struct Parser<'a> {
+struct LuaParser<'a> {
     source: &'a str,
     rest: &'a str,
 }
 
-impl<'a> Parser<'a> {
-    /// Passes over space, and over `token` if that comes next.
+impl<'a> LuaParser<'a> {
+    /// Skips whitespace, then consumes `token` if it comes next.
     fn eat(&mut self, token: &str) -> bool {
         self.rest = self.rest.trim_start();
         let after = self.rest.strip_prefix(token);
         after.inspect(|after| self.rest = after).is_some()
     }
 
-    /// What stands before `end`, which is passed over.
+    /// Consumes the text up to and including `end`, and returns the part before it.
     fn until(&mut self, end: &str) -> Option<&'a str> {
         let inside;
         (inside, self.rest) = self.rest.split_once(end)?;
@@ -73,7 +73,7 @@ impl<'a> Parser<'a> {
     fn expression(&mut self, depth: u32) -> Option<Expression> {
         if let Some(quote) = ["'", "\""].into_iter().find(|quote| self.eat(quote)) {
             let text = self.until(quote).filter(|text| !text.contains('\\'))?;
-            return Some(Expression::String(Word::new(text)));
+            return Some(Expression::String(Arg::new(text)));
         }
         if self.eat("{") {
             return self.list("}", depth).map(Expression::Table);
@@ -94,7 +94,7 @@ impl<'a> Parser<'a> {
                         .lines()
                         .count(),
                     protected: name.ends_with("pcall"),
-                    words: self.list(")", depth)?,
+                    args: self.list(")", depth)?,
                 }
             }
             _ => Expression::Integer(name.parse().ok()?),
@@ -104,7 +104,7 @@ impl<'a> Parser<'a> {
     fn list(&mut self, end: &str, depth: u32) -> Option<Vec<Expression>> {
         let mut items = Vec::new();
         while !self.eat(end) {
-            if depth == DEEPEST || (!items.is_empty() && !self.eat(",")) {
+            if depth == MAX_DEPTH || (!items.is_empty() && !self.eat(",")) {
                 return None;
             }
             items.push(self.expression(depth + 1)?);

@@ -1,5 +1,5 @@
-//! What real clients' commands do once a server has let them pass, in Valkey's words. Each function
-//! is named after its command, and follows 8.0.1 unless it says otherwise.
+//! The handlers of real clients' commands, which run once a request has passed the gates. Each is
+//! named after its command, and gives the replies of Valkey 8.0.1 unless it says otherwise.
 
 mod cluster;
 mod connection;
@@ -18,12 +18,12 @@ mod strings;
 mod table;
 mod transactions;
 
-pub(crate) use connection::Client;
-pub(crate) use lookup::{Side, lookup};
-pub(crate) use pubsub::Mode;
+pub(crate) use connection::ClientInfo;
+pub(crate) use lookup::{ServerKind, lookup};
+pub(crate) use pubsub::ConnectionMode;
 pub(crate) use sentinel::event;
-pub(crate) use store::Store;
-pub(crate) use table::Spec;
+pub(crate) use store::ContentStore;
+pub(crate) use table::ServedCommand;
 
 use rebound_sim::sentinel::Survey;
 use rebound_sim::valkey::{
@@ -31,20 +31,20 @@ use rebound_sim::valkey::{
 };
 
 use self::table::Handler;
-use crate::resp::{Frame, Word};
-use crate::setting::Setting;
+use crate::config::SessionConfig;
+use crate::resp::{Arg, Frame};
 
-/// A command that is being carried out.
-pub(crate) struct Call<'a> {
-    pub words: &'a [Word],
-    pub client: &'a mut Client,
-    pub store: &'a mut Store,
-    pub setting: &'a Setting,
-    pub server: Identity,
+/// The context in which a command executes.
+pub(crate) struct CommandCall<'a> {
+    pub args: &'a [Arg],
+    pub client: &'a mut ClientInfo,
+    pub store: &'a mut ContentStore,
+    pub setting: &'a SessionConfig,
+    pub server: ServerIdentity,
 }
 
-impl Call<'_> {
-    pub(crate) fn on_node(&mut self, spec: &Spec, node: &mut Node) -> Answer {
+impl CommandCall<'_> {
+    pub(crate) fn on_node(&mut self, spec: &ServedCommand, node: &mut Node) -> HandlerResult {
         match spec.handler {
             Handler::Node(handler) => handler(self, node),
             Handler::Both(handler) => handler(self),
@@ -52,7 +52,7 @@ impl Call<'_> {
         }
     }
 
-    pub(crate) fn on_sentinel(&mut self, spec: &Spec, sentinel: &Survey) -> Answer {
+    pub(crate) fn on_sentinel(&mut self, spec: &ServedCommand, sentinel: &Survey) -> HandlerResult {
         match spec.handler {
             Handler::Sentinel(handler) => handler(self, sentinel),
             Handler::Both(handler) => handler(self),
@@ -61,18 +61,18 @@ impl Call<'_> {
     }
 }
 
-/// Who carries it out.
+/// The properties of the executing server that handlers need.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Identity {
+pub(crate) struct ServerIdentity {
     pub behaviour: &'static Behaviour,
-    /// A Sentinel has none.
+    /// `None` for a Sentinel.
     pub role: Option<Role>,
     pub requirepass: bool,
 }
 
-impl Identity {
-    pub(crate) fn of(node: &Node) -> Identity {
-        Identity {
+impl ServerIdentity {
+    pub(crate) fn of(node: &Node) -> ServerIdentity {
+        ServerIdentity {
             behaviour: node.behaviour(),
             role: Some(
                 node.server()
@@ -83,51 +83,51 @@ impl Identity {
         }
     }
 
-    fn side(self) -> Side {
-        self.role.map_or(Side::Sentinel, |_| Side::Node)
+    fn server_kind(self) -> ServerKind {
+        self.role.map_or(ServerKind::Sentinel, |_| ServerKind::Node)
     }
 }
 
-/// What a command comes to.
-pub(crate) type Answer = Result<Frame, Halt>;
+/// The result of a command handler.
+pub(crate) type HandlerResult = Result<Frame, CommandError>;
 
-/// Why a command has no result. Texts are without their minus.
+/// The reason that a handler has no reply. Texts omit the leading `-`.
 #[derive(Debug)]
-pub(crate) enum Halt {
-    /// The caller's own mistake, which it would meet without a failover, too.
-    Mistake(String),
-    /// The server does not serve it.
+pub(crate) enum CommandError {
+    /// The client's own error, which would occur without a failover too.
+    Usage(String),
+    /// The server refuses the command.
     Refused(ErrorKind, String),
-    /// Rebound lacks `what`, whether Valkey has it or not.
+    /// Rebound does not implement `what`, which Valkey may or may not have.
     Unknown { what: String, text: String },
-    /// The server takes over.
+    /// The model completes the command, for example by blocking.
     Deferred(Outcome),
 }
 
-impl Halt {
-    /// An error that begins with `ERR`.
-    fn err(text: impl std::fmt::Display) -> Halt {
-        Halt::Mistake(format!("ERR {text}"))
+impl CommandError {
+    /// Creates an error with the code `ERR`.
+    fn err(text: impl std::fmt::Display) -> CommandError {
+        CommandError::Usage(format!("ERR {text}"))
     }
 
-    pub(crate) fn out_of_memory() -> Halt {
-        Halt::Mistake("OOM command not allowed when used memory > 'maxmemory'.".to_owned())
+    pub(crate) fn out_of_memory() -> CommandError {
+        CommandError::Usage("OOM command not allowed when used memory > 'maxmemory'.".to_owned())
     }
 }
 
-impl From<ErrorKind> for Halt {
-    fn from(error: ErrorKind) -> Halt {
-        Halt::Mistake(error.text()[1..].to_owned())
+impl From<ErrorKind> for CommandError {
+    fn from(error: ErrorKind) -> CommandError {
+        CommandError::Usage(error.text()[1..].to_owned())
     }
 }
 
 /// `getLongLongFromObjectOrReply`
-fn integer(word: &Word) -> Result<i64, Halt> {
-    word.integer().ok_or(ErrorKind::NotAnInteger.into())
+fn integer(arg: &Arg) -> Result<i64, CommandError> {
+    arg.integer().ok_or(ErrorKind::NotAnInteger.into())
 }
 
-/// Runs a command of the server's own that answers `+OK`, a number or an error.
-fn native(node: &mut Node, command: Command) -> Answer {
+/// Runs one of the model's own commands, whose reply is `+OK`, an integer or an error.
+fn native(node: &mut Node, command: Command) -> HandlerResult {
     let reply = node.call(command);
     if let Reply::Error(error) = reply {
         Err(error.into())
@@ -138,7 +138,7 @@ fn native(node: &mut Node, command: Command) -> Answer {
     }
 }
 
-/// Forty hexadecimal digits, as ids of processes and histories have.
+/// Formats 40 hexadecimal digits, like a run ID or a replication ID.
 fn long_id(number: u64) -> String {
     format!("{number:040x}")
 }

@@ -1,20 +1,21 @@
-//! Channels and patterns (pubsub.c).
+//! Pub/sub commands (pubsub.c).
 
 use rebound_sim::valkey::Base;
 use rpds::RedBlackTreeSet;
 
-use super::{Answer, Call, Halt, Node, glob};
-use crate::resp::{Frame, Protocol, Word};
+use super::{CommandCall, CommandError, HandlerResult, Node, glob};
+use crate::resp::{Arg, Frame, Protocol};
 
-/// What a connection is sent, and how. A copy is cheap, and travels with the reply that changes it.
+/// A connection's protocol and subscriptions. It is cheap to clone, and travels with the reply that
+/// changes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Mode {
+pub(crate) struct ConnectionMode {
     pub protocol: Protocol,
-    pub channels: RedBlackTreeSet<Word>,
-    patterns: RedBlackTreeSet<Word>,
+    pub channels: RedBlackTreeSet<Arg>,
+    patterns: RedBlackTreeSet<Arg>,
 }
 
-impl Mode {
+impl ConnectionMode {
     fn subscriptions(&self) -> usize {
         self.channels.size() + self.patterns.size()
     }
@@ -23,11 +24,11 @@ impl Mode {
         self.subscriptions() > 0
     }
 
-    /// What it gets of a message: one frame for each subscription that fits.
-    pub(crate) fn deliveries(&self, channel: &Word, text: &Word) -> Vec<Frame> {
-        let push = |kind: &str, words: &[&Word]| {
-            let words = words.iter().map(|word| Frame::Bulk((*word).clone()));
-            Frame::Push([Frame::text(kind)].into_iter().chain(words).collect())
+    /// Returns one frame for each subscription that matches a message.
+    pub(crate) fn deliveries(&self, channel: &Arg, text: &Arg) -> Vec<Frame> {
+        let push = |kind: &str, args: &[&Arg]| {
+            let args = args.iter().map(|arg| Frame::Bulk((*arg).clone()));
+            Frame::Push([Frame::text(kind)].into_iter().chain(args).collect())
         };
         let direct = (self.channels.contains(channel)).then(|| push("message", &[channel, text]));
         let fitting = self
@@ -39,27 +40,23 @@ impl Mode {
     }
 }
 
-/// The channels or the patterns, as the command's name says.
-fn subscribed<'a>(call: &'a mut Call) -> &'a mut RedBlackTreeSet<Word> {
-    if call.words[0].keyword().starts_with('p') {
+/// Returns the patterns or the channels, depending on the command's name.
+fn subscribed<'a>(call: &'a mut CommandCall) -> &'a mut RedBlackTreeSet<Arg> {
+    if call.args[0].keyword().starts_with('p') {
         &mut call.client.mode.patterns
     } else {
         &mut call.client.mode.channels
     }
 }
 
-fn confirmation(call: &Call, name: Option<Word>) -> Frame {
+fn confirmation(call: &CommandCall, name: Option<Arg>) -> Frame {
     let left = Frame::number(call.client.mode.subscriptions());
-    Frame::Push(vec![
-        Frame::text(call.words[0].keyword()),
-        name.into(),
-        left,
-    ])
+    Frame::Push(vec![Frame::text(call.args[0].keyword()), name.into(), left])
 }
 
 /// `SUBSCRIBE` and `PSUBSCRIBE`
-pub(super) fn subscribe(call: &mut Call) -> Answer {
-    let confirmations = call.words[1..].iter().map(|name| {
+pub(super) fn subscribe(call: &mut CommandCall) -> HandlerResult {
+    let confirmations = call.args[1..].iter().map(|name| {
         subscribed(call).insert_mut(name.clone());
         confirmation(call, Some(name.clone()))
     });
@@ -67,15 +64,15 @@ pub(super) fn subscribe(call: &mut Call) -> Answer {
 }
 
 /// `UNSUBSCRIBE` and `PUNSUBSCRIBE`
-pub(super) fn unsubscribe(call: &mut Call) -> Answer {
-    // Recorded of 8.0.1; 8.1.1 confirms it again, as Redis does.
+pub(super) fn unsubscribe(call: &mut CommandCall) -> HandlerResult {
+    // Recorded from 8.0.1. 8.1.1 sends a confirmation, as Redis does.
     if call.server.behaviour.base == Base::V8_0_1 && !call.client.mode.is_subscriber() {
-        let name = call.words[0].keyword();
-        return Err(Halt::Mistake(format!(
+        let name = call.args[0].keyword();
+        return Err(CommandError::Usage(format!(
             "NOSUB '{name}' command executed not in subscribed mode"
         )));
     }
-    let names: Vec<Word> = match &call.words[1..] {
+    let names: Vec<Arg> = match &call.args[1..] {
         [] => subscribed(call).iter().cloned().collect(),
         names => names.to_vec(),
     };
@@ -89,8 +86,8 @@ pub(super) fn unsubscribe(call: &mut Call) -> Answer {
     Ok(Frame::Several(confirmations.collect()))
 }
 
-pub(super) fn publish(call: &mut Call, node: &mut Node) -> Answer {
-    let (channel, text) = (&call.words[1], &call.words[2]);
+pub(super) fn publish(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let (channel, text) = (&call.args[1], &call.args[2]);
     let (message, subscribers) = node.publish(call.store.channel(channel));
     call.store
         .messages

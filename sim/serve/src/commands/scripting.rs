@@ -3,25 +3,25 @@
 
 use rebound_sim::valkey::{Base, CommandKind, ErrorKind, Flags, NodeId};
 
-use super::lookup::{Side, lookup};
+use super::lookup::{ServerKind, lookup};
 use super::lua::{self, Expression};
-use super::table::Spec;
-use super::{Answer, Call, Halt, Node, Store, integer};
-use crate::resp::{Frame, Word};
+use super::table::ServedCommand;
+use super::{CommandCall, CommandError, ContentStore, HandlerResult, Node, integer};
+use crate::resp::{Arg, Frame};
 
-impl Store {
-    /// What the gates take a request for: a script's first line may declare what it does
+impl ContentStore {
+    /// Returns the kind that the gates use for a request. A script's shebang line may declare flags
     /// (`evalGetCommandFlags`).
-    pub(crate) fn kind(&self, spec: &Spec, words: &[Word]) -> CommandKind {
-        let (CommandKind::Eval, Some(script)) = (spec.kind, words.get(1)) else {
+    pub(crate) fn kind(&self, spec: &ServedCommand, args: &[Arg]) -> CommandKind {
+        let (CommandKind::Eval, Some(script)) = (spec.kind, args.get(1)) else {
             return spec.kind;
         };
         let known = self.scripts.get(&script.keyword());
-        declared(known.map_or(script, |(source, _)| source))
+        declared_kind(known.map_or(script, |(source, _)| source))
     }
 }
 
-fn declared(source: &Word) -> CommandKind {
+fn declared_kind(source: &Arg) -> CommandKind {
     match source
         .quoted()
         .lines()
@@ -34,22 +34,26 @@ fn declared(source: &Word) -> CommandKind {
     }
 }
 
-/// Scripts are neither replicated nor saved.
+/// Identifies the process that owns a script cache. Scripts are neither replicated nor saved.
 fn process(node: &Node) -> (NodeId, u32) {
     (node.connection().0, node.replication().run_id)
 }
 
-fn cached(call: &Call, node: &Node, sha: &Word) -> Option<Word> {
+fn cached(call: &CommandCall, node: &Node, sha: &Arg) -> Option<Arg> {
     let (source, processes) = call.store.scripts.get(&sha.keyword())?;
     processes.contains(&process(node)).then(|| source.clone())
 }
 
-/// `luaCreateFunction`: a script's SHA1 and its statements.
-fn compile(call: &mut Call, node: &Node, source: &Word) -> Result<(String, Vec<Expression>), Halt> {
+/// `luaCreateFunction`: caches a script, and returns its SHA1 and statements.
+fn compile(
+    call: &mut CommandCall,
+    node: &Node,
+    source: &Arg,
+) -> Result<(String, Vec<Expression>), CommandError> {
     if source.starts_with(b"#!") && !call.server.behaviour.redis.scripts_declare {
         return Err(ErrorKind::ScriptShebang.into());
     }
-    let statements = lua::parse(source).ok_or_else(|| Halt::Unknown {
+    let statements = lua::parse(source).ok_or_else(|| CommandError::Unknown {
         what: "EVAL of a script that is not trivial".to_owned(),
         text: "ERR Error compiling script (new function): Rebound runs only scripts that call \
                commands and return a value"
@@ -62,16 +66,16 @@ fn compile(call: &mut Call, node: &Node, source: &Word) -> Result<(String, Vec<E
     Ok((sha, statements))
 }
 
-pub(super) fn load(call: &mut Call, node: &mut Node) -> Answer {
-    Ok(Frame::text(compile(call, node, &call.words[2])?.0))
+pub(super) fn load(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    Ok(Frame::text(compile(call, node, &call.args[2])?.0))
 }
 
-pub(super) fn exists(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn exists(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let there = |sha| Frame::number(cached(call, node, sha).is_some());
-    Ok(Frame::array(call.words[2..].iter().map(there)))
+    Ok(Frame::array(call.args[2..].iter().map(there)))
 }
 
-pub(super) fn flush(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn flush(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let own = process(node);
     for (_, processes) in call.store.scripts.values_mut() {
         processes.remove(&own);
@@ -80,34 +84,34 @@ pub(super) fn flush(call: &mut Call, node: &mut Node) -> Answer {
 }
 
 /// `EVAL`, `EVALSHA`, `EVAL_RO` and `EVALSHA_RO`
-pub(super) fn eval(call: &mut Call, node: &mut Node) -> Answer {
-    let Ok(count) = usize::try_from(integer(&call.words[2])?) else {
-        return Err(Halt::err("Number of keys can't be negative"));
+pub(super) fn eval(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let Ok(count) = usize::try_from(integer(&call.args[2])?) else {
+        return Err(CommandError::err("Number of keys can't be negative"));
     };
-    let Some((keys, arguments)) = call.words[3..].split_at_checked(count) else {
-        return Err(Halt::err(
+    let Some((keys, arguments)) = call.args[3..].split_at_checked(count) else {
+        return Err(CommandError::err(
             "Number of keys can't be greater than number of args",
         ));
     };
-    let (name, base) = (call.words[0].keyword(), call.server.behaviour.base);
+    let (name, base) = (call.args[0].keyword(), call.server.behaviour.base);
     let source = if name.contains("sha") {
-        cached(call, node, &call.words[1]).ok_or_else(|| {
+        cached(call, node, &call.args[1]).ok_or_else(|| {
             let advice = if base < Base::V8_0_0Rc1 {
                 " Please use EVAL."
             } else {
                 ""
             };
-            Halt::Mistake(format!("NOSCRIPT No matching script.{advice}"))
+            CommandError::Usage(format!("NOSCRIPT No matching script.{advice}"))
         })?
     } else {
-        call.words[1].clone()
+        call.args[1].clone()
     };
     let (sha, statements) = compile(call, node, &source)?;
-    let script = Script {
+    let script = RunningScript {
         sha,
         keys,
         arguments,
-        read_only: name.ends_with("_ro") || declared(&source) == CommandKind::EvalNoWrites,
+        read_only: name.ends_with("_ro") || declared_kind(&source) == CommandKind::EvalNoWrites,
     };
     let mut result = None;
     for statement in &statements {
@@ -116,24 +120,25 @@ pub(super) fn eval(call: &mut Call, node: &mut Node) -> Answer {
     Ok(result.unwrap_or(Frame::Null))
 }
 
-/// A script that runs.
-struct Script<'a> {
+/// The inputs of a running script.
+struct RunningScript<'a> {
     sha: String,
-    keys: &'a [Word],
-    arguments: &'a [Word],
+    keys: &'a [Arg],
+    arguments: &'a [Arg],
     read_only: bool,
 }
 
-impl Script<'_> {
-    /// An expression as a reply (`luaReplyToServerReply`); none for `nil`, which ends a table.
+impl RunningScript<'_> {
+    /// Evaluates an expression to a reply (`luaReplyToServerReply`). `nil` gives `None`, which ends
+    /// a table.
     fn value(
         &self,
-        call: &mut Call,
+        call: &mut CommandCall,
         node: &mut Node,
         of: &Expression,
-    ) -> Result<Option<Frame>, Halt> {
-        let nth = |words: &[Word], n: usize| words.get(n.wrapping_sub(1)).cloned().map(Frame::Bulk);
-        let mut values = |items: &[Expression]| -> Result<Vec<_>, Halt> {
+    ) -> Result<Option<Frame>, CommandError> {
+        let nth = |args: &[Arg], n: usize| args.get(n.wrapping_sub(1)).cloned().map(Frame::Bulk);
+        let mut values = |items: &[Expression]| -> Result<Vec<_>, CommandError> {
             items
                 .iter()
                 .map(|item| self.value(call, node, item))
@@ -151,27 +156,33 @@ impl Script<'_> {
                 values(items)?.into_iter().map_while(|item| item),
             )),
             Expression::Call {
-                words,
+                args,
                 protected,
                 line,
             } => {
-                let words = values(words)?;
-                Some(match self.call(call, node, words) {
-                    Ok(Frame::NullArray) | Err(Halt::Deferred(_)) => Frame::Null,
+                let args = values(args)?;
+                Some(match self.call(call, node, args) {
+                    Ok(Frame::NullArray) | Err(CommandError::Deferred(_)) => Frame::Null,
                     Ok(reply) => reply,
-                    Err(Halt::Mistake(text) | Halt::Refused(_, text)) if *protected => {
+                    Err(CommandError::Usage(text) | CommandError::Refused(_, text))
+                        if *protected =>
+                    {
                         Frame::Error(text)
                     }
-                    Err(halt) => return Err(self.raised(halt, *line, call.server.behaviour.base)),
+                    Err(failure) => {
+                        return Err(self.with_position(failure, *line, call.server.behaviour.base));
+                    }
                 })
             }
         })
     }
 
-    /// An error that ends the script says where. 9.1 does not name the script; the errors of 6.2
-    /// have the place in front.
-    fn raised(&self, mut halt: Halt, line: usize, base: Base) -> Halt {
-        if let Halt::Mistake(text) | Halt::Refused(_, text) | Halt::Unknown { text, .. } = &mut halt
+    /// Appends the position to an error that ends the script. 9.1 omits the SHA1. Nothing is
+    /// appended for 6.2, whose errors begin with the position.
+    fn with_position(&self, mut failure: CommandError, line: usize, base: Base) -> CommandError {
+        if let CommandError::Usage(text)
+        | CommandError::Refused(_, text)
+        | CommandError::Unknown { text, .. } = &mut failure
         {
             if base >= Base::V9_1 {
                 *text += &format!(" script: on @user_script:{line}.");
@@ -179,47 +190,57 @@ impl Script<'_> {
                 *text += &format!(" script: {}, on @user_script:{line}.", self.sha);
             }
         }
-        halt
+        failure
     }
 
     /// `scriptCall`
-    fn call(&self, call: &mut Call, node: &mut Node, values: Vec<Option<Frame>>) -> Answer {
-        let words = values.into_iter().map(|value| match value {
-            Some(Frame::Bulk(word)) => Ok(word),
-            Some(Frame::Integer(number)) => Ok(Word::new(number.to_string())),
-            Some(_) | None => Err(Halt::err("Command arguments must be strings or integers")),
+    fn call(
+        &self,
+        call: &mut CommandCall,
+        node: &mut Node,
+        values: Vec<Option<Frame>>,
+    ) -> HandlerResult {
+        let args = values.into_iter().map(|value| match value {
+            Some(Frame::Bulk(arg)) => Ok(arg),
+            Some(Frame::Integer(number)) => Ok(Arg::new(number.to_string())),
+            Some(_) | None => Err(CommandError::err(
+                "Command arguments must be strings or integers",
+            )),
         });
-        let words = &words.collect::<Result<Vec<Word>, Halt>>()?;
-        let Some(name) = words.first() else {
-            return Err(Halt::err(
+        let args = &args.collect::<Result<Vec<Arg>, CommandError>>()?;
+        let Some(name) = args.first() else {
+            return Err(CommandError::err(
                 "Please specify at least one argument for this call",
             ));
         };
-        let spec = lookup(words, Side::Node).filter(|spec| is_allowed(spec.kind));
-        let spec = spec.ok_or_else(|| Halt::Unknown {
+        let spec = lookup(args, ServerKind::Node).filter(|spec| is_allowed(spec.kind));
+        let spec = spec.ok_or_else(|| CommandError::Unknown {
             what: format!("{} in a script", name.to_string().to_ascii_uppercase()),
             text: "ERR Unknown command called from script".to_owned(),
         })?;
-        if !spec.takes(words) {
-            return Err(Halt::err(
+        if !spec.accepts_arity(args) {
+            return Err(CommandError::err(
                 "Wrong number of args calling command from script",
             ));
         }
         let flags = spec.kind.flags();
         if self.read_only && flags.any(Flags::WRITE.with(Flags::MAY_REPLICATE)) {
-            return Err(Halt::err(
+            return Err(CommandError::err(
                 "Write commands are not allowed from read-only scripts.",
             ));
         }
         if flags.any(Flags::WRITE)
             && let Err(error) = node.may_write_in_script()
         {
-            // The model's text ends with the place in its own script.
+            // The model's error text ends with a position in the model's own script.
             let text = error.text()[1..].split(" script: ").next();
-            return Err(Halt::Refused(error, text.unwrap_or_default().to_owned()));
+            return Err(CommandError::Refused(
+                error,
+                text.unwrap_or_default().to_owned(),
+            ));
         }
-        let mut inner = Call {
-            words,
+        let mut inner = CommandCall {
+            args,
             client: call.client,
             store: call.store,
             ..*call
@@ -228,7 +249,7 @@ impl Script<'_> {
     }
 }
 
-/// Whether a script may call it: commands about data, but no scripts.
+/// Returns true if a script may call the command: data commands and a few others, but no scripts.
 fn is_allowed(kind: CommandKind) -> bool {
     use CommandKind::{Echo, EvalRo, Ping, Publish, Time};
     let on_data = kind.flags().any(Flags::READ.with(Flags::WRITE)) && kind != EvalRo;

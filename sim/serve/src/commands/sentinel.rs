@@ -1,4 +1,4 @@
-//! What a Sentinel answers and publishes (`sentinelCommand` and `sentinelEvent`, sentinel.c).
+//! Sentinel's commands and events (`sentinelCommand` and `sentinelEvent`, sentinel.c).
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::MONITORED;
@@ -6,23 +6,23 @@ use rebound_sim::sentinel::{self, Note, Party, SentinelId, Survey, Watched};
 use rebound_sim::valkey::{AddressBook, Role};
 
 use super::info::run_id;
-use super::{Answer, Call, Halt, long_id};
-use crate::resp::{Frame, Word};
-use crate::setting::{HOST, Setting};
+use super::{CommandCall, CommandError, HandlerResult, long_id};
+use crate::config::{HOST, SessionConfig};
+use crate::resp::{Arg, Frame};
 
 fn id(sentinel: SentinelId) -> String {
     long_id(u64::from(sentinel.0) + 1)
 }
 
-fn port(setting: &Setting, who: Party) -> u16 {
+fn port(setting: &SessionConfig, who: Party) -> u16 {
     setting.port(match who {
         Party::Node(node) => AddressBook::of(node),
         Party::Sentinel(sentinel) => setting.plan.sentinel_address(sentinel),
     })
 }
 
-/// What kind of instance somebody is, and its name in the table.
-fn instance(setting: &Setting, who: Party, primary: Party) -> (&'static str, String) {
+/// Returns an instance's type and name, as Sentinel prints them.
+fn instance(setting: &SessionConfig, who: Party, primary: Party) -> (&'static str, String) {
     match who {
         Party::Node(_) if who == primary => ("master", MONITORED.to_owned()),
         Party::Node(_) => ("slave", format!("{HOST}:{}", port(setting, who))),
@@ -30,8 +30,8 @@ fn instance(setting: &Setting, who: Party, primary: Party) -> (&'static str, Str
     }
 }
 
-/// The channel and the text of an event.
-pub(crate) fn event(setting: &Setting, answer: sentinel::Answer) -> Option<(Word, Word)> {
+/// Returns the channel and the message of a Sentinel event.
+pub(crate) fn event(setting: &SessionConfig, answer: sentinel::Answer) -> Option<(Arg, Arg)> {
     let sentinel::Answer::Event {
         what,
         primary,
@@ -55,11 +55,11 @@ pub(crate) fn event(setting: &Setting, answer: sentinel::Answer) -> Option<(Word
         (_, true) => format!("{kind} {name} {at}"),
         (_, false) => format!("{kind} {name} {at} @ {MONITORED} {primary_at}"),
     };
-    (!what.is_refusal()).then(|| (Word::new(what.name()), Word::new(text)))
+    (!what.is_refusal()).then(|| (Arg::new(what.name()), Arg::new(text)))
 }
 
 /// `addReplySentinelValkeyInstance`
-fn describe(call: &Call, survey: &Survey, entry: &Watched) -> Frame {
+fn describe(call: &CommandCall, survey: &Survey, entry: &Watched) -> Frame {
     let ms = |span: Duration| (span.as_nanos() / 1_000_000).to_string();
     let (setting, config) = (call.setting, survey.config);
     let process = match entry.who {
@@ -119,24 +119,24 @@ fn describe(call: &Call, survey: &Survey, entry: &Watched) -> Frame {
 }
 
 /// `sentinelGetPrimaryByNameOrReplyError`
-fn check_name(call: &Call) -> Result<(), Halt> {
-    if *call.words[2] == *MONITORED.as_bytes() {
+fn check_name(call: &CommandCall) -> Result<(), CommandError> {
+    if *call.args[2] == *MONITORED.as_bytes() {
         Ok(())
     } else {
-        Err(Halt::err("No such master with that name"))
+        Err(CommandError::err("No such master with that name"))
     }
 }
 
-pub(super) fn primaries(call: &mut Call, survey: &Survey) -> Answer {
+pub(super) fn primaries(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
     Ok(Frame::array([describe(call, survey, &survey.primary)]))
 }
 
-pub(super) fn primary(call: &mut Call, survey: &Survey) -> Answer {
+pub(super) fn primary(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
     check_name(call)?;
     Ok(describe(call, survey, &survey.primary))
 }
 
-pub(super) fn replicas(call: &mut Call, survey: &Survey) -> Answer {
+pub(super) fn replicas(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
     check_name(call)?;
     Ok(Frame::array(
         survey
@@ -146,7 +146,7 @@ pub(super) fn replicas(call: &mut Call, survey: &Survey) -> Answer {
     ))
 }
 
-pub(super) fn sentinels(call: &mut Call, survey: &Survey) -> Answer {
+pub(super) fn sentinels(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
     check_name(call)?;
     Ok(Frame::array(
         survey
@@ -156,24 +156,24 @@ pub(super) fn sentinels(call: &mut Call, survey: &Survey) -> Answer {
     ))
 }
 
-pub(super) fn address(call: &mut Call, survey: &Survey) -> Answer {
+pub(super) fn address(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
     let port = port(call.setting, Party::Node(survey.address));
     let address = Frame::array([Frame::text(HOST), Frame::text(port)]);
     Ok(check_name(call).map_or(Frame::NullArray, |()| address))
 }
 
-pub(super) fn myid(_: &mut Call, survey: &Survey) -> Answer {
+pub(super) fn myid(_: &mut CommandCall, survey: &Survey) -> HandlerResult {
     Ok(Frame::text(id(survey.id)))
 }
 
-pub(super) fn role(_: &mut Call, _: &Survey) -> Answer {
+pub(super) fn role(_: &mut CommandCall, _: &Survey) -> HandlerResult {
     Ok(Frame::array([
         Frame::text("sentinel"),
         Frame::array([Frame::text(MONITORED)]),
     ]))
 }
 
-pub(super) fn info(call: &mut Call, survey: &Survey) -> Answer {
+pub(super) fn info(call: &mut CommandCall, survey: &Survey) -> HandlerResult {
     let status = match survey.primary.flags[..] {
         [_, "o_down", ..] => "odown",
         ["s_down", ..] => "sdown",

@@ -1,64 +1,64 @@
-//! The bytes behind the servers' numbers: keys, values, messages and scripts.
+//! The bytes behind the model's numeric IDs: keys, values, messages and scripts.
 //!
-//! A value never changes. Each write makes a new one, and a server knows only which write a key has.
-//! So replicas that lag, snapshots and lost writes need nothing here.
+//! Values are immutable. Each write creates a new one, and a server knows only the ID of each key's
+//! latest write. Replication lag, snapshots and lost writes therefore need no code here.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::valkey::{ConnSlot, ErrorKind, HashSlot, MessageId, NodeId, ReplOp, WriteId};
 use rpds::RedBlackTreeMap;
 
-use super::{Call, Halt, Mode, Node};
-use crate::resp::Word;
+use super::{CommandCall, CommandError, ConnectionMode, Node};
+use crate::resp::Arg;
 
 /// The default of `databases`.
 pub(super) const DATABASES: u8 = 16;
 
-/// Elements by their places, which go on from the first without a gap. Versions of a list share what
-/// they have in common.
-pub(super) type List = RedBlackTreeMap<i64, Word>;
+/// A list, keyed by consecutive positions. It is persistent, so that versions share structure.
+pub(super) type List = RedBlackTreeMap<i64, Arg>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Object {
-    String(Word),
+pub(super) enum ValueObject {
+    String(Arg),
     List(List),
 }
 
-/// What a key holds.
+/// A key's value and expiry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Entry {
-    pub object: Object,
-    /// In milliseconds since 1970.
+pub(super) struct KeyEntry {
+    pub object: ValueObject,
+    /// In Unix milliseconds.
     pub expires: Option<i64>,
 }
 
-/// A key in its database.
-type Name = (u8, Word);
+/// A database number and a key.
+type DbKey = (u8, Arg);
 
-/// Everything that real clients have given to any server.
+/// All data that real clients have sent to any server.
 #[derive(Debug, Default)]
-pub(crate) struct Store {
-    keys: BTreeMap<Name, u32>,
-    names: BTreeMap<u32, Name>,
+pub(crate) struct ContentStore {
+    keys: BTreeMap<DbKey, u32>,
+    names: BTreeMap<u32, DbKey>,
     keys_in_slot: BTreeMap<HashSlot, u32>,
-    /// The key of each write, and what it has left there.
-    writes: Vec<(u32, Option<Entry>)>,
-    /// Nodes of trees that versions of lists do not share, roughly: a path from the root for each.
+    /// For each write, its key and the resulting entry.
+    writes: Vec<(u32, Option<KeyEntry>)>,
+    /// An estimate of the tree nodes that list versions do not share: one path from the root for
+    /// each.
     copied: usize,
-    /// How many writes differ from what was there.
+    /// The number of writes that changed their key.
     pub changes: u64,
-    channels: BTreeMap<Word, u32>,
+    channels: BTreeMap<Arg, u32>,
     /// The channel and the text of each message.
-    pub messages: BTreeMap<MessageId, (Word, Word)>,
-    /// What each connection of a node has subscribed to, if the node takes it for a subscriber.
-    pub subscribers: BTreeMap<(NodeId, ConnSlot), Mode>,
-    /// Scripts by their SHA1, and the processes that have them.
-    pub(super) scripts: BTreeMap<String, (Word, BTreeSet<(NodeId, u32)>)>,
+    pub messages: BTreeMap<MessageId, (Arg, Arg)>,
+    /// The subscriptions of each connection, as its node currently sees them.
+    pub subscribers: BTreeMap<(NodeId, ConnSlot), ConnectionMode>,
+    /// Scripts by SHA1, with the processes that have cached them.
+    pub(super) scripts: BTreeMap<String, (Arg, BTreeSet<(NodeId, u32)>)>,
 }
 
-impl Store {
-    /// The servers' number of a key, unless its slot is full.
-    pub(crate) fn key(&mut self, database: u8, key: &Word) -> Option<u32> {
+impl ContentStore {
+    /// Returns the model's ID of a key, or `None` if its slot has no IDs left.
+    pub(crate) fn key(&mut self, database: u8, key: &Arg) -> Option<u32> {
         let name = (database, key.clone());
         if let Some(number) = self.keys.get(&name) {
             return Some(*number);
@@ -72,14 +72,15 @@ impl Store {
         Some(number)
     }
 
-    /// The servers' number of a channel. An operator's channels, which count from zero, are others.
-    pub(crate) fn channel(&mut self, channel: &Word) -> u32 {
+    /// Returns the model's ID of a channel. IDs start at 2^31, because operators' channels count
+    /// from zero.
+    pub(crate) fn channel(&mut self, channel: &Arg) -> u32 {
         let next = (1 << 31) + self.channels.len() as u32;
         *self.channels.entry(channel.clone()).or_insert(next)
     }
 
-    /// The channels, by their numbers.
-    pub(crate) fn channels(&self) -> impl Iterator<Item = (u32, &Word)> {
+    /// Returns each channel with its ID.
+    pub(crate) fn channels(&self) -> impl Iterator<Item = (u32, &Arg)> {
         self.channels.iter().map(|(name, number)| (*number, name))
     }
 
@@ -87,48 +88,49 @@ impl Store {
         WriteId(self.writes.len() as u32)
     }
 
-    /// Each write, and its key.
+    /// Returns each write with its key.
     pub(crate) fn writes(&self) -> impl Iterator<Item = (WriteId, u32)> {
         (0..)
             .map(WriteId)
             .zip(self.writes.iter().map(|(key, _)| *key))
     }
 
-    /// The number that a write has left, if it is one.
-    pub(crate) fn counted(&self, write: WriteId) -> Option<u32> {
+    /// Returns the value of a write, if it is a number.
+    pub(crate) fn counter_value(&self, write: WriteId) -> Option<u32> {
         match &self.writes[write.0 as usize].1.as_ref()?.object {
-            Object::String(value) => value.integer()?.try_into().ok(),
-            Object::List(_) => None,
+            ValueObject::String(value) => value.integer()?.try_into().ok(),
+            ValueObject::List(_) => None,
         }
     }
 
-    fn keep(&mut self, key: u32, entry: Option<Entry>) -> WriteId {
+    fn add_write(&mut self, key: u32, entry: Option<KeyEntry>) -> WriteId {
         let write = self.next_write();
         self.writes.push((key, entry));
         write
     }
 
-    /// Bytes that it takes beside the words themselves, here and in the servers, roughly.
+    /// Estimates the memory used here and in the servers, in bytes, excluding the arguments
+    /// themselves.
     pub(crate) fn size(&self) -> usize {
         300 * (self.keys.len() + self.writes.len()) + 64 * self.copied
     }
 }
 
-impl Call<'_> {
-    pub(super) fn key(&mut self, key: &Word) -> Result<u32, Halt> {
+impl CommandCall<'_> {
+    pub(super) fn key(&mut self, key: &Arg) -> Result<u32, CommandError> {
         let number = self.store.key(self.client.database, key);
-        number.ok_or_else(Halt::out_of_memory)
+        number.ok_or_else(CommandError::out_of_memory)
     }
 
-    /// The node's clock, in milliseconds since 1970.
+    /// Returns the node's clock in Unix milliseconds.
     pub(super) fn unix_ms(&self, node: &Node) -> i64 {
         self.setting.unix_ms + i64::from(node.now_ms())
     }
 
-    /// The key of a plain `GET`, `SET`, `DEL` or `INCR`, and the write whose value it has now.
+    /// For a `GET`, `SET`, `DEL` or `INCR` without options, returns the key and its current write.
     pub(crate) fn subject(&mut self, node: &mut Node) -> Option<(u32, Option<WriteId>)> {
         let (("get" | "del" | "incr", [_, key]) | ("set", [_, key, _])) =
-            (&*self.words[0].keyword(), self.words)
+            (&*self.args[0].keyword(), self.args)
         else {
             return None;
         };
@@ -137,74 +139,82 @@ impl Call<'_> {
     }
 
     /// `lookupKey`
-    pub(super) fn get(&self, node: &mut Node, key: &Word) -> Option<Entry> {
+    pub(super) fn get(&self, node: &mut Node, key: &Arg) -> Option<KeyEntry> {
         let number = self.store.keys.get(&(self.client.database, key.clone()))?;
         self.store.writes[node.read(*number)?.0 as usize].1.clone()
     }
 
-    pub(super) fn string(&self, node: &mut Node, key: &Word) -> Result<Option<Word>, Halt> {
+    pub(super) fn string(&self, node: &mut Node, key: &Arg) -> Result<Option<Arg>, CommandError> {
         match self.get(node, key).map(|entry| entry.object) {
             None => Ok(None),
-            Some(Object::String(value)) => Ok(Some(value)),
-            Some(Object::List(_)) => Err(ErrorKind::WrongType.into()),
+            Some(ValueObject::String(value)) => Ok(Some(value)),
+            Some(ValueObject::List(_)) => Err(ErrorKind::WrongType.into()),
         }
     }
 
-    /// An absent key is an empty list.
-    pub(super) fn list(&self, node: &mut Node, key: &Word) -> Result<List, Halt> {
+    /// Returns a key's list. An absent key is an empty list.
+    pub(super) fn list(&self, node: &mut Node, key: &Arg) -> Result<List, CommandError> {
         match self.get(node, key).map(|entry| entry.object) {
             None => Ok(List::new()),
-            Some(Object::List(list)) => Ok(list),
-            Some(Object::String(_)) => Err(ErrorKind::WrongType.into()),
+            Some(ValueObject::List(list)) => Ok(list),
+            Some(ValueObject::String(_)) => Err(ErrorKind::WrongType.into()),
         }
     }
 
-    /// Gives a key another value, and keeps its time to live.
+    /// Replaces a key's value and keeps its expiry.
     pub(super) fn update(
         &mut self,
         node: &mut Node,
-        key: &Word,
-        object: Object,
-    ) -> Result<(), Halt> {
+        key: &Arg,
+        object: ValueObject,
+    ) -> Result<(), CommandError> {
         let expires = self.get(node, key).and_then(|entry| entry.expires);
-        self.put(node, key, Entry { object, expires })
+        self.put(node, key, KeyEntry { object, expires })
     }
 
-    /// `setKey`. An empty list, or a time that has passed, removes the key.
-    pub(super) fn put(&mut self, node: &mut Node, key: &Word, entry: Entry) -> Result<(), Halt> {
-        let is_empty = matches!(&entry.object, Object::List(list) if list.is_empty());
+    /// `setKey`. An empty list or an expiry in the past deletes the key.
+    pub(super) fn put(
+        &mut self,
+        node: &mut Node,
+        key: &Arg,
+        entry: KeyEntry,
+    ) -> Result<(), CommandError> {
+        let is_empty = matches!(&entry.object, ValueObject::List(list) if list.is_empty());
         if is_empty || entry.expires.is_some_and(|at| at <= self.unix_ms(node)) {
             return self.remove(node, key).map(drop);
         }
         let number = self.key(key)?;
         self.store.changes += u64::from(self.get(node, key).as_ref() != Some(&entry));
-        if let Object::List(list) = &entry.object {
+        if let ValueObject::List(list) = &entry.object {
             self.store.copied += 2 * list.size().ilog2() as usize;
             node.signal_ready(number);
         }
-        // The server need not know of a time that no run reaches.
+        // The model need not track an expiry beyond the end of the run.
         let last = self.setting.plan.limits.deadline.nanos() / 1_000_000;
         let expires = entry.expires.map(|at| at.abs_diff(self.setting.unix_ms));
-        node.write(ReplOp::Set(number, self.store.keep(number, Some(entry))));
+        node.write(ReplOp::Set(
+            number,
+            self.store.add_write(number, Some(entry)),
+        ));
         if let Some(at) = expires.filter(|at| *at <= last) {
             node.write(ReplOp::ExpireAt(number, at as u32));
         }
         Ok(())
     }
 
-    /// `dbDelete`: whether the key was there.
-    pub(super) fn remove(&mut self, node: &mut Node, key: &Word) -> Result<bool, Halt> {
+    /// `dbDelete`. Returns true if the key existed.
+    pub(super) fn remove(&mut self, node: &mut Node, key: &Arg) -> Result<bool, CommandError> {
         if self.get(node, key).is_none() {
             return Ok(false);
         }
         self.store.changes += 1;
         let number = self.key(key)?;
-        node.write(ReplOp::Del(number, self.store.keep(number, None)));
+        node.write(ReplOp::Del(number, self.store.add_write(number, None)));
         Ok(true)
     }
 
-    /// The node's keys in the connection's database, whether their time is up or not.
-    pub(super) fn all_keys(&self, node: &Node) -> Vec<Word> {
+    /// Returns the node's keys in the selected database, including expired ones.
+    pub(super) fn all_keys(&self, node: &Node) -> Vec<Arg> {
         let numbers = node.server().data().keys();
         let names = numbers.filter_map(|number| self.store.names.get(&number));
         let own = names.filter(|(database, _)| *database == self.client.database);

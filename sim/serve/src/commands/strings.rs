@@ -1,61 +1,61 @@
-//! Strings and counters (t_string.c).
+//! String and counter commands (t_string.c).
 
 use rebound_sim::valkey::{Base, ErrorKind};
 
-use super::keys::Expiry;
+use super::keys::ExpiryFormat;
 use super::lookup::wrong_arity;
-use super::store::{Entry, Object};
-use super::{Answer, Call, Halt, Node, integer};
-use crate::resp::{Frame, Word};
+use super::store::{KeyEntry, ValueObject};
+use super::{CommandCall, CommandError, HandlerResult, Node, integer};
+use crate::resp::{Arg, Frame};
 
-/// When `SET` sets.
+/// The condition option of `SET`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum Condition<'a> {
+enum SetCondition<'a> {
     Absent,
     Present,
     /// `IFEQ` (8.1)
-    Equal(&'a Word),
+    Equal(&'a Arg),
 }
 
-/// The time to live that `SET` gives.
+/// The expiry option of `SET`.
 #[derive(Copy, Clone, Debug)]
-enum Lifetime<'a> {
+enum SetExpiry<'a> {
     Kept,
-    Given(Expiry, &'a Word),
+    Given(ExpiryFormat, &'a Arg),
 }
 
 #[derive(Debug, Default)]
-struct Options<'a> {
-    condition: Option<Condition<'a>>,
-    lifetime: Option<Lifetime<'a>>,
+struct SetOptions<'a> {
+    condition: Option<SetCondition<'a>>,
+    lifetime: Option<SetExpiry<'a>>,
     get: bool,
 }
 
-impl<'a> Options<'a> {
+impl<'a> SetOptions<'a> {
     /// `parseExtendedStringArgumentsOrReply`: an option may be repeated, but not contradicted.
-    fn parse(words: &'a [Word], base: Base) -> Option<Options<'a>> {
-        let (mut options, mut words) = (Options::default(), words.iter());
-        while let Some(word) = words.next() {
-            match (&*word.keyword(), options.condition, options.lifetime) {
+    fn parse(args: &'a [Arg], base: Base) -> Option<SetOptions<'a>> {
+        let (mut options, mut args) = (SetOptions::default(), args.iter());
+        while let Some(arg) = args.next() {
+            match (&*arg.keyword(), options.condition, options.lifetime) {
                 ("get", ..) => options.get = true,
-                ("nx", None | Some(Condition::Absent), _) => {
-                    options.condition = Some(Condition::Absent)
+                ("nx", None | Some(SetCondition::Absent), _) => {
+                    options.condition = Some(SetCondition::Absent)
                 }
-                ("xx", None | Some(Condition::Present), _) => {
-                    options.condition = Some(Condition::Present)
+                ("xx", None | Some(SetCondition::Present), _) => {
+                    options.condition = Some(SetCondition::Present)
                 }
                 ("ifeq", None, _) if base >= Base::V8_1_1 => {
-                    options.condition = Some(Condition::Equal(words.next()?));
+                    options.condition = Some(SetCondition::Equal(args.next()?));
                 }
-                ("keepttl", _, None | Some(Lifetime::Kept)) => {
-                    options.lifetime = Some(Lifetime::Kept)
+                ("keepttl", _, None | Some(SetExpiry::Kept)) => {
+                    options.lifetime = Some(SetExpiry::Kept)
                 }
                 (unit @ ("ex" | "px" | "exat" | "pxat"), _, before) => {
-                    let unit = Expiry::of(unit);
+                    let unit = ExpiryFormat::of(unit);
                     let same =
-                        |before| matches!(before, Lifetime::Given(other, _) if other == unit);
-                    let time = words.next().filter(|_| before.is_none_or(same))?;
-                    options.lifetime = Some(Lifetime::Given(unit, time));
+                        |before| matches!(before, SetExpiry::Given(other, _) if other == unit);
+                    let time = args.next().filter(|_| before.is_none_or(same))?;
+                    options.lifetime = Some(SetExpiry::Given(unit, time));
                 }
                 _ => return None,
             }
@@ -66,116 +66,116 @@ impl<'a> Options<'a> {
 
 /// `setGenericCommand`
 fn set_generic(
-    call: &mut Call,
+    call: &mut CommandCall,
     node: &mut Node,
-    [key, value]: [&Word; 2],
-    options: Options,
-) -> Answer {
+    [key, value]: [&Arg; 2],
+    options: SetOptions,
+) -> HandlerResult {
     let before = call.get(node, key);
     let expires = match options.lifetime {
         None => None,
-        Some(Lifetime::Kept) => before.as_ref().and_then(|entry| entry.expires),
-        Some(Lifetime::Given(unit, time)) => Some(unit.instant(call, node, time, 1)?),
+        Some(SetExpiry::Kept) => before.as_ref().and_then(|entry| entry.expires),
+        Some(SetExpiry::Given(unit, time)) => Some(unit.instant(call, node, time, 1)?),
     };
     let old = options.get.then(|| call.string(node, key)).transpose()?;
     let sets = match options.condition {
         None => true,
-        Some(Condition::Absent) => before.is_none(),
-        Some(Condition::Present) => before.is_some(),
-        Some(Condition::Equal(wanted)) => call.string(node, key)?.as_ref() == Some(wanted),
+        Some(SetCondition::Absent) => before.is_none(),
+        Some(SetCondition::Present) => before.is_some(),
+        Some(SetCondition::Equal(wanted)) => call.string(node, key)?.as_ref() == Some(wanted),
     };
     if sets {
-        let object = Object::String(value.clone());
-        call.put(node, key, Entry { object, expires })?;
+        let object = ValueObject::String(value.clone());
+        call.put(node, key, KeyEntry { object, expires })?;
     }
     Ok(old.map_or(if sets { Frame::OK } else { Frame::Null }, Frame::from))
 }
 
-pub(super) fn set(call: &mut Call, node: &mut Node) -> Answer {
-    let options = Options::parse(&call.words[3..], call.server.behaviour.base);
+pub(super) fn set(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let options = SetOptions::parse(&call.args[3..], call.server.behaviour.base);
     let options = options.ok_or(ErrorKind::Syntax)?;
-    set_generic(call, node, [&call.words[1], &call.words[2]], options)
+    set_generic(call, node, [&call.args[1], &call.args[2]], options)
 }
 
-pub(super) fn setnx(call: &mut Call, node: &mut Node) -> Answer {
-    let options = Options {
-        condition: Some(Condition::Absent),
-        ..Options::default()
+pub(super) fn setnx(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let options = SetOptions {
+        condition: Some(SetCondition::Absent),
+        ..SetOptions::default()
     };
-    let reply = set_generic(call, node, [&call.words[1], &call.words[2]], options)?;
+    let reply = set_generic(call, node, [&call.args[1], &call.args[2]], options)?;
     Ok(Frame::number(reply == Frame::OK))
 }
 
 /// `SETEX` and `PSETEX`
-pub(super) fn setex(call: &mut Call, node: &mut Node) -> Answer {
-    let unit = Expiry::of(&call.words[0].keyword());
-    let options = Options {
-        lifetime: Some(Lifetime::Given(unit, &call.words[2])),
-        ..Options::default()
+pub(super) fn setex(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let unit = ExpiryFormat::of(&call.args[0].keyword());
+    let options = SetOptions {
+        lifetime: Some(SetExpiry::Given(unit, &call.args[2])),
+        ..SetOptions::default()
     };
-    set_generic(call, node, [&call.words[1], &call.words[3]], options)
+    set_generic(call, node, [&call.args[1], &call.args[3]], options)
 }
 
-pub(super) fn getset(call: &mut Call, node: &mut Node) -> Answer {
-    let options = Options {
+pub(super) fn getset(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let options = SetOptions {
         get: true,
-        ..Options::default()
+        ..SetOptions::default()
     };
-    set_generic(call, node, [&call.words[1], &call.words[2]], options)
+    set_generic(call, node, [&call.args[1], &call.args[2]], options)
 }
 
-pub(super) fn mset(call: &mut Call, node: &mut Node) -> Answer {
-    let (pairs, []) = call.words[1..].as_chunks() else {
-        return Err(Halt::Mistake(wrong_arity("mset")));
+pub(super) fn mset(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let (pairs, []) = call.args[1..].as_chunks() else {
+        return Err(CommandError::Usage(wrong_arity("mset")));
     };
     for [key, value] in pairs {
-        set_generic(call, node, [key, value], Options::default())?;
+        set_generic(call, node, [key, value], SetOptions::default())?;
     }
     Ok(Frame::OK)
 }
 
-pub(super) fn get(call: &mut Call, node: &mut Node) -> Answer {
-    Ok(call.string(node, &call.words[1])?.into())
+pub(super) fn get(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    Ok(call.string(node, &call.args[1])?.into())
 }
 
-pub(super) fn getdel(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn getdel(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let value = get(call, node)?;
-    call.remove(node, &call.words[1])?;
+    call.remove(node, &call.args[1])?;
     Ok(value)
 }
 
-pub(super) fn mget(call: &mut Call, node: &mut Node) -> Answer {
+pub(super) fn mget(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let value = |key| call.string(node, key).unwrap_or_default().into();
-    Ok(Frame::array(call.words[1..].iter().map(value)))
+    Ok(Frame::array(call.args[1..].iter().map(value)))
 }
 
-pub(super) fn strlen(call: &mut Call, node: &mut Node) -> Answer {
-    let value = call.string(node, &call.words[1])?;
+pub(super) fn strlen(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let value = call.string(node, &call.args[1])?;
     Ok(Frame::number(value.map_or(0, |value| value.len())))
 }
 
 /// `INCR` and `INCRBY`
-pub(super) fn incrby(call: &mut Call, node: &mut Node) -> Answer {
-    add(call, node, call.words.get(2).map_or(Ok(1), integer)?)
+pub(super) fn incrby(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    add(call, node, call.args.get(2).map_or(Ok(1), integer)?)
 }
 
 /// `DECR` and `DECRBY`
-pub(super) fn decrby(call: &mut Call, node: &mut Node) -> Answer {
-    let step = call.words.get(2).map_or(Ok(1), integer)?.checked_neg();
+pub(super) fn decrby(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
+    let step = call.args.get(2).map_or(Ok(1), integer)?.checked_neg();
     add(
         call,
         node,
-        step.ok_or_else(|| Halt::err("decrement would overflow"))?,
+        step.ok_or_else(|| CommandError::err("decrement would overflow"))?,
     )
 }
 
 /// `incrDecrCommand`
-fn add(call: &mut Call, node: &mut Node, step: i64) -> Answer {
-    let key = &call.words[1];
+fn add(call: &mut CommandCall, node: &mut Node, step: i64) -> HandlerResult {
+    let key = &call.args[1];
     let before = call.string(node, key)?.as_ref().map_or(Ok(0), integer)?;
     let Some(sum) = before.checked_add(step) else {
-        return Err(Halt::err("increment or decrement would overflow"));
+        return Err(CommandError::err("increment or decrement would overflow"));
     };
-    call.update(node, key, Object::String(Word::new(sum.to_string())))?;
+    call.update(node, key, ValueObject::String(Arg::new(sum.to_string())))?;
     Ok(Frame::Integer(sum))
 }

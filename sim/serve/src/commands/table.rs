@@ -1,74 +1,74 @@
-//! The commands that real clients can say (8.0.1, src/commands/*.json). Their flags are those of
-//! their kinds, in the model's command table.
+//! The table of commands for real clients (8.0.1, src/commands/*.json). A command's flags are those
+//! of its kind in the model's command table.
 
 use rebound_sim::sentinel::Survey;
 use rebound_sim::valkey::CommandKind;
 
 use super::{
-    Answer, Call, Node, cluster, connection, info, introspection, keys, lists, pubsub, scripting,
-    sentinel, strings, transactions,
+    CommandCall, HandlerResult, Node, cluster, connection, info, introspection, keys, lists,
+    pubsub, scripting, sentinel, strings, transactions,
 };
-use crate::resp::Word;
+use crate::resp::Arg;
 
-/// A command, or a subcommand.
+/// An entry of the command table: a command or a subcommand.
 #[derive(Debug)]
-pub(crate) struct Spec {
-    /// `get`, `client|id`
+pub(crate) struct ServedCommand {
+    /// The full name, such as `get` or `client|id`.
     pub name: &'static str,
-    /// How many words it has; if negative, how many at least.
+    /// The number of arguments, including the name. If negative, the minimum.
     pub arity: i64,
     pub kind: CommandKind,
-    pub keys: Keys,
+    pub keys: KeySpec,
     pub handler: Handler,
 }
 
-/// Who knows a command, and what it does there.
+/// A command's implementation, by the kinds of server that have it.
 #[derive(Copy, Clone, Debug)]
 pub(crate) enum Handler {
-    Node(fn(&mut Call, &mut Node) -> Answer),
-    Sentinel(fn(&mut Call, &Survey) -> Answer),
-    Both(fn(&mut Call) -> Answer),
+    Node(fn(&mut CommandCall, &mut Node) -> HandlerResult),
+    Sentinel(fn(&mut CommandCall, &Survey) -> HandlerResult),
+    Both(fn(&mut CommandCall) -> HandlerResult),
 }
 
-/// Which arguments are keys.
+/// The positions of a command's keys among its arguments.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Keys {
+pub(crate) enum KeySpec {
     None,
     One,
     Two,
     All,
     ButLast,
-    /// Every other one.
+    /// Every other argument.
     Pairs,
-    /// As many as the second argument says.
+    /// The second argument gives the number of keys.
     Counted,
 }
 
-impl Keys {
-    /// The first key, the last and the step, as `COMMAND` has them.
+impl KeySpec {
+    /// Returns the first key, last key and step that `COMMAND` reports.
     pub(super) const fn range(self) -> [i64; 3] {
         match self {
-            Keys::None | Keys::Counted => [0, 0, 0],
-            Keys::One => [1, 1, 1],
-            Keys::Two => [1, 2, 1],
-            Keys::All => [1, -1, 1],
-            Keys::ButLast => [1, -2, 1],
-            Keys::Pairs => [1, -1, 2],
+            KeySpec::None | KeySpec::Counted => [0, 0, 0],
+            KeySpec::One => [1, 1, 1],
+            KeySpec::Two => [1, 2, 1],
+            KeySpec::All => [1, -1, 1],
+            KeySpec::ButLast => [1, -2, 1],
+            KeySpec::Pairs => [1, -1, 2],
         }
     }
 
-    /// The keys among a command's words.
-    pub(crate) fn of(self, words: &[Word]) -> impl Iterator<Item = &Word> {
+    /// Returns the keys among a request's arguments.
+    pub(crate) fn of(self, args: &[Arg]) -> impl Iterator<Item = &Arg> {
         let (keys, step) = match self {
-            Keys::None => (None, 1),
-            Keys::One => (words.get(1..2), 1),
-            Keys::Two => (words.get(1..3), 1),
-            Keys::All => (words.get(1..), 1),
-            Keys::ButLast => (words.get(1..words.len() - 1), 1),
-            Keys::Pairs => (words.get(1..), 2),
-            Keys::Counted => {
-                let count = words.get(2).and_then(Word::integer);
-                let keys = count.and_then(|count| words[3..].get(..count.try_into().ok()?));
+            KeySpec::None => (None, 1),
+            KeySpec::One => (args.get(1..2), 1),
+            KeySpec::Two => (args.get(1..3), 1),
+            KeySpec::All => (args.get(1..), 1),
+            KeySpec::ButLast => (args.get(1..args.len() - 1), 1),
+            KeySpec::Pairs => (args.get(1..), 2),
+            KeySpec::Counted => {
+                let count = args.get(2).and_then(Arg::integer);
+                let keys = count.and_then(|count| args[3..].get(..count.try_into().ok()?));
                 (keys, 1)
             }
         };
@@ -78,11 +78,11 @@ impl Keys {
 
 macro_rules! table {
     ($($name:literal $arity:literal $kind:ident $keys:ident $who:ident $handler:path;)*) => {
-        pub(super) const TABLE: &[Spec] = &[$(Spec {
+        pub(super) const TABLE: &[ServedCommand] = &[$(ServedCommand {
             name: $name,
             arity: $arity,
             kind: CommandKind::$kind,
-            keys: Keys::$keys,
+            keys: KeySpec::$keys,
             handler: Handler::$who($handler),
         },)*];
     };

@@ -1,4 +1,4 @@
-//! A line for each event worth telling, while a session runs.
+//! The running commentary of a live session: one story line for each notable event.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -9,45 +9,45 @@ use rebound_sim::trace::{Record, Sink};
 use rebound_sim::valkey::{Addr, Reply};
 use rebound_view::{Filter, Run, Story, StoryKind, StoryLine};
 
-use crate::hindsight::name;
-use crate::session::Recorded;
-use crate::setting::Setting;
-use crate::transcript::{Connection, Exchange};
+use crate::bridge::RecordedSession;
+use crate::config::SessionConfig;
+use crate::reconstruct::name;
+use crate::transcript::{ClientConnection, WireExchange};
 
-/// How often the same is said again of a client.
-const REPEATED_AFTER: Duration = Duration::secs(1);
-/// Different things that are said of clients at most.
-const MOST_TOPICS: usize = 100;
+/// The minimum interval between identical lines about a client.
+const REPEAT_INTERVAL: Duration = Duration::secs(1);
+/// The limit on distinct lines about clients.
+const MAX_TOPICS: usize = 100;
 
-/// Whom lines are told. What the scenario does after the session's end is told to nobody.
-pub(super) type Audience<'a> = Cell<Option<&'a dyn Fn(StoryLine)>>;
+/// The receiver of lines. It is cleared when the session ends, although the scenario runs on.
+pub(super) type LineSink<'a> = Cell<Option<&'a dyn Fn(StoryLine)>>;
 
-/// Tells what nodes, operators and faults do, as `rebound replay` does.
-pub(super) struct OfServers<'a> {
+/// A sink that reports node, operator and fault events, as `rebound replay` does.
+pub(super) struct ServerCommentary<'a> {
     run: Run,
     story: Story,
     filter: Filter,
-    audience: &'a Audience<'a>,
+    line_sink: &'a LineSink<'a>,
 }
 
-impl<'a> OfServers<'a> {
-    pub(super) fn new(setting: &Setting, audience: &'a Audience<'a>, from: Time) -> Self {
-        OfServers {
-            run: Run::new(&Recorded::nothing(setting), setting.behaviour),
+impl<'a> ServerCommentary<'a> {
+    pub(super) fn new(setting: &SessionConfig, line_sink: &'a LineSink<'a>, from: Time) -> Self {
+        ServerCommentary {
+            run: Run::new(&RecordedSession::empty_plan(setting), setting.behaviour),
             story: Story::default(),
             filter: Filter {
                 kinds: vec![StoryKind::Node, StoryKind::Operator, StoryKind::Fault],
                 from,
                 ..Filter::story(vec![ClientId(0)])
             },
-            audience,
+            line_sink,
         }
     }
 }
 
-impl Sink for OfServers<'_> {
+impl Sink for ServerCommentary<'_> {
     fn record(&mut self, record: &Record) {
-        if let Some(tell) = self.audience.get() {
+        if let Some(tell) = self.line_sink.get() {
             self.run.observe(record);
             self.story
                 .tell(&self.run, record, &self.filter)
@@ -57,22 +57,24 @@ impl Sink for OfServers<'_> {
     }
 }
 
-/// Tells which errors and redirects clients get, and who serves them.
+/// A rate-limited report of the errors and redirects that clients get, and of the nodes that serve
+/// them.
 #[derive(Default)]
-pub(super) struct OfClients {
-    /// By client, listener and error code: when it was told last, and how often it came since.
+pub(super) struct ClientCommentary {
+    /// By client, listener and error code: the time of the last line, and the number suppressed
+    /// since.
     topics: BTreeMap<(String, Addr, Option<String>), (Time, u64)>,
 }
 
-impl OfClients {
+impl ClientCommentary {
     pub(super) fn line(
         &mut self,
-        setting: &Setting,
-        connection: &Connection,
-        exchange: &Exchange,
+        setting: &SessionConfig,
+        connection: &ClientConnection,
+        exchange: &WireExchange,
     ) -> Option<StoryLine> {
         let ((moment, reply), code) = (exchange.answer?, exchange.error_code());
-        if !exchange.is_about_data() {
+        if !exchange.is_data_command() {
             return None;
         }
         let who = connection
@@ -84,17 +86,22 @@ impl OfClients {
             connection.client.address,
             code.map(str::to_owned),
         );
-        let has_room = self.topics.len() < MOST_TOPICS;
+        let has_room = self.topics.len() < MAX_TOPICS;
         let more = match self.topics.get_mut(&topic) {
             None => has_room.then_some(0)?,
-            Some((told, more)) if code.is_none() || moment.at.since(*told) < REPEATED_AFTER => {
+            Some((reply_summary, more))
+                if code.is_none() || moment.at.since(*reply_summary) < REPEAT_INTERVAL =>
+            {
                 *more += 1;
                 return None;
             }
             Some((_, more)) => *more,
         };
         self.topics.insert(topic, (moment.at, 0));
-        let (server, said) = (setting.name(connection.client.address), exchange.said());
+        let (server, said) = (
+            setting.name(connection.client.address),
+            exchange.request_summary(),
+        );
         let mut words = match (reply, code) {
             (Reply::Redirect(redirect), _) => {
                 let to = setting.name(redirect.to);

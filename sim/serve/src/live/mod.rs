@@ -1,5 +1,5 @@
-//! A session while it happens: ports on loopback, and the wall clock. Nothing else in this crate has
-//! either.
+//! A live session on loopback ports in real time. No other module of this crate uses sockets or the
+//! wall clock.
 
 #![expect(
     clippy::disallowed_types,
@@ -7,7 +7,7 @@
 )]
 
 mod commentary;
-mod doors;
+mod listener;
 mod pacing;
 mod sockets;
 
@@ -20,78 +20,80 @@ use rebound_view::StoryLine;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use self::commentary::{Audience, OfServers};
-use self::pacing::{LONGEST_SLEEP, Live, Progress};
+use self::commentary::{LineSink, ServerCommentary};
+use self::pacing::{LiveFrontend, MAX_SLEEP, PacingState};
 use self::sockets::Sockets;
 use crate::bridge::Bridge;
+use crate::config::SessionConfig;
 use crate::session::Session;
-use crate::setting::Setting;
-use crate::step::{Action, End};
+use crate::step::{ClientAction, EndReason};
 
-/// How a scenario is served.
+/// Options for serving a scenario.
 #[derive(Copy, Clone, Debug)]
 pub struct Options {
-    /// The first of the ports, which follow each other; none for any that are free.
+    /// The first of a range of consecutive ports, or `None` for any free ports.
     pub port: Option<u16>,
-    /// Seconds of the scenario in a real one; more than zero.
+    /// Virtual seconds per real second. Must be positive.
     pub pace: f64,
-    /// Connections at once, to all ports together.
+    /// The limit on simultaneous connections to all ports.
     pub max_connections: usize,
-    /// Whether it goes on after the load's end, until it is ended or the scenario's deadline comes.
+    /// If true, serving continues after the load ends, until it is stopped or the scenario's
+    /// deadline.
     pub stays: bool,
 }
 
-/// Where clients find the servers.
+/// The addresses at which clients reach the servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct Addresses {
     /// `standalone`, `cluster` or `sentinel`.
     pub mode: &'static str,
-    /// The node or name at which clients start.
+    /// The address of the node or host name at which clients start.
     pub start: SocketAddr,
     /// The nodes.
-    pub nodes: Vec<Listener>,
-    /// The scenario's names, which lead to nodes.
-    pub names: Vec<Listener>,
+    pub nodes: Vec<ListenAddress>,
+    /// The scenario's host names, which resolve to nodes.
+    pub names: Vec<ListenAddress>,
     /// The Sentinels.
-    pub sentinels: Vec<Listener>,
-    /// For how many real seconds from the first connection the scenario wants commands.
+    pub sentinels: Vec<ListenAddress>,
+    /// The duration of the scenario's load in real seconds, from the first connection.
     pub seconds: f64,
 }
 
-/// Somebody with a port.
+/// A node, host name or Sentinel with its address.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-pub struct Listener {
-    /// As the scenario says.
+#[serde(rename = "Listener")]
+pub struct ListenAddress {
+    /// The name in the scenario.
     pub name: String,
-    /// On loopback.
+    /// The loopback address and port.
     pub address: SocketAddr,
 }
 
-/// A session that has just ended.
+/// The result of a live session.
 #[derive(Debug)]
-pub struct Served {
-    /// What the clients did.
+pub struct ServeOutcome {
+    /// The recorded session.
     pub session: Session,
-    /// Connections above [`Options::max_connections`].
+    /// The number of connections rejected because of [`Options::max_connections`].
     pub turned_away: u64,
-    /// How far the servers were behind the wall clock at most, in virtual time.
+    /// The largest lag of the servers behind the wall clock, in virtual time.
     pub late: Duration,
 }
 
-/// A scenario's servers, listening. Their clock starts with the first connection.
+/// A scenario's servers, listening on loopback. Their clock starts with the first connection.
 #[derive(Debug)]
-pub struct Server {
-    setting: Setting,
+pub struct LiveServer {
+    setting: SessionConfig,
     options: Options,
     sockets: Sockets,
 }
 
-impl Server {
+impl LiveServer {
     /// Opens the ports.
     ///
     /// # Errors
-    /// If one cannot be had.
-    pub fn bind(mut setting: Setting, options: Options) -> io::Result<Server> {
+    /// If a port is unavailable.
+    pub fn bind(mut setting: SessionConfig, options: Options) -> io::Result<LiveServer> {
         let count = setting.ports.len();
         let ports: Vec<u16> = match options.port {
             Some(first) => (first..=u16::MAX).take(count).collect(),
@@ -105,21 +107,21 @@ impl Server {
         }
         let sockets = Sockets::new(&ports, options.max_connections)?;
         setting.ports = sockets.ports();
-        Ok(Server {
+        Ok(LiveServer {
             setting,
             options,
             sockets,
         })
     }
 
-    /// Where it listens.
+    /// Returns the addresses that it listens on.
     pub fn addresses(&self) -> Addresses {
         let (setting, plan) = (&self.setting, &self.setting.plan);
-        let mut all = setting.listeners().map(|(address, name)| Listener {
+        let mut all = setting.listeners().map(|(address, name)| ListenAddress {
             name: name.to_owned(),
             address: setting.socket(address),
         });
-        let load = plan.limits.load_until.since(setting.lead());
+        let load = plan.limits.load_until.since(setting.start_time());
         Addresses {
             mode: match (&plan.cluster, &plan.sentinel) {
                 (Some(_), _) => "cluster",
@@ -134,56 +136,57 @@ impl Server {
         }
     }
 
-    /// Serves until the scenario is over, or `ends` says why not any longer, and closes all ports and
-    /// connections. Meanwhile `tell` gets a line for each event worth telling.
+    /// Serves until the scenario is over or `ends` returns a reason to stop, then closes all ports
+    /// and connections. `tell` receives a story line for each notable event.
     ///
     /// # Errors
-    /// If a port is lost, or the system cannot wait for sockets.
+    /// If a port cannot be reopened, or polling the sockets fails.
     pub fn serve(
         self,
-        ends: &mut dyn FnMut() -> Option<End>,
+        ends: &mut dyn FnMut() -> Option<EndReason>,
         tell: &dyn Fn(StoryLine),
-    ) -> io::Result<Served> {
-        let Server {
+    ) -> io::Result<ServeOutcome> {
+        let LiveServer {
             mut setting,
             options,
             mut sockets,
         } = self;
         while sockets.actions.is_empty() {
-            sockets.turn(LONGEST_SLEEP)?;
+            sockets.poll(MAX_SLEEP)?;
             if sockets.actions.is_empty() {
-                sockets.actions.extend(ends().map(Action::End));
+                sockets.actions.extend(ends().map(ClientAction::End));
             }
         }
-        let lead = setting.lead();
+        let start_time = setting.start_time();
         let date = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        setting.unix_ms = (date.as_nanos().saturating_sub(lead.nanos().into()) / 1_000_000) as i64;
-        let audience = Audience::new(Some(tell));
-        let live = Live {
+        setting.unix_ms =
+            (date.as_nanos().saturating_sub(start_time.nanos().into()) / 1_000_000) as i64;
+        let line_sink = LineSink::new(Some(tell));
+        let live = LiveFrontend {
             setting: &setting,
             options,
             sockets,
-            audience: &audience,
+            line_sink: &line_sink,
             ends,
-            started: (Instant::now(), lead),
-            progress: Progress::default(),
+            started: (Instant::now(), start_time),
+            progress: PacingState::default(),
         };
         let bridge = Bridge::run(
             &setting,
             live,
-            &mut OfServers::new(&setting, &audience, lead),
+            &mut ServerCommentary::new(&setting, &line_sink, start_time),
         );
         let (
             digest,
-            Live {
+            LiveFrontend {
                 mut sockets,
                 progress,
                 ..
             },
-        ) = (bridge.digest(), bridge.outside);
+        ) = (bridge.digest(), bridge.frontend);
         sockets.flush();
         progress.failure.map_or(Ok(()), Err)?;
-        Ok(Served {
+        Ok(ServeOutcome {
             session: Session {
                 setting: setting.clone(),
                 steps: progress.steps,

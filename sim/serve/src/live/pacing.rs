@@ -1,4 +1,5 @@
-//! Keeps virtual time in step with the wall clock, and gives each action its instant.
+//! The live frontend, which keeps virtual time in step with the wall clock and timestamps each
+//! action.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -8,61 +9,62 @@ use rebound_engine::Time;
 use rebound_net::Closing;
 
 use super::Options;
-use super::commentary::{Audience, OfClients};
+use super::commentary::{ClientCommentary, LineSink};
 use super::sockets::Sockets;
-use crate::bridge::{Outside, Status};
-use crate::setting::Setting;
-use crate::step::{Action, End, Step};
-use crate::transcript::{Connection, Exchange};
+use crate::bridge::{BridgeStatus, Frontend};
+use crate::config::SessionConfig;
+use crate::step::{ClientAction, EndReason, SessionStep};
+use crate::transcript::{ClientConnection, WireExchange};
 
-/// How long nobody is asked whether to stop at most.
-pub(super) const LONGEST_SLEEP: Duration = Duration::from_millis(20);
-/// How long the sockets are left alone at most, while the model catches up with the clock.
-const LONGEST_SPURT: Duration = Duration::from_millis(2);
-/// How long after its last request a client's FIN is held back. A real server answers what it has read
-/// before it sees the FIN, which `echo PING | nc` relies on.
+/// The longest interval between checks for a request to stop.
+pub(super) const MAX_SLEEP: Duration = Duration::from_millis(20);
+/// The longest interval between polls of the sockets while the model catches up with the clock.
+const MAX_CATCH_UP: Duration = Duration::from_millis(2);
+/// The time after a client's last request for which its FIN is held back. A real server answers
+/// what it has read before it sees the FIN, which `echo PING
+/// nc` relies on.
 const LINGER: rebound_engine::Duration = rebound_engine::Duration::millis(10);
 
-/// Real clients, as they come.
-pub(super) struct Live<'a> {
-    pub setting: &'a Setting,
+/// The frontend for real clients on live sockets.
+pub(super) struct LiveFrontend<'a> {
+    pub setting: &'a SessionConfig,
     pub options: Options,
     pub sockets: Sockets,
-    pub audience: &'a Audience<'a>,
-    pub ends: &'a mut dyn FnMut() -> Option<End>,
-    /// When the first connection came, by the wall clock and in the scenario.
+    pub line_sink: &'a LineSink<'a>,
+    pub ends: &'a mut dyn FnMut() -> Option<EndReason>,
+    /// The wall-clock and virtual times of the first connection.
     pub started: (Instant, Time),
-    pub progress: Progress,
+    pub progress: PacingState,
 }
 
-/// How far a session has come.
+/// The state that a live session accumulates.
 #[derive(Default)]
-pub(super) struct Progress {
-    /// When the sockets, or an action of theirs, had their last turn.
-    turned: Option<Instant>,
-    /// When the actions came that are not steps yet.
-    came: Time,
-    /// The last request of each connection that waits for a reply, and FINs that are held back.
+pub(super) struct PacingState {
+    /// The wall-clock time of the last poll or step.
+    last_poll: Option<Instant>,
+    /// The arrival time of the actions that are not yet steps.
+    arrived_at: Time,
+    /// The time of the last request of each connection that awaits a reply.
     waiting: BTreeMap<u32, Time>,
     lingering: BTreeSet<(Time, u32)>,
-    /// Why the session ends, and when: what is on its way may still arrive.
-    ending: Option<(End, Time)>,
-    commentary: OfClients,
-    pub steps: Vec<Step>,
-    /// How far virtual time was behind the clock at most.
+    /// The reason for the end, and its time, which is delayed so that replies in flight can arrive.
+    ending: Option<(EndReason, Time)>,
+    commentary: ClientCommentary,
+    pub steps: Vec<SessionStep>,
+    /// The largest lag of virtual time behind the wall clock.
     pub late: rebound_engine::Duration,
     pub failure: Option<io::Error>,
 }
 
-impl Live<'_> {
-    /// What the wall clock says, in virtual time.
+impl LiveFrontend<'_> {
+    /// Returns the wall clock as virtual time.
     fn clock(&self) -> Time {
-        let (started, lead) = self.started;
-        Time(lead.nanos() + started.elapsed().mul_f64(self.options.pace).as_nanos() as u64)
+        let (started, start_time) = self.started;
+        Time(start_time.nanos() + started.elapsed().mul_f64(self.options.pace).as_nanos() as u64)
     }
 
-    /// Ports follow their processes. A name's stays open.
-    fn follow(&mut self, listening: &[bool]) -> io::Result<()> {
+    /// Opens or closes each port to match its process. The port of a host name stays open.
+    fn sync_ports(&mut self, listening: &[bool]) -> io::Result<()> {
         let plan = &self.setting.plan;
         for (address, _) in self.setting.listeners() {
             let node = plan
@@ -76,44 +78,45 @@ impl Live<'_> {
         Ok(())
     }
 
-    /// Gives the sockets a turn that lasts until `until` at most.
-    fn turn(&mut self, until: Time, status: &Status) -> io::Result<()> {
-        // Before clients hear that a process is gone: they dial again at once.
-        self.follow(status.listening)?;
+    /// Polls the sockets, waiting until the virtual time `until` at the latest.
+    fn poll(&mut self, until: Time, status: &BridgeStatus) -> io::Result<()> {
+        // Close a port before its clients learn that the process is gone, since they redial
+        // immediately.
+        self.sync_ports(status.listening)?;
         let wait = Duration::from_nanos(until.since(self.clock()).as_nanos());
         self.sockets
-            .turn(wait.div_f64(self.options.pace).min(LONGEST_SLEEP))?;
+            .poll(wait.div_f64(self.options.pace).min(MAX_SLEEP))?;
         let (clock, progress) = (self.clock(), &mut self.progress);
-        (progress.came, progress.turned) = (clock, Some(Instant::now()));
-        for on in self.sockets.finished.drain(..) {
+        (progress.arrived_at, progress.last_poll) = (clock, Some(Instant::now()));
+        for conn in self.sockets.finished.drain(..) {
             let due = progress
                 .waiting
-                .remove(&on)
+                .remove(&conn)
                 .map_or(Time::ZERO, |sent| sent + LINGER);
-            progress.lingering.insert((due, on));
+            progress.lingering.insert((due, conn));
         }
         let reached = clock.min(until);
-        while let Some(&(_, on)) = progress
+        while let Some(&(_, conn)) = progress
             .lingering
             .first()
             .filter(|(due, _)| *due <= reached)
         {
             progress.lingering.pop_first();
-            self.sockets.close(on);
+            self.sockets.close(conn);
         }
         if let Some(end) = self.end(reached, status) {
-            self.sockets.actions.push_back(Action::End(end));
+            self.sockets.actions.push_back(ClientAction::End(end));
         }
         Ok(())
     }
 
-    fn end(&mut self, reached: Time, status: &Status) -> Option<End> {
+    fn end(&mut self, reached: Time, status: &BridgeStatus) -> Option<EndReason> {
         let is_over = reached >= self.setting.plan.limits.load_until && !status.is_busy;
         if status.is_full {
-            return Some(End::Full);
+            return Some(EndReason::Full);
         }
         if is_over && !self.options.stays {
-            return Some(End::Over);
+            return Some(EndReason::Over);
         }
         let progress = &mut self.progress;
         let ending = progress
@@ -124,42 +127,46 @@ impl Live<'_> {
     }
 }
 
-impl Outside for Live<'_> {
-    fn next_step(&mut self, now: Time, until: Time, status: &Status) -> Option<Time> {
+impl Frontend for LiveFrontend<'_> {
+    fn next_step(&mut self, now: Time, until: Time, status: &BridgeStatus) -> Option<Time> {
         let now = now.max(self.started.1);
         if now >= until {
             return None;
         }
         loop {
             if !self.sockets.actions.is_empty() {
-                return Some(self.progress.came.clamp(now, Time(until.0 - 1)));
+                return Some(self.progress.arrived_at.clamp(now, Time(until.0 - 1)));
             }
             let clock = self.clock();
             self.progress.late = self.progress.late.max(clock.since(until));
             if clock >= until
                 && self
                     .progress
-                    .turned
-                    .is_none_or(|at| at.elapsed() < LONGEST_SPURT)
+                    .last_poll
+                    .is_none_or(|at| at.elapsed() < MAX_CATCH_UP)
             {
                 return None;
             }
-            if let Err(error) = self.turn(until, status) {
+            if let Err(error) = self.poll(until, status) {
                 self.progress.failure = Some(error);
-                self.sockets.actions.push_back(Action::End(End::Stopped));
+                self.sockets
+                    .actions
+                    .push_back(ClientAction::End(EndReason::Stopped));
             }
         }
     }
 
-    fn take_step(&mut self, now: Time) -> Action {
+    fn take_step(&mut self, now: Time) -> ClientAction {
         let action = self.sockets.actions.pop_front().expect("it was announced");
         match action {
-            Action::Send { on, .. } => drop(self.progress.waiting.insert(on, now)),
-            Action::End(_) => self.audience.set(None),
-            Action::Open { .. } | Action::Garble { .. } | Action::Close { .. } => {}
+            ClientAction::Send { on: conn, .. } => drop(self.progress.waiting.insert(conn, now)),
+            ClientAction::End(_) => self.line_sink.set(None),
+            ClientAction::Open { .. }
+            | ClientAction::Garble { .. }
+            | ClientAction::Close { .. } => {}
         }
-        self.progress.turned = Some(Instant::now());
-        self.progress.steps.push(Step {
+        self.progress.last_poll = Some(Instant::now());
+        self.progress.steps.push(SessionStep {
             at_ns: now.nanos(),
             action: action.clone(),
         });
@@ -174,11 +181,11 @@ impl Outside for Live<'_> {
         self.sockets.hang_up(connection, how);
     }
 
-    fn answered(&mut self, connection: &Connection, exchange: &Exchange) {
+    fn on_reply(&mut self, connection: &ClientConnection, exchange: &WireExchange) {
         if connection.unanswered.is_empty() {
             self.progress.waiting.remove(&exchange.connection);
         }
-        if let Some(tell) = self.audience.get()
+        if let Some(tell) = self.line_sink.get()
             && let Some(line) = self
                 .progress
                 .commentary

@@ -1,5 +1,5 @@
-//! The real connections: their bytes become actions, and nothing that a client does or leaves undone
-//! makes anything here wait or grow without a bound.
+//! Non-blocking I/O on real connections, whose bytes become client actions. No client can make it
+//! block or use unbounded memory.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, ErrorKind, Read, Write};
@@ -11,35 +11,35 @@ use rebound_net::Closing;
 use rebound_sim::valkey::ErrorKind::MaxClients;
 use socket2::SockRef;
 
-use super::doors::Door;
-use crate::resp::Reader;
-use crate::step::Action;
+use super::listener::ReservedListener;
+use crate::resp::RequestReader;
+use crate::step::ClientAction;
 
-/// Bytes that all connections may hold together, unsent or of unfinished requests. Above that, the one
-/// that holds the most is closed, as by `maxmemory-clients`.
-const MOST_BUFFERED: usize = 128 << 20;
-/// `PROTO_IOBUF_LEN`: bytes that are read from one connection before the next has its turn.
-const READ_AT_ONCE: usize = 16 << 10;
-/// Connections that one port accepts before all else has its turn.
-const ACCEPTED_AT_ONCE: usize = 100;
+/// The limit on unsent output and incomplete requests of all connections together, in bytes. Above
+/// it the largest connection is closed, as with `maxmemory-clients`.
+const MAX_BUFFERED_BYTES: usize = 128 << 20;
+/// `PROTO_IOBUF_LEN`: the bytes read from one connection per poll.
+const READ_CHUNK_BYTES: usize = 16 << 10;
+/// The connections accepted on one port per poll.
+const MAX_ACCEPTS_PER_POLL: usize = 100;
 
 /// An accepted connection.
 #[derive(Debug)]
 struct Peer {
     stream: TcpStream,
-    /// None once nothing more is read.
-    reader: Option<Reader>,
+    /// `None` once reading has ended.
+    reader: Option<RequestReader>,
     output: VecDeque<u8>,
-    /// How the server's end has gone, which follows the output.
+    /// The server's close, which is passed on after the output.
     closing: Option<Closing>,
 }
 
 impl Peer {
     fn size(&self) -> usize {
-        self.output.capacity() + self.reader.as_ref().map_or(0, Reader::size)
+        self.output.capacity() + self.reader.as_ref().map_or(0, RequestReader::size)
     }
 
-    /// Writes what the kernel takes. Returns whether that was all.
+    /// Writes as much as the kernel accepts. Returns true if no output remains.
     fn flush(&mut self) -> io::Result<bool> {
         while !self.output.is_empty() {
             match self.stream.write(self.output.as_slices().0) {
@@ -48,50 +48,51 @@ impl Peer {
                 Err(error) => return Err(error),
             }
         }
-        self.output.shrink_to(READ_AT_ONCE);
+        self.output.shrink_to(READ_CHUNK_BYTES);
         Ok(true)
     }
 }
 
-/// All ports and connections. A token is a port's place or, after those, a connection's number.
+/// All ports and connections. Poll tokens number the ports first, then the connections.
 #[derive(Debug)]
 pub(super) struct Sockets {
     poll: Poll,
     events: Events,
-    doors: Vec<Door>,
+    listeners: Vec<ReservedListener>,
     peers: BTreeMap<u32, Peer>,
     opened: u32,
     most: usize,
-    /// Connections that were turned away, since there were as many as there may be.
+    /// The number of connections rejected because of the connection limit.
     pub turned_away: u64,
-    /// Ports and connections that may have more to read; the kernel says so only once.
-    knocking: BTreeSet<usize>,
+    /// Ports that may have connections to accept. Readiness is edge-triggered, so it is remembered
+    /// here and in the next two sets.
+    acceptable: BTreeSet<usize>,
     readable: BTreeSet<u32>,
     writable: BTreeSet<u32>,
-    /// Bytes that have come into buffers since all were last counted.
+    /// Bytes added to buffers since their total was last checked.
     uncounted: usize,
-    /// What clients have done.
-    pub actions: VecDeque<Action>,
-    /// Connections whose clients will send no more.
+    /// Client actions that are not yet steps.
+    pub actions: VecDeque<ClientAction>,
+    /// Connections whose clients have sent a FIN.
     pub finished: Vec<u32>,
 }
 
 impl Sockets {
-    /// Listens at these ports, for `most` connections at once.
+    /// Listens on these ports, with a limit of `most` simultaneous connections.
     pub(super) fn new(ports: &[u16], most: usize) -> io::Result<Sockets> {
         let poll = Poll::new()?;
-        let doors = (0..)
+        let listeners = (0..)
             .zip(ports)
-            .map(|(place, port)| Door::new(*port, Token(place), poll.registry()));
+            .map(|(place, port)| ReservedListener::new(*port, Token(place), poll.registry()));
         Ok(Sockets {
-            doors: doors.collect::<io::Result<_>>()?,
+            listeners: listeners.collect::<io::Result<_>>()?,
             poll,
             events: Events::with_capacity(1_024),
             peers: BTreeMap::new(),
             opened: 0,
             most,
             turned_away: 0,
-            knocking: BTreeSet::new(),
+            acceptable: BTreeSet::new(),
             readable: BTreeSet::new(),
             writable: BTreeSet::new(),
             uncounted: 0,
@@ -101,19 +102,23 @@ impl Sockets {
     }
 
     pub(super) fn ports(&self) -> Vec<u16> {
-        self.doors.iter().map(|door| door.port).collect()
+        self.listeners
+            .iter()
+            .map(|listener| listener.port)
+            .collect()
     }
 
-    pub(super) fn set_open(&mut self, door: usize, open: bool) -> io::Result<()> {
-        self.doors[door].set_open(open, self.poll.registry())
+    pub(super) fn set_open(&mut self, listener: usize, open: bool) -> io::Result<()> {
+        self.listeners[listener].set_open(open, self.poll.registry())
     }
 
-    /// Writes, waits at most this long for something to read, and reads.
-    pub(super) fn turn(&mut self, longest: Duration) -> io::Result<()> {
+    /// Writes pending output, waits up to `longest` for input, then reads and accepts.
+    pub(super) fn poll(&mut self, longest: Duration) -> io::Result<()> {
         self.flush();
         let is_idle = self.readable.is_empty() && self.actions.is_empty();
         let longest = if is_idle { longest } else { Duration::ZERO };
-        // Polls count in milliseconds and round up, but a simulated round trip is shorter than one.
+        // The poll's timeout rounds up to milliseconds, but a simulated round trip is shorter than
+        // that.
         let whole = Duration::from_millis(longest.as_millis() as u64);
         match self.poll.poll(&mut self.events, Some(whole)) {
             Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error),
@@ -123,31 +128,32 @@ impl Sockets {
             std::thread::sleep(longest.min(Duration::from_micros(200)));
         }
         for event in &self.events {
-            if let Some(on) = event.token().0.checked_sub(self.doors.len()) {
-                self.readable.insert(on as u32);
-                self.writable.insert(on as u32);
+            if let Some(conn) = event.token().0.checked_sub(self.listeners.len()) {
+                self.readable.insert(conn as u32);
+                self.writable.insert(conn as u32);
             } else {
-                self.knocking.insert(event.token().0);
+                self.acceptable.insert(event.token().0);
             }
         }
-        for on in std::mem::take(&mut self.readable) {
-            self.read(on);
+        for conn in std::mem::take(&mut self.readable) {
+            self.read(conn);
         }
-        for door in std::mem::take(&mut self.knocking) {
-            self.accept(door);
+        for listener in std::mem::take(&mut self.acceptable) {
+            self.accept(listener);
         }
         Ok(())
     }
 
-    fn accept(&mut self, door: usize) {
-        for _ in 0..ACCEPTED_AT_ONCE {
-            let (mut stream, from) = match self.doors[door].accept() {
+    fn accept(&mut self, listener: usize) {
+        for _ in 0..MAX_ACCEPTS_PER_POLL {
+            let (mut stream, from) = match self.listeners[listener].accept() {
                 Ok(accepted) => accepted,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
-                // Such as too many open files: whoever knocks waits until there is room.
+                // For example, too many open files. The connection stays in the backlog for a later
+                // poll.
                 Err(_) => break,
             };
-            let token = Token(self.doors.len() + self.opened as usize);
+            let token = Token(self.listeners.len() + self.opened as usize);
             let both = Interest::READABLE | Interest::WRITABLE;
             if self.peers.len() >= self.most
                 || self
@@ -160,64 +166,70 @@ impl Sockets {
                 let _ = stream.write(format!("{}\r\n", MaxClients.text()).as_bytes());
                 continue;
             }
-            // It fails only if the client is gone already, which the first read shows.
+            // This fails only if the client has already gone, which the first read detects.
             let _ = stream.set_nodelay(true);
             let peer = Peer {
                 stream,
-                reader: Some(Reader::default()),
+                reader: Some(RequestReader::default()),
                 output: VecDeque::new(),
                 closing: None,
             };
             self.peers.insert(self.opened, peer);
             self.opened += 1;
-            self.actions.push_back(Action::Open {
-                to: door as u16,
+            self.actions.push_back(ClientAction::Open {
+                to: listener as u16,
                 port: from.port(),
             });
         }
-        self.knocking.insert(door);
+        self.acceptable.insert(listener);
     }
 
-    fn read(&mut self, on: u32) {
-        let Some(peer) = self.peers.get_mut(&on) else {
+    fn read(&mut self, conn: u32) {
+        let Some(peer) = self.peers.get_mut(&conn) else {
             return;
         };
         let Some(reader) = &mut peer.reader else {
             return;
         };
-        let (mut bytes, before) = ([0; READ_AT_ONCE], reader.size());
+        let (mut bytes, before) = ([0; READ_CHUNK_BYTES], reader.size());
         match peer.stream.read(&mut bytes) {
             Ok(0) => {
                 peer.reader = None;
-                return self.finished.push(on);
+                return self.finished.push(conn);
             }
             Ok(read) => reader.feed(&bytes[..read]),
             Err(error) if error.kind() == ErrorKind::WouldBlock => return,
-            Err(_) => return self.close(on),
+            Err(_) => return self.close(conn),
         }
         loop {
             match reader.request() {
-                Ok(Some(words)) => self.actions.push_back(Action::Send { on, words }),
+                Ok(Some(args)) => self.actions.push_back(ClientAction::Send {
+                    on: conn,
+                    words: args,
+                }),
                 Ok(None) => break,
                 Err(error) => {
                     peer.reader = None;
-                    return self.actions.push_back(Action::Garble { on, error });
+                    return self
+                        .actions
+                        .push_back(ClientAction::Garble { on: conn, error });
                 }
             }
         }
-        self.readable.insert(on);
+        self.readable.insert(conn);
         let grown = reader.size().saturating_sub(before);
         self.count(grown);
     }
 
-    /// Buffers have grown. Now and then they are counted, and the largest go if they are too much.
+    /// Accounts for buffer growth. Periodically closes the largest connections while the total
+    /// exceeds the limit.
     fn count(&mut self, grown: usize) {
         self.uncounted += grown;
-        if self.uncounted < MOST_BUFFERED / 16 {
+        if self.uncounted < MAX_BUFFERED_BYTES / 16 {
             return;
         }
         self.uncounted = 0;
-        while self.peers.values().map(Peer::size).sum::<usize>() > MOST_BUFFERED
+        while self.peers.values().map(Peer::size).sum::<usize>() > MAX_BUFFERED_BYTES
             && let Some((&largest, _)) = self.peers.iter().max_by_key(|(_, peer)| peer.size())
         {
             self.close(largest);
@@ -225,45 +237,45 @@ impl Sockets {
     }
 
     pub(super) fn flush(&mut self) {
-        for on in std::mem::take(&mut self.writable) {
-            let Some(peer) = self.peers.get_mut(&on) else {
+        for conn in std::mem::take(&mut self.writable) {
+            let Some(peer) = self.peers.get_mut(&conn) else {
                 continue;
             };
             match (peer.flush(), peer.closing) {
-                (Err(_), _) | (Ok(true), Some(Closing::Fin)) => self.close(on),
+                (Err(_), _) | (Ok(true), Some(Closing::Fin)) => self.close(conn),
                 (Ok(_), Some(Closing::Reset | Closing::TimedOut)) => {
-                    // It fails only if the client is gone already.
+                    // This fails only if the client has already gone.
                     let _ = SockRef::from(&peer.stream).set_linger(Some(Duration::ZERO));
-                    self.close(on);
+                    self.close(conn);
                 }
                 (Ok(_), Some(Closing::Fin) | None) => {}
             }
         }
     }
 
-    /// Closes a connection, and tells its server unless that has closed it.
-    pub(super) fn close(&mut self, on: u32) {
+    /// Closes a connection, and reports that to the model unless the server closed it.
+    pub(super) fn close(&mut self, conn: u32) {
         if self
             .peers
-            .remove(&on)
+            .remove(&conn)
             .is_some_and(|peer| peer.closing.is_none())
         {
-            self.actions.push_back(Action::Close { on });
+            self.actions.push_back(ClientAction::Close { on: conn });
         }
     }
 
-    pub(super) fn send(&mut self, on: u32, bytes: &[u8]) {
-        if let Some(peer) = self.peers.get_mut(&on) {
+    pub(super) fn send(&mut self, conn: u32, bytes: &[u8]) {
+        if let Some(peer) = self.peers.get_mut(&conn) {
             peer.output.extend(bytes);
-            self.writable.insert(on);
+            self.writable.insert(conn);
             self.count(bytes.len());
         }
     }
 
-    pub(super) fn hang_up(&mut self, on: u32, how: Closing) {
-        if let Some(peer) = self.peers.get_mut(&on) {
+    pub(super) fn hang_up(&mut self, conn: u32, how: Closing) {
+        if let Some(peer) = self.peers.get_mut(&conn) {
             peer.closing = Some(how);
-            self.writable.insert(on);
+            self.writable.insert(conn);
         }
     }
 }

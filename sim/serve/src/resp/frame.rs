@@ -1,11 +1,11 @@
-//! Replies, and their bytes in RESP2 and RESP3 (8.0.1, networking.c `addReply…`).
+//! Replies and their encoding in RESP2 and RESP3 (8.0.1, networking.c `addReply…`).
 
 use std::fmt::Display;
 
-use super::Word;
+use super::Arg;
 use rebound_sim::scenario::plain;
 
-/// What a connection speaks.
+/// The protocol version of a connection.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Protocol {
     #[default]
@@ -17,11 +17,11 @@ pub(crate) enum Protocol {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Frame {
     Status(&'static str),
-    /// Without its minus.
+    /// The text without the leading `-`.
     Error(String),
     Integer(i64),
-    Bulk(Word),
-    /// Text for people, such as that of `INFO`.
+    Bulk(Arg),
+    /// Human-readable text, such as that of `INFO`.
     Verbatim(String),
     Null,
     NullArray,
@@ -29,19 +29,19 @@ pub(crate) enum Frame {
     Set(Vec<Frame>),
     Map(Vec<(&'static str, Frame)>),
     Push(Vec<Frame>),
-    /// Replies in a row: `SUBSCRIBE` has one for each channel.
+    /// Consecutive replies. `SUBSCRIBE` has one for each channel.
     Several(Vec<Frame>),
 }
 
 impl Frame {
     pub(crate) const OK: Frame = Frame::Status("OK");
 
-    /// A bulk string.
+    /// Creates a bulk string.
     pub(crate) fn text(text: impl Display) -> Frame {
-        Frame::Bulk(Word::new(text.to_string()))
+        Frame::Bulk(Arg::new(text.to_string()))
     }
 
-    /// A count, a port or an offset.
+    /// Creates an integer, saturating at `i64::MAX`.
     pub(crate) fn number(number: impl TryInto<i64>) -> Frame {
         Frame::Integer(number.try_into().unwrap_or(i64::MAX))
     }
@@ -50,12 +50,12 @@ impl Frame {
         Frame::Array(items.into_iter().collect())
     }
 
-    /// Bytes that it takes in memory or on the wire, roughly.
+    /// Returns the approximate size in bytes, in memory or on the wire.
     pub(crate) fn size(&self) -> usize {
         let inside = match self {
             Frame::Status(_) | Frame::Integer(_) | Frame::Null | Frame::NullArray => 0,
             Frame::Error(text) | Frame::Verbatim(text) => text.len(),
-            Frame::Bulk(word) => word.len(),
+            Frame::Bulk(arg) => arg.len(),
             Frame::Array(items)
             | Frame::Set(items)
             | Frame::Push(items)
@@ -65,7 +65,7 @@ impl Frame {
         size_of::<Frame>() + inside
     }
 
-    /// Appends its bytes.
+    /// Appends the encoded frame to `out`.
     pub(crate) fn encode(&self, protocol: Protocol, out: &mut Vec<u8>) {
         let mut many = |sign: char, items: &[Frame]| {
             line(out, sign, items.len());
@@ -81,7 +81,7 @@ impl Frame {
             (Frame::Status(text), _) => line(out, '+', text),
             (Frame::Error(text), _) => line(out, '-', text.replace(['\r', '\n'], " ")),
             (Frame::Integer(number), _) => line(out, ':', number),
-            (Frame::Bulk(word), _) => blob(out, '$', word),
+            (Frame::Bulk(arg), _) => blob(out, '$', arg),
             (Frame::Verbatim(text), Protocol::Resp2) => blob(out, '$', text.as_bytes()),
             (Frame::Verbatim(text), Protocol::Resp3) => {
                 blob(out, '=', format!("txt:{text}").as_bytes());
@@ -103,13 +103,13 @@ impl Frame {
         }
     }
 
-    /// As a story has it.
-    pub(crate) fn brief(&self) -> String {
+    /// Returns a short description for a story.
+    pub(crate) fn summary(&self) -> String {
         match self {
             Frame::Status(text) => format!("+{text}"),
             Frame::Error(text) => format!("-{}", plain(text)),
             Frame::Integer(number) => format!(":{number}"),
-            Frame::Bulk(word) => format!("\"{word}\""),
+            Frame::Bulk(arg) => format!("\"{arg}\""),
             Frame::Verbatim(_) => "a text".to_owned(),
             Frame::Null | Frame::NullArray => "nil".to_owned(),
             Frame::Array(items) | Frame::Set(items) => format!("an array of {}", items.len()),
@@ -119,9 +119,9 @@ impl Frame {
     }
 }
 
-/// A value, or nil.
-impl From<Option<Word>> for Frame {
-    fn from(value: Option<Word>) -> Frame {
+/// Converts to a bulk string or nil.
+impl From<Option<Arg>> for Frame {
+    fn from(value: Option<Arg>) -> Frame {
         value.map_or(Frame::Null, Frame::Bulk)
     }
 }

@@ -1,11 +1,10 @@
-//! RESP, the protocol between clients and servers: requests as Valkey reads them, and replies in
-//! both versions.
+//! RESP: a request parser that matches Valkey's, and replies in RESP2 and RESP3.
 
+mod arg;
 mod frame;
 mod reader;
 pub(crate) mod tokens;
-mod word;
 
+pub use arg::Arg;
 pub(crate) use frame::{Frame, Protocol};
-pub use reader::Reader;
-pub use word::Word;
+pub use reader::RequestReader;

@@ -1,42 +1,43 @@
-//! Requests from bytes, with Valkey's errors (8.0.1, networking.c `processMultibulkBuffer` and
-//! `processInlineBuffer`).
+//! An incremental request parser with Valkey's errors (8.0.1, networking.c `processMultibulkBuffer`
+//! and `processInlineBuffer`).
 
-use super::word::{Word, integer};
+use super::arg::{Arg, integer};
 
 /// `PROTO_INLINE_MAX_SIZE`
-const LONGEST_LINE: usize = 64 << 10;
+const MAX_LINE_BYTES: usize = 64 << 10;
 /// `proto-max-bulk-len`. Valkey's default is 512 MB, but a session keeps every value.
-const LONGEST_WORD: i64 = 16 << 20;
+const MAX_BULK_BYTES: i64 = 16 << 20;
 
-/// Reads the requests of a connection, in whatever pieces they come.
+/// A parser for the requests of one connection, whose bytes may arrive in any chunks.
 #[derive(Debug, Default)]
-pub struct Reader {
+pub struct RequestReader {
     buffer: Vec<u8>,
-    /// How much of the buffer has been read.
+    /// The number of bytes of `buffer` that have been consumed.
     read: usize,
-    /// The words of the request so far, what they take, and how many are missing.
-    words: Vec<Word>,
+    /// The arguments of the current request. `taken` is their size, and `missing` the number still
+    /// to come.
+    args: Vec<Arg>,
     taken: usize,
     missing: usize,
 }
 
-impl Reader {
-    /// Adds bytes that have come.
+impl RequestReader {
+    /// Appends received bytes.
     pub fn feed(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// Bytes that it holds for a request that is not complete.
+    /// Returns the bytes held for an incomplete request.
     pub(crate) fn size(&self) -> usize {
         self.buffer.len() + self.taken
     }
 
-    /// The next request, if all of it has come. It has at least one word.
+    /// Returns the next complete request, which has at least one argument.
     ///
     /// # Errors
-    /// What Valkey says after `Protocol error: `, before it closes the connection.
-    pub fn request(&mut self) -> Result<Option<Vec<Word>>, String> {
-        while self.missing > 0 || self.words.is_empty() {
+    /// The text that Valkey sends after `Protocol error: ` before it closes the connection.
+    pub fn request(&mut self) -> Result<Option<Vec<Arg>>, String> {
+        while self.missing > 0 || self.args.is_empty() {
             let used = match (self.missing, self.buffer.get(self.read)) {
                 (_, None) => None,
                 (0, Some(b'*')) => self.count()?,
@@ -52,20 +53,25 @@ impl Reader {
             self.read += used;
         }
         self.taken = 0;
-        Ok(Some(std::mem::take(&mut self.words)))
+        Ok(Some(std::mem::take(&mut self.args)))
     }
 
-    /// What stands before the byte `end`, once that and `more` bytes have come.
+    /// Returns the bytes before `end`, once `end` and `more` further bytes have arrived.
     fn line(&self, (end, more): (u8, usize), what: &str) -> Result<Option<&[u8]>, String> {
         let rest = &self.buffer[self.read..];
-        match rest.iter().take(LONGEST_LINE).position(|byte| *byte == end) {
+        match rest
+            .iter()
+            .take(MAX_LINE_BYTES)
+            .position(|byte| *byte == end)
+        {
             Some(length) => Ok((length + more < rest.len()).then(|| &rest[..length])),
-            None if rest.len() >= LONGEST_LINE => Err(format!("too big {what}")),
+            None if rest.len() >= MAX_LINE_BYTES => Err(format!("too big {what}")),
             None => Ok(None),
         }
     }
 
-    /// `*3`. This and the next two return how many bytes they have used, if enough have come.
+    /// Parses an array header such as `*3`. Like `bulk` and `inline`, returns the bytes consumed,
+    /// or `None` if the input is incomplete.
     fn count(&mut self) -> Result<Option<usize>, String> {
         let Some(line) = self.line((b'\r', 1), "mbulk count string")? else {
             return Ok(None);
@@ -76,7 +82,7 @@ impl Reader {
         Ok(Some(used))
     }
 
-    /// `$3`, and the word.
+    /// Parses a bulk string.
     fn bulk(&mut self) -> Result<Option<usize>, String> {
         let Some(line) = self.line((b'\r', 1), "bulk count string")? else {
             return Ok(None);
@@ -85,7 +91,7 @@ impl Reader {
             let found = char::from(self.buffer[self.read]);
             return Err(format!("expected '$', got '{found}'"));
         };
-        let length = integer(length).filter(|length| (0..=LONGEST_WORD).contains(length));
+        let length = integer(length).filter(|length| (0..=MAX_BULK_BYTES).contains(length));
         let (start, length) = (
             line.len() + 2,
             length.ok_or("invalid bulk length")? as usize,
@@ -93,43 +99,44 @@ impl Reader {
         let Some(bytes) = self.buffer[self.read + start..].get(..length + 2) else {
             return Ok(None);
         };
-        let word = Word::new(&bytes[..length]);
-        self.taken += word.size();
-        self.words.push(word);
+        let arg = Arg::new(&bytes[..length]);
+        self.taken += arg.size();
+        self.args.push(arg);
         self.missing -= 1;
         Ok(Some(start + length + 2))
     }
 
-    /// A request as one types it.
+    /// Parses an inline command.
     fn inline(&mut self) -> Result<Option<usize>, String> {
         let Some(line) = self.line((b'\n', 0), "inline request")? else {
             return Ok(None);
         };
         let used = line.len() + 1;
-        self.words = split(line).ok_or("unbalanced quotes in request")?;
+        self.args = split(line).ok_or("unbalanced quotes in request")?;
         Ok(Some(used))
     }
 }
 
-/// `sdssplitargs` (8.0.1, sds.c). That 9.0 lets a word go on after a closing quote is left out.
-fn split(line: &[u8]) -> Option<Vec<Word>> {
-    let (mut words, mut rest) = (Vec::new(), line.trim_ascii());
+/// `sdssplitargs` (8.0.1, sds.c). 9.0 lets an argument continue after a closing quote, which is not
+/// implemented.
+fn split(line: &[u8]) -> Option<Vec<Arg>> {
+    let (mut args, mut rest) = (Vec::new(), line.trim_ascii());
     while !rest.is_empty() {
         let ends = |byte: &u8| byte.is_ascii_whitespace() || b"\"'".contains(byte);
         let (bare, after) = rest.split_at(rest.iter().position(ends).unwrap_or(rest.len()));
-        let mut word = bare.to_vec();
+        let mut arg = bare.to_vec();
         rest = match after {
-            [quote @ (b'"' | b'\''), inside @ ..] => unquote(*quote, inside, &mut word)?,
+            [quote @ (b'"' | b'\''), inside @ ..] => unquote(*quote, inside, &mut arg)?,
             _ => after,
         }
         .trim_ascii_start();
-        words.push(Word::new(word));
+        args.push(Arg::new(arg));
     }
-    Some(words)
+    Some(args)
 }
 
-/// Appends what stands before the closing quote, and returns what follows it.
-fn unquote<'a>(quote: u8, mut rest: &'a [u8], word: &mut Vec<u8>) -> Option<&'a [u8]> {
+/// Appends the unescaped text up to the closing quote, and returns the input after it.
+fn unquote<'a>(quote: u8, mut rest: &'a [u8], arg: &mut Vec<u8>) -> Option<&'a [u8]> {
     loop {
         let (byte, after) = match (quote, rest) {
             (b'"', [b'\\', b'x', high, low, after @ ..])
@@ -155,7 +162,7 @@ fn unquote<'a>(quote: u8, mut rest: &'a [u8], word: &mut Vec<u8>) -> Option<&'a 
             (_, [byte, after @ ..]) => (*byte, after),
             (_, []) => return None,
         };
-        word.push(byte);
+        arg.push(byte);
         rest = after;
     }
 }

@@ -5,7 +5,7 @@
 
 /// A header or scalar of a reply. The elements of an aggregate follow its header.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Token {
+pub(crate) struct RespToken {
     /// The type byte, such as `+` or `$`.
     pub(crate) kind: u8,
     /// The rest of the line, or the contents of a blob.
@@ -14,7 +14,7 @@ pub(crate) struct Token {
 }
 
 /// Splits the first whole reply off `bytes`. Returns its tokens and its length in bytes.
-pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<Token>, usize)> {
+pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<RespToken>, usize)> {
     let (mut tokens, mut rest, mut missing) = (Vec::new(), bytes, 1_usize);
     while missing > 0 {
         let (&kind, line) = rest.split_first()?;
@@ -38,7 +38,7 @@ pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<Token>, usize)> {
             _ => 0,
         };
         missing = (missing - 1).saturating_add(children);
-        tokens.push(Token {
+        tokens.push(RespToken {
             kind,
             text: text.to_vec(),
             is_blob,
@@ -48,7 +48,7 @@ pub(crate) fn split_reply(bytes: &[u8]) -> Option<(Vec<Token>, usize)> {
 }
 
 /// Returns the bytes of a reply.
-pub(crate) fn join(tokens: &[Token]) -> Vec<u8> {
+pub(crate) fn join(tokens: &[RespToken]) -> Vec<u8> {
     let mut bytes = Vec::new();
     for token in tokens {
         bytes.push(token.kind);
@@ -62,15 +62,15 @@ pub(crate) fn join(tokens: &[Token]) -> Vec<u8> {
 }
 
 /// A server's address in the simulation, and the one at which real clients reach it.
-pub(crate) struct Readdress {
+pub(crate) struct AddressRewrite {
     pub(crate) host: [String; 2],
     pub(crate) port: [String; 2],
 }
 
-impl Readdress {
+impl AddressRewrite {
     /// Replaces the address wherever a reply names it: as two neighboring values, or inside a text.
-    pub(crate) fn apply(&self, tokens: &mut [Token]) {
-        let Readdress {
+    pub(crate) fn apply(&self, tokens: &mut [RespToken]) {
+        let AddressRewrite {
             host: [old_host, host],
             port: [old_port, port],
         } = self;
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn addresses_lead_to_the_real_listeners() {
-        let readdress = Readdress {
+        let readdress = AddressRewrite {
             host: ["192.0.2.1".into(), "127.0.0.1".into()],
             port: ["6379".into(), "40001".into()],
         };

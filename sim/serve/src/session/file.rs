@@ -1,4 +1,4 @@
-//! A session as `serve --record` writes it.
+//! The session file that `serve --record` writes.
 
 use std::sync::Arc;
 
@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::Session;
-use crate::setting::Setting;
-use crate::step::{self, Step};
+use crate::config::SessionConfig;
+use crate::step::{self, SessionStep};
 
-/// All that is needed to run a session again.
+/// A recorded session, with everything needed to replay it.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SessionFile {
     /// `rebound.session/1`; the first field.
     schema: String,
-    /// The version of the model that served it.
+    /// The version of the model that served the session.
     model: String,
     /// The scenario, as it was written.
     scenario: Value,
@@ -26,22 +26,22 @@ pub struct SessionFile {
     scenario_hash: String,
     /// The behaviour of its nodes.
     behaviour: String,
-    /// Its seed, in decimal digits.
+    /// The seed, in decimal digits.
     seed: String,
-    /// The group whose place the real clients took, if the scenario has any.
+    /// The client group that the real clients replaced, if the scenario has groups.
     group: Option<String>,
-    /// The port of each node, then of each name, then of each Sentinel.
+    /// The port of each node, then of each host name, then of each Sentinel.
     ports: Vec<u16>,
-    /// The servers' clock at the start, in milliseconds since 1970.
+    /// The servers' clock at the start, in Unix milliseconds.
     unix_ms: i64,
     /// A hash of all replies and their times.
     digest: String,
-    /// What the clients did.
-    steps: Vec<Step>,
+    /// The clients' actions, in order.
+    steps: Vec<SessionStep>,
 }
 
 impl SessionFile {
-    /// What its `schema` says.
+    /// The value of the `schema` field.
     pub const SCHEMA: &str = "rebound.session/1";
 
     /// Returns the version of the model that served the session.
@@ -49,10 +49,10 @@ impl SessionFile {
         &self.model
     }
 
-    /// The session. Messages call its scenario by `path`.
+    /// Validates the file and converts it to a session. `path` names the scenario in messages.
     ///
     /// # Errors
-    /// The field that is wrong, and why.
+    /// A message that names the invalid field.
     pub fn session(self, path: &str) -> Result<Session, String> {
         let wrong = |field: &str, found: &str, expected: &str| {
             format!("{field} is {}: expected {expected}", quoted(found))
@@ -62,7 +62,7 @@ impl SessionFile {
         }
         let plan = scenario::parse(&self.scenario.to_string(), path);
         let mut plan = plan.map_err(|error| {
-            // Its line and column would be those of a text that nobody has.
+            // The position refers to the re-serialised scenario, which the user cannot see.
             let (file, position) = ("scenario".to_owned(), None);
             ScenarioError {
                 file,
@@ -80,7 +80,8 @@ impl SessionFile {
         })?;
         let seed = (self.seed.parse()).map_err(|_| wrong("seed", &self.seed, "a number"))?;
         let behaviour = behaviour_named(&self.behaviour)?;
-        let mut setting = Setting::new(Arc::new(plan), behaviour, seed, self.group.as_deref())?;
+        let mut setting =
+            SessionConfig::new(Arc::new(plan), behaviour, seed, self.group.as_deref())?;
         let (found, listeners) = (self.ports.len(), setting.ports.len());
         if found != listeners {
             return Err(format!("there are {found} ports: expected {listeners}"));
@@ -103,7 +104,7 @@ impl SessionFile {
 }
 
 impl Session {
-    /// The JSON of its [`SessionFile`], with a line for each step.
+    /// Serialises the session as a [`SessionFile`], with one line for each step.
     pub fn json(&self) -> String {
         let (setting, plan) = (&self.setting, &self.setting.plan);
         let mut text = json(&SessionFile {

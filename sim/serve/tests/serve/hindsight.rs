@@ -1,6 +1,6 @@
 //! What is made of the wire: clients, their commands, and findings.
 
-use rebound_serve::{Action, End};
+use rebound_serve::{ClientAction, EndReason};
 use rebound_sim::results::{RunReport, Verdict};
 use serde_json::json;
 
@@ -139,7 +139,7 @@ fn a_write_that_is_sent_again_after_a_lost_reply_is_a_duplicate() {
             .at(1_100)
             .say(on, "INCR k")
             .at(1_900)
-            .act(Action::Close { on });
+            .act(ClientAction::Close { on });
         script.at(2_100).open(0, "INCR k");
         assert_eq!(checks(&script.judge().0), found);
     }
@@ -154,7 +154,7 @@ fn hanging_up_is_a_time_out_unless_it_ends_a_blocking_pop() {
             .at(1_100)
             .say(on, command)
             .at(1_900)
-            .act(Action::Close { on });
+            .act(ClientAction::Close { on });
         assert_eq!(script.judge().0.errors.get("TIMEOUT"), timeouts);
     }
 }
@@ -205,10 +205,16 @@ fn a_command_is_stuck_only_if_it_has_waited_for_long() {
 
 #[test]
 fn a_client_that_is_cut_off_has_not_given_up() {
-    for (end, counts) in [(End::Stopped, [0, 0, 1]), (End::Left, [0, 1, 0])] {
+    for (end, counts) in [
+        (EndReason::Stopped, [0, 0, 1]),
+        (EndReason::Left, [0, 1, 0]),
+    ] {
         let mut script = switch_over();
         let on = script.open(0, APP);
-        script.at(2_100).say(on, "GET k").act(Action::End(end));
+        script
+            .at(2_100)
+            .say(on, "GET k")
+            .act(ClientAction::End(end));
         assert_eq!(commands(&script.judge().0), counts);
     }
 }

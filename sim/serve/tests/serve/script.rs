@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use rebound_serve::{Action, End, Reader, Session, Setting, Step, WireReport};
+use rebound_serve::{
+    ClientAction, EndReason, RequestReader, Session, SessionConfig, SessionStep, WireReport,
+};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
@@ -11,8 +13,8 @@ use serde_json::{Value, json};
 
 /// Steps so far. Listeners have the ports from 6379 on, connections those from 50000 on.
 pub struct Script {
-    setting: Setting,
-    steps: Vec<Step>,
+    setting: SessionConfig,
+    steps: Vec<SessionStep>,
     opened: u32,
     now_ms: u64,
 }
@@ -35,7 +37,7 @@ impl Script {
         let plan = parse(&scenario.to_string(), "test.json").expect("a scenario");
         let behaviour = plan.behaviour;
         Script {
-            setting: Setting::new(Arc::new(plan), behaviour, 1, group).expect("a group"),
+            setting: SessionConfig::new(Arc::new(plan), behaviour, 1, group).expect("a group"),
             steps: Vec::new(),
             opened: 0,
             now_ms: 200,
@@ -47,9 +49,9 @@ impl Script {
         self
     }
 
-    pub fn act(&mut self, action: Action) -> &mut Script {
+    pub fn act(&mut self, action: ClientAction) -> &mut Script {
         let at_ns = self.now_ms * 1_000_000;
-        self.steps.push(Step { at_ns, action });
+        self.steps.push(SessionStep { at_ns, action });
         self
     }
 
@@ -57,18 +59,18 @@ impl Script {
     pub fn open(&mut self, to: u16, greeting: &str) -> u32 {
         let (on, port) = (self.opened, 50_000 + self.opened as u16);
         self.opened += 1;
-        self.act(Action::Open { to, port }).say(on, greeting);
+        self.act(ClientAction::Open { to, port }).say(on, greeting);
         on
     }
 
     /// Sends lines at once, and waits 20 ms.
     pub fn say(&mut self, on: u32, lines: &str) -> &mut Script {
-        let mut reader = Reader::default();
+        let mut reader = RequestReader::default();
         reader.feed(format!("{lines}\r\n").as_bytes());
         while let Some(request) = reader.request().transpose() {
             match request {
-                Ok(words) => self.act(Action::Send { on, words }),
-                Err(error) => return self.act(Action::Garble { on, error }),
+                Ok(words) => self.act(ClientAction::Send { on, words }),
+                Err(error) => return self.act(ClientAction::Garble { on, error }),
             };
         }
         self.at(self.now_ms + 20)
@@ -76,7 +78,8 @@ impl Script {
 
     /// The session, which ends now unless it has, and what each connection has received.
     pub fn play(&mut self) -> (Session, Vec<Vec<u8>>) {
-        self.at(self.now_ms + 5).act(Action::End(End::Left));
+        self.at(self.now_ms + 5)
+            .act(ClientAction::End(EndReason::Left));
         Session::play(self.setting.clone(), self.steps.clone()).expect("steps in order")
     }
 

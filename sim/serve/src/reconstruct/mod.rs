@@ -1,5 +1,5 @@
-//! What a transcript shows once it is complete: who the clients were, which commands they had, and what
-//! became of each. It is put as the notes that the model's own clients make while they run.
+//! Reconstruction of the clients, their commands and the outcomes from a complete transcript. The
+//! result is the trace events that simulated clients would have emitted.
 
 mod attempts;
 mod clients;
@@ -12,56 +12,57 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::Duration;
 use rebound_sim::client::{
-    ClientId, CommandOutcome, Note, Pending, Saw, Waits, WriteRange, WrittenKeys,
+    ClientEvent, ClientId, CommandOutcome, PendingCommand, ReadResult, WaitReason, WriteRange,
+    WrittenKeys,
 };
 use rebound_sim::guests::{Departure, Guest};
 use rebound_sim::valkey::{AddressBook, CallId, CommandKind, Tag, WriteId};
 
-use self::attempts::Fate;
-use self::history::History;
-use self::resends::{Command, PATIENCE, follows};
-use crate::step::End;
-use crate::transcript::{Moment, Subscription, Transcript};
+use self::attempts::AttemptOutcome;
+use self::history::KeyHistory;
+use self::resends::{LogicalCommand, MAX_RESEND_DELAY, follows};
+use crate::step::EndReason;
+use crate::transcript::{InputMoment, SubscriptionEvent, Transcript};
 
-/// What is known of a session.
+/// The clients and commands inferred from a transcript.
 #[derive(Debug)]
-pub(crate) struct Hindsight {
+pub(crate) struct Reconstruction {
     pub guests: Vec<Guest>,
-    pub history: History,
-    /// By connection.
+    pub history: KeyHistory,
+    /// The client of each connection.
     owners: Vec<ClientId>,
     tags: BTreeMap<CallId, Tag>,
-    /// In the order of their moments.
-    pub notes: Vec<(Moment, ClientId, Note)>,
-    pub repeats: BTreeMap<CallId, Repeat>,
+    /// Sorted by moment.
+    pub events: Vec<(InputMoment, ClientId, ClientEvent)>,
+    pub repeats: BTreeMap<CallId, RepeatedWrite>,
     pub departures: Vec<Departure>,
-    /// Of the replies that it was learnt from.
+    /// The digest of the replies in the transcript, which the second pass must reproduce.
     pub digest: Option<String>,
 }
 
-/// A write of a command that had been carried out before.
+/// A write by a command that had already been executed.
 #[derive(Debug)]
-pub(crate) struct Repeat {
-    /// A write of each earlier time.
+pub(crate) struct RepeatedWrite {
+    /// One write from each earlier execution.
     pub earlier: Vec<WriteId>,
-    /// The write by which the checks know the command.
+    /// The write that identifies the command to the checks.
     pub known_as: WriteId,
 }
 
-impl Hindsight {
-    /// What is known while a session runs: all connections are one client's, which has no commands.
-    pub(crate) const NONE: Hindsight = Hindsight {
+impl Reconstruction {
+    /// The value for the first pass: all connections belong to one client, which has no commands.
+    pub(crate) const NONE: Reconstruction = Reconstruction {
         guests: Vec::new(),
-        history: History::EMPTY,
+        history: KeyHistory::EMPTY,
         owners: Vec::new(),
         tags: BTreeMap::new(),
-        notes: Vec::new(),
+        events: Vec::new(),
         repeats: BTreeMap::new(),
         departures: Vec::new(),
         digest: None,
     };
 
-    pub(crate) fn of(transcript: &Transcript, digest: String) -> Hindsight {
+    pub(crate) fn of(transcript: &Transcript, digest: String) -> Reconstruction {
         let attempts = attempts::attempts(transcript);
         let commands = resends::commands(transcript, &attempts);
         let (names, owners) = clients::clients(transcript, &commands);
@@ -82,15 +83,15 @@ impl Hindsight {
             name,
             readonly: readers.contains(&id),
         });
-        let mut known = Hindsight {
+        let mut known = Reconstruction {
             guests: guests.collect(),
-            history: History::of(transcript, &commands),
+            history: KeyHistory::of(transcript, &commands),
             owners,
             departures,
             digest: Some(digest),
-            ..Hindsight::NONE
+            ..Reconstruction::NONE
         };
-        let mut own: BTreeMap<ClientId, Vec<&Command>> = BTreeMap::new();
+        let mut own: BTreeMap<ClientId, Vec<&LogicalCommand>> = BTreeMap::new();
         for command in &commands {
             own.entry(known.owner(command.last().connection))
                 .or_default()
@@ -103,7 +104,7 @@ impl Hindsight {
             }
         }
         known.add_subscriptions(transcript);
-        known.notes.sort_by_key(|(moment, ..)| moment.number);
+        known.events.sort_by_key(|(moment, ..)| moment.number);
         known
     }
 
@@ -118,42 +119,42 @@ impl Hindsight {
         self.tags.get(&call).copied().unwrap_or(Tag::own(0))
     }
 
-    /// The notes of the moment with this number.
-    pub(crate) fn notes(&self, number: u64) -> impl Iterator<Item = (ClientId, Note)> {
+    /// Returns the events of the moment with this number.
+    pub(crate) fn events(&self, number: u64) -> impl Iterator<Item = (ClientId, ClientEvent)> {
         let first = self
-            .notes
+            .events
             .partition_point(|(moment, ..)| moment.number < number);
-        let own = self.notes[first..]
+        let own = self.events[first..]
             .iter()
             .take_while(move |(moment, ..)| moment.number == number);
-        own.map(|(_, client, note)| (*client, *note))
+        own.map(|(_, client, event)| (*client, *event))
     }
 
     fn add_command(
         &mut self,
         transcript: &Transcript,
         (client, number): (ClientId, u32),
-        command: &Command,
-        last_issue: Moment,
+        command: &LogicalCommand,
+        last_issue: InputMoment,
     ) {
         let (last, issued) = (command.last(), command.attempts[0].begun);
         let (kind, operation) = (last.kind, self.history.operation(command));
         let key = operation.map_or(last.channel, |operation| operation.key);
         let writes = operation.map_or(self.history.other_writes(&last.writes), |it| it.writes);
-        if !command.is_habit && !last.writes.is_empty() {
+        if !command.is_repetitive && !last.writes.is_empty() {
             self.add_repeats(transcript, command, writes.first);
         }
         let calls = command.attempts.iter().flat_map(|attempt| &attempt.calls);
         self.tags
             .extend(calls.map(|call| (*call, Tag::command(number))));
-        let note = Note::Issued {
+        let event = ClientEvent::Issued {
             command: number,
             kind,
             writes: operation.map_or(WriteRange::NONE, |operation| operation.writes),
             keys: WrittenKeys::one(key),
             queued_us: 0,
         };
-        self.notes.push((issued, client, note));
+        self.events.push((issued, client, event));
         let (hops, bounces) = self.add_hops(transcript, (client, number), command);
         let connection = transcript.connection(last.connection);
         let from = connection
@@ -162,27 +163,29 @@ impl Hindsight {
         let ended = last
             .ended
             .filter(|_| !is_cut_off(transcript, command, hops, last_issue));
-        let Some((ended, fate)) = ended else {
-            return self.departures[client.0 as usize].unfinished.push(Pending {
-                command: number,
-                kind,
-                issued_at: issued.at,
-                queued: Duration::ZERO,
-                waits: if connection.is_connected {
-                    Waits::Reply(from)
-                } else {
-                    Waits::Connection(from)
-                },
-                over: None,
-            });
+        let Some((ended, outcome)) = ended else {
+            return self.departures[client.0 as usize]
+                .unfinished
+                .push(PendingCommand {
+                    command: number,
+                    kind,
+                    issued_at: issued.at,
+                    queued: Duration::ZERO,
+                    waits: if connection.is_connected {
+                        WaitReason::Reply(from)
+                    } else {
+                        WaitReason::Connection(from)
+                    },
+                    over: None,
+                });
         };
-        let note = Note::Ended {
+        let event = ClientEvent::Ended {
             command: number,
             kind,
-            outcome: match fate {
-                Fate::Served => CommandOutcome::Served,
-                Fate::Redirected(_) => CommandOutcome::Redirect,
-                Fate::Failed(outcome) => outcome,
+            outcome: match outcome {
+                AttemptOutcome::Served => CommandOutcome::Served,
+                AttemptOutcome::Redirected(_) => CommandOutcome::Redirect,
+                AttemptOutcome::Failed(outcome) => outcome,
             },
             hops,
             bounces,
@@ -190,29 +193,30 @@ impl Hindsight {
             writes,
             from,
             key,
-            saw: operation.map_or(Saw::Nothing, |operation| operation.saw),
+            saw: operation.map_or(ReadResult::Nothing, |operation| operation.saw),
         };
-        self.notes.push((ended, client, note));
+        self.events.push((ended, client, event));
     }
 
-    /// Notes the redirects that were followed. Returns how many, and how many of them led back.
+    /// Adds an event for each redirect that was followed. Returns the numbers of hops and bounces.
     fn add_hops(
         &mut self,
         transcript: &Transcript,
         (client, number): (ClientId, u32),
-        command: &Command,
+        command: &LogicalCommand,
     ) -> (u32, u32) {
         let (mut hops, mut bounces, mut redirected_by) = (0, 0, BTreeSet::new());
         for pair in command.attempts.windows(2) {
             let [from, to] = [0, 1].map(|n| transcript.connection(pair[n].connection).node);
-            if let (Some((moment, Fate::Redirected(redirect))), Some(from)) = (pair[0].ended, from)
+            if let (Some((moment, AttemptOutcome::Redirected(redirect))), Some(from)) =
+                (pair[0].ended, from)
                 && follows(transcript, pair[1], redirect)
             {
                 redirected_by.insert(from);
                 let bounce = to.is_some_and(|to| redirected_by.contains(&to));
                 hops += 1;
                 bounces += u32::from(bounce);
-                let note = Note::Hop {
+                let event = ClientEvent::Hop {
                     command: number,
                     kind: pair[0].kind,
                     from,
@@ -222,31 +226,37 @@ impl Hindsight {
                     bounce,
                     belief: redirect.belief,
                 };
-                self.notes.push((moment, client, note));
+                self.events.push((moment, client, event));
             }
         }
         (hops, bounces)
     }
 
-    /// Notes which of a command's attempts wrote once more.
-    fn add_repeats(&mut self, transcript: &Transcript, command: &Command, known_as: WriteId) {
-        let words = |calls: &[CallId]| -> Vec<_> {
+    /// Records the attempts of a command that executed it again.
+    fn add_repeats(
+        &mut self,
+        transcript: &Transcript,
+        command: &LogicalCommand,
+        known_as: WriteId,
+    ) {
+        let args = |calls: &[CallId]| -> Vec<_> {
             calls
                 .iter()
-                .map(|call| &transcript.exchange(*call).words)
+                .map(|call| &transcript.exchange(*call).args)
                 .collect()
         };
         let certain = command
             .attempts
             .iter()
-            .filter(|attempt| words(&attempt.calls) == words(&command.last().calls));
+            .filter(|attempt| args(&attempt.calls) == args(&command.last().calls));
         let mut earlier = Vec::new();
         for attempt in certain {
             let wrote = |call: &&CallId| !transcript.exchange(**call).writes.is_empty();
             if let Some(call) = attempt.calls.iter().find(wrote) {
                 if !earlier.is_empty() {
                     let earlier = earlier.clone();
-                    self.repeats.insert(*call, Repeat { earlier, known_as });
+                    self.repeats
+                        .insert(*call, RepeatedWrite { earlier, known_as });
                 }
                 earlier.push(WriteId(attempt.writes.start));
             }
@@ -255,43 +265,49 @@ impl Hindsight {
 
     fn add_subscriptions(&mut self, transcript: &Transcript) {
         let mut joined_later = BTreeSet::new();
-        for &(moment, on, what) in transcript.subscriptions.iter().rev() {
-            let client = self.owner(on);
-            let note = match what {
-                Subscription::Joined(channel, _) => {
+        for &(moment, conn, what) in transcript.subscriptions.iter().rev() {
+            let client = self.owner(conn);
+            let event = match what {
+                SubscriptionEvent::Joined(channel, _) => {
                     joined_later.insert((client, channel));
                     continue;
                 }
-                Subscription::Left(channel) => Note::SubscriptionLost {
+                SubscriptionEvent::Left(channel) => ClientEvent::SubscriptionLost {
                     channel,
                     again: false,
                 },
-                Subscription::Lost(channel) => Note::SubscriptionLost {
+                SubscriptionEvent::Lost(channel) => ClientEvent::SubscriptionLost {
                     channel,
                     again: joined_later.contains(&(client, channel)),
                 },
-                Subscription::Heard(message) => Note::Heard { message },
+                SubscriptionEvent::Heard(message) => ClientEvent::Heard { message },
             };
-            self.notes.push((moment, client, note));
+            self.events.push((moment, client, event));
         }
     }
 }
 
-/// Whether a command failed so shortly before the session was ended that its client may have been
-/// about to send it again. One that had failed for longer counts as failed.
-fn is_cut_off(transcript: &Transcript, command: &Command, hops: u32, last_issue: Moment) -> bool {
-    let (Some((first, _)), Some((last, fate))) = (command.attempts[0].ended, command.last().ended)
+/// Returns true if a command failed so shortly before the session ended that its client may have
+/// been about to resend it. It then counts as unfinished instead of failed.
+fn is_cut_off(
+    transcript: &Transcript,
+    command: &LogicalCommand,
+    hops: u32,
+    last_issue: InputMoment,
+) -> bool {
+    let (Some((first, _)), Some((last, outcome))) =
+        (command.attempts[0].ended, command.last().ended)
     else {
         return false;
     };
     let failed = if hops > 0 { last } else { first };
-    // A client that has gone on with other commands would have been quick about it.
-    let patience = if last_issue < last {
-        PATIENCE
+    // A client that has issued other commands since would have resent this one quickly.
+    let grace = if last_issue < last {
+        MAX_RESEND_DELAY
     } else {
         Duration::millis(10)
     };
-    fate != Fate::Served
-        && transcript.end != Some(End::Left)
-        && transcript.latest.at.since(failed.at) < patience
+    outcome != AttemptOutcome::Served
+        && transcript.end != Some(EndReason::Left)
+        && transcript.latest.at.since(failed.at) < grace
 }

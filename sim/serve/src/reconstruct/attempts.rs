@@ -1,4 +1,4 @@
-//! Attempts: each time that a client sent something that its application wanted.
+//! Extraction of attempts from a transcript. An attempt is one sending of an application's command.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -6,52 +6,53 @@ use std::ops::Range;
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::valkey::{CallId, CommandKind, ErrorKind, Redirect, Reply};
 
-use crate::resp::Word;
-use crate::transcript::{Closer, Moment, Subscription, Transcript};
+use crate::resp::Arg;
+use crate::transcript::{ClosedBy, InputMoment, SubscriptionEvent, Transcript};
 
-/// A request about data, a whole transaction, or the subscription to a channel.
+/// A data request, a whole transaction, or a subscription to one channel.
 #[derive(Debug)]
 pub(super) struct Attempt<'a> {
     pub connection: u32,
     pub calls: Vec<CallId>,
     pub kind: CommandKind,
-    /// By which it is known when it comes again. A transaction may be given up halfway, so it is
-    /// known by its first command.
-    pub words: &'a [Word],
+    /// The arguments that identify a resend. For a transaction they are those of its first queued
+    /// command, since it may be abandoned halfway.
+    pub args: &'a [Arg],
     pub channel: u32,
-    pub begun: Moment,
-    /// None if it still waited when its client or the session ended.
-    pub ended: Option<(Moment, Fate)>,
+    pub begun: InputMoment,
+    /// `None` if the attempt was still waiting when its client or the session ended.
+    pub ended: Option<(InputMoment, AttemptOutcome)>,
     pub writes: Range<u32>,
 }
 
 impl Attempt<'_> {
     pub(super) fn has_failed(&self) -> bool {
-        self.ended.is_some_and(|(_, fate)| fate != Fate::Served)
+        self.ended
+            .is_some_and(|(_, outcome)| outcome != AttemptOutcome::Served)
     }
 
-    /// Whether it still waited when a later one began.
+    /// Returns true if this attempt was still waiting when `later` began.
     pub(super) fn overlaps(&self, later: &Attempt) -> bool {
         self.ended.is_none_or(|(ended, _)| ended > later.begun)
     }
 }
 
-/// What an attempt came to.
+/// The outcome of an attempt.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum AttemptOutcome {
     Served,
     Redirected(Redirect),
     Failed(CommandOutcome),
 }
 
-impl Fate {
-    /// What a client would meet without a failover, too, counts as served.
-    fn of(reply: Reply) -> Fate {
+impl AttemptOutcome {
+    /// Classifies a reply. An error that would occur without a failover too counts as served.
+    fn of(reply: Reply) -> AttemptOutcome {
         use ErrorKind::{
             Arity, CrossSlot, ExecAbort, MultiInTransaction, NotInTransaction, SubscriberContext,
             SubscriberContextUnsharded, UnknownCommand, WatchInTransaction,
         };
-        const OWN_MISTAKES: [ErrorKind; 9] = [
+        const USAGE_ERRORS: [ErrorKind; 9] = [
             Arity,
             CrossSlot,
             ExecAbort,
@@ -63,36 +64,36 @@ impl Fate {
             WatchInTransaction,
         ];
         if let Reply::Redirect(redirect) = reply {
-            Fate::Redirected(redirect)
+            AttemptOutcome::Redirected(redirect)
         } else if let Reply::Error(error) = reply
-            && !OWN_MISTAKES.contains(&error)
+            && !USAGE_ERRORS.contains(&error)
         {
-            Fate::Failed(CommandOutcome::Error(error))
+            AttemptOutcome::Failed(CommandOutcome::Error(error))
         } else {
-            Fate::Served
+            AttemptOutcome::Served
         }
     }
 }
 
-/// All attempts, in the order in which they began.
+/// Returns all attempts in the order in which they began.
 pub(super) fn attempts(transcript: &Transcript) -> Vec<Attempt<'_>> {
     use CommandKind::{Discard, Exec, Multi, Reset};
     let mut attempts = Vec::new();
     let mut transactions: BTreeMap<u32, Vec<CallId>> = BTreeMap::new();
     for (call, exchange) in (0..).map(CallId).zip(&transcript.exchanges) {
-        let on = exchange.connection;
-        if let Some(calls) = transactions.get_mut(&on) {
+        let conn = exchange.connection;
+        if let Some(calls) = transactions.get_mut(&conn) {
             calls.push(call);
             if matches!(exchange.kind, Exec | Discard | Reset) {
                 attempts.extend(
                     transactions
-                        .remove(&on)
+                        .remove(&conn)
                         .map(|calls| attempt(transcript, calls, Exec)),
                 );
             }
         } else if exchange.kind == Multi && exchange.error_code().is_none() {
-            transactions.insert(on, vec![call]);
-        } else if exchange.is_about_data() {
+            transactions.insert(conn, vec![call]);
+        } else if exchange.is_data_command() {
             attempts.push(attempt(transcript, vec![call], exchange.kind));
         }
     }
@@ -102,10 +103,10 @@ pub(super) fn attempts(transcript: &Transcript) -> Vec<Attempt<'_>> {
             .map(|calls| attempt(transcript, calls, Exec)),
     );
     for &(moment, _, what) in &transcript.subscriptions {
-        if let Subscription::Joined(channel, call) = what {
+        if let SubscriptionEvent::Joined(channel, call) = what {
             attempts.push(Attempt {
                 channel,
-                ended: Some((moment, Fate::Served)),
+                ended: Some((moment, AttemptOutcome::Served)),
                 ..attempt(transcript, vec![call], CommandKind::Subscribe)
             });
         }
@@ -119,32 +120,33 @@ fn attempt(transcript: &Transcript, calls: Vec<CallId>, kind: CommandKind) -> At
     let first = transcript.exchange(calls[0]);
     let last = exchanges().next_back().unwrap_or(first);
     let connection = transcript.connection(first.connection);
-    let mut fates = exchanges().filter_map(|exchange| Some(Fate::of(exchange.answer?.1)));
-    let trouble = fates.find(|fate| *fate != Fate::Served);
-    let lost = |outcome| trouble.unwrap_or(Fate::Failed(outcome));
+    let mut outcomes =
+        exchanges().filter_map(|exchange| Some(AttemptOutcome::of(exchange.answer?.1)));
+    let trouble = outcomes.find(|outcome| *outcome != AttemptOutcome::Served);
+    let lost = |outcome| trouble.unwrap_or(AttemptOutcome::Failed(outcome));
     let ended = match (last.answer, connection.closed) {
-        // 8.0.0-rc1 runs what is left of a transaction after a redirect: nothing, as a rule.
-        (Some((moment, Reply::Array(1..))), _) => Some((moment, Fate::Served)),
+        // 8.0.0-rc1 executes the rest of a transaction after a redirect, which is usually nothing.
+        (Some((moment, Reply::Array(1..))), _) => Some((moment, AttemptOutcome::Served)),
         (Some((moment, reply)), _) if trouble.is_some() || reply != Reply::Queued => {
-            Some((moment, trouble.unwrap_or(Fate::Served)))
+            Some((moment, trouble.unwrap_or(AttemptOutcome::Served)))
         }
-        (_, Some((moment, Closer::Server))) => Some(if connection.is_connected {
+        (_, Some((moment, ClosedBy::Server))) => Some(if connection.is_connected {
             (moment, lost(CommandOutcome::Disconnected))
         } else {
             (moment, lost(CommandOutcome::Unreachable))
         }),
         // Closing the connection is the usual way to end a blocking pop.
-        (None, Some((moment, Closer::Client))) if !kind.is_blocking_pop() => {
+        (None, Some((moment, ClosedBy::Client))) if !kind.is_blocking_pop() => {
             Some((moment, lost(CommandOutcome::TimedOut)))
         }
-        (_, Some((_, Closer::Client | Closer::End)) | None) => None,
+        (_, Some((_, ClosedBy::Client | ClosedBy::End)) | None) => None,
     };
     let writes = exchanges().map(|exchange| exchange.writes.clone());
     let writes = writes.filter(|writes| !writes.is_empty());
     Attempt {
         connection: first.connection,
         kind,
-        words: &exchanges().nth(1).unwrap_or(first).words,
+        args: &exchanges().nth(1).unwrap_or(first).args,
         channel: 0,
         begun: first.sent,
         ended,

@@ -1,4 +1,4 @@
-//! Ports that accept connections while their simulated process does, and refuse them otherwise.
+//! Listening sockets that accept connections only while their simulated process does.
 
 use std::io;
 use std::net::SocketAddr;
@@ -7,22 +7,22 @@ use mio::net::{TcpListener, TcpStream};
 use mio::{Interest, Registry, Token};
 use socket2::{Domain, Socket, Type};
 
-use crate::setting::HOST;
+use crate::config::HOST;
 
 /// `tcp-backlog`
 const BACKLOG: i32 = 511;
 
-/// A port on loopback.
+/// A loopback port that stays reserved while it refuses connections.
 #[derive(Debug)]
-pub(super) struct Door {
+pub(super) struct ReservedListener {
     pub port: u16,
     token: Token,
     listener: Option<TcpListener>,
-    /// While it is shut: a socket that does not listen, so that the port is given to nobody else.
+    /// While the port is closed, a bound socket that keeps other programs from taking it.
     placeholder: Option<Socket>,
 }
 
-fn bound(port: u16) -> io::Result<Socket> {
+fn bind_socket(port: u16) -> io::Result<Socket> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
@@ -30,17 +30,21 @@ fn bound(port: u16) -> io::Result<Socket> {
     Ok(socket)
 }
 
-impl Door {
-    /// Listens at a port, or at any that is free if it is zero.
-    pub(super) fn new(port: u16, token: Token, registry: &Registry) -> io::Result<Door> {
-        let mut door = Door {
+impl ReservedListener {
+    /// Listens on `port`, or on any free port if it is zero.
+    pub(super) fn new(
+        port: u16,
+        token: Token,
+        registry: &Registry,
+    ) -> io::Result<ReservedListener> {
+        let mut listener = ReservedListener {
             port,
             token,
             listener: None,
             placeholder: None,
         };
-        door.set_open(true, registry)?;
-        Ok(door)
+        listener.set_open(true, registry)?;
+        Ok(listener)
     }
 
     pub(super) fn set_open(&mut self, open: bool, registry: &Registry) -> io::Result<()> {
@@ -48,7 +52,7 @@ impl Door {
             (true, None) => self.open(registry),
             (false, Some(_)) => {
                 self.listener = None;
-                bound(self.port).map(|socket| self.placeholder = Some(socket))
+                bind_socket(self.port).map(|socket| self.placeholder = Some(socket))
             }
             (true, Some(_)) | (false, None) => Ok(()),
         };
@@ -61,7 +65,7 @@ impl Door {
         let socket = self
             .placeholder
             .take()
-            .map_or_else(|| bound(self.port), Ok)?;
+            .map_or_else(|| bind_socket(self.port), Ok)?;
         socket.listen(BACKLOG)?;
         let mut listener = TcpListener::from_std(socket.into());
         registry.register(&mut listener, self.token, Interest::READABLE)?;

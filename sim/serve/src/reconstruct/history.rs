@@ -1,64 +1,65 @@
-//! Commands as operations of a history, for `stale-read` and `linearizability`.
+//! The history of operations for the `stale-read` and `linearizability` checks.
 //!
-//! Those checks know strings that are set and counters that go up by one. A key is theirs if nothing
-//! else was ever done to it: no option, transaction or script wrote it, and no command twice.
+//! Those checks model strings that are set and counters that grow by one. A key is included only if
+//! nothing else was done to it: no write with options, in a transaction or in a script, and no
+//! command executed twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use rebound_sim::client::{Saw, WriteRange};
+use rebound_sim::client::{ReadResult, WriteRange};
 use rebound_sim::valkey::{CallId, CommandKind, Value, WriteId};
 
-use super::resends::Command;
-use crate::transcript::{Exchange, Transcript};
+use super::resends::LogicalCommand;
+use crate::transcript::{Transcript, WireExchange};
 
-/// A command as those checks want it.
+/// A command in the form that those checks need.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Operation {
+pub(super) struct KeyOperation {
     pub key: u32,
     pub writes: WriteRange,
-    pub saw: Saw,
+    pub saw: ReadResult,
 }
 
-/// The operations of a session. Their keys and writes are numbered without gaps, the writes in the order
-/// in which they were issued. All other writes follow them.
+/// The operations of a session. Their keys and writes are renumbered without gaps, the writes in
+/// order of issue. All other writes are numbered after them.
 #[derive(Debug)]
-pub(crate) struct History {
-    operations: BTreeMap<CallId, Operation>,
-    /// The servers' number of each operation's write.
+pub(crate) struct KeyHistory {
+    operations: BTreeMap<CallId, KeyOperation>,
+    /// The servers' ID of each operation's write.
     stored: Vec<Option<WriteId>>,
     /// The name of each key.
     pub keys: Vec<String>,
-    /// How many keys are left out.
+    /// The number of keys that are excluded.
     pub left_out: usize,
 }
 
-/// A plain command that was carried out.
-struct Plain<'a> {
+/// A successful `GET`, `SET`, `DEL` or `INCR` without options.
+struct SimpleCommand<'a> {
     call: CallId,
-    exchange: &'a Exchange,
+    exchange: &'a WireExchange,
     key: u32,
     value: Option<WriteId>,
     write: Option<WriteId>,
 }
 
-impl History {
-    pub(super) const EMPTY: History = History {
+impl KeyHistory {
+    pub(super) const EMPTY: KeyHistory = KeyHistory {
         operations: BTreeMap::new(),
         stored: Vec::new(),
         keys: Vec::new(),
         left_out: 0,
     };
 
-    pub(super) fn of(transcript: &Transcript, commands: &[Command]) -> History {
-        let plain = commands.iter().filter_map(|command| {
+    pub(super) fn of(transcript: &Transcript, commands: &[LogicalCommand]) -> KeyHistory {
+        let simple = commands.iter().filter_map(|command| {
             let call = command.last().calls[0];
             let exchange = transcript.exchange(call);
             let (key, value) = exchange
                 .subject
                 .filter(|_| exchange.error_code().is_none())?;
             let write = exchange.writes.clone().next().map(WriteId);
-            Some(Plain {
+            Some(SimpleCommand {
                 call,
                 exchange,
                 key,
@@ -66,14 +67,14 @@ impl History {
                 write,
             })
         });
-        let mut plain: Vec<Plain> = plain.collect();
-        let left_out = other_keys(transcript, &plain);
-        plain.retain(|it| !left_out.contains(&it.key));
-        let mut history = History {
+        let mut simple: Vec<SimpleCommand> = simple.collect();
+        let left_out = excluded_keys(transcript, &simple);
+        simple.retain(|it| !left_out.contains(&it.key));
+        let mut history = KeyHistory {
             left_out: left_out.len(),
-            ..History::EMPTY
+            ..KeyHistory::EMPTY
         };
-        let writing = plain
+        let writing = simple
             .iter()
             .filter(|it| it.exchange.kind != CommandKind::Get);
         let (mut numbers, mut values) = (BTreeMap::new(), BTreeMap::new());
@@ -89,31 +90,31 @@ impl History {
             values.extend(it.write.map(|write| {
                 let counted = transcript
                     .store
-                    .counted(write)
+                    .counter_value(write)
                     .filter(|_| it.exchange.kind == CommandKind::Incr);
                 (write, counted.map_or(Value::Text(number), Value::Number))
             }));
         }
         let mut keys = BTreeMap::new();
-        for it in plain {
+        for it in simple {
             let key = *keys.entry(it.key).or_insert_with(|| {
-                history.keys.push(it.exchange.words[1].to_string());
+                history.keys.push(it.exchange.args[1].to_string());
                 history.keys.len() as u32 - 1
             });
             let writes = numbers.get(&it.call).copied().unwrap_or(WriteRange::NONE);
-            let saw = Saw::Value(it.value.map_or(Value::Absent, |write| values[&write]));
+            let saw = ReadResult::Value(it.value.map_or(Value::Absent, |write| values[&write]));
             history
                 .operations
-                .insert(it.call, Operation { key, writes, saw });
+                .insert(it.call, KeyOperation { key, writes, saw });
         }
         history
     }
 
-    pub(super) fn operation(&self, command: &Command) -> Option<Operation> {
+    pub(super) fn operation(&self, command: &LogicalCommand) -> Option<KeyOperation> {
         self.operations.get(&command.last().calls[0]).copied()
     }
 
-    /// What notes call these writes of servers, which are no operation's.
+    /// Converts the servers' IDs of writes that belong to no operation to the IDs in trace events.
     pub(super) fn other_writes(&self, stored: &Range<u32>) -> WriteRange {
         WriteRange {
             first: WriteId(self.stored.len() as u32 + stored.start),
@@ -121,7 +122,7 @@ impl History {
         }
     }
 
-    /// The way back, for any write.
+    /// Converts a write ID in a trace event back to the servers' ID.
     pub(crate) fn stored(&self, write: WriteId) -> Option<WriteId> {
         match write.0.checked_sub(self.stored.len() as u32) {
             Some(other) => Some(WriteId(other)),
@@ -130,13 +131,13 @@ impl History {
     }
 }
 
-/// Keys that something else has written, or that were both set and counted.
-fn other_keys(transcript: &Transcript, plain: &[Plain]) -> BTreeSet<u32> {
+/// Returns the keys that something else has written, or that were both set and incremented.
+fn excluded_keys(transcript: &Transcript, simple: &[SimpleCommand]) -> BTreeSet<u32> {
     let [set, counted] = [CommandKind::Set, CommandKind::Incr].map(|kind| {
-        let own = plain.iter().filter(|it| it.exchange.kind == kind);
+        let own = simple.iter().filter(|it| it.exchange.kind == kind);
         own.map(|it| it.key).collect::<BTreeSet<u32>>()
     });
-    let known: BTreeSet<WriteId> = plain.iter().filter_map(|it| it.write).collect();
+    let known: BTreeSet<WriteId> = simple.iter().filter_map(|it| it.write).collect();
     let others = transcript
         .store
         .writes()

@@ -1,4 +1,4 @@
-//! All that decides a session, but for what its clients do.
+//! The configuration of a session: everything that determines it except the clients' actions.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -8,28 +8,29 @@ use rebound_sim::guests::{Guest, Visit};
 use rebound_sim::scenario::{Occasion, Plan, no_such};
 use rebound_sim::valkey::{Addr, AddressBook, Behaviour, NodeId};
 
-/// Where all servers listen.
+/// The address on which all servers listen.
 pub(crate) const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
 
-/// A scenario as it is served.
+/// A scenario with the behaviour, seed and ports that it is served with.
 #[derive(Clone, Debug)]
-pub struct Setting {
-    /// The scenario, with its own clients.
+pub struct SessionConfig {
+    /// The scenario, including its simulated clients.
     pub plan: Arc<Plan>,
     /// The behaviour of its nodes.
     pub behaviour: &'static Behaviour,
-    /// Decides delays, losses and faults.
+    /// The seed for delays, losses and faults.
     pub seed: u64,
-    /// The place of the group whose paths and faults the real clients have.
+    /// The index of the client group whose network paths and faults apply to the real clients.
     pub(crate) group: usize,
-    /// The port of each node, name and Sentinel, by its [`Addr`].
+    /// The port of each node, host name and Sentinel, indexed by [`Addr`].
     pub(crate) ports: Vec<u16>,
-    /// The servers' clock when the scenario begins, in milliseconds since 1970.
+    /// The servers' clock at the start of the scenario, in Unix milliseconds.
     pub(crate) unix_ms: i64,
 }
 
-impl Setting {
-    /// A setting in which real clients take the place of the group that is named, or of the first.
+impl SessionConfig {
+    /// Creates a configuration in which real clients replace the named client group, or the first
+    /// one.
     ///
     /// # Errors
     /// If there is no such group.
@@ -38,14 +39,14 @@ impl Setting {
         behaviour: &'static Behaviour,
         seed: u64,
         group: Option<&str>,
-    ) -> Result<Setting, String> {
+    ) -> Result<SessionConfig, String> {
         let groups: Vec<&str> = plan.groups.iter().map(|group| &*group.name).collect();
         let group = group.map_or(Ok(0), |name| {
             let place = groups.iter().position(|group| *group == name);
             place.ok_or_else(|| no_such("group", "groups", name, &groups))
         })?;
         let listeners = plan.nodes.len() + plan.names.len() + plan.sentinels().count();
-        Ok(Setting {
+        Ok(SessionConfig {
             ports: (6379..).take(listeners).collect(),
             plan,
             behaviour,
@@ -55,16 +56,16 @@ impl Setting {
         })
     }
 
-    /// The node or name at which clients start.
+    /// Returns the node or host name at which clients start.
     pub(crate) fn start(&self) -> Addr {
         let start = self.plan.groups.get(self.group).map(|group| group.start[0]);
         let start = start.filter(|start| self.plan.sentinel_listening(*start).is_none());
         start.unwrap_or(AddressBook::of(self.plan.root_of(NodeId(0))))
     }
 
-    /// How far the scenario has run when the first client comes: replicas and Sentinels have connected
-    /// by then, and nothing has happened yet.
-    pub(crate) fn lead(&self) -> Time {
+    /// Returns the virtual time of the first connection: late enough for replicas and Sentinels to
+    /// have connected, and before the first event of the scenario.
+    pub(crate) fn start_time(&self) -> Time {
         let planned = self
             .plan
             .timeline
@@ -80,8 +81,8 @@ impl Setting {
         Time(first.0 / 2).min(Time::ZERO + Duration::millis(120))
     }
 
-    /// The port that stands for an address of the scenario. Where nobody listens it is 1, so that no
-    /// client is ever sent to another machine.
+    /// Returns the real port of a simulated address. An address without a listener maps to port 1,
+    /// so that no client is ever sent to another machine.
     pub(crate) fn port(&self, address: Addr) -> u16 {
         self.ports.get(usize::from(address.0)).copied().unwrap_or(1)
     }
@@ -90,7 +91,7 @@ impl Setting {
         (HOST, self.port(address)).into()
     }
 
-    /// The nodes, names and Sentinels that have ports, with what the scenario calls them.
+    /// Returns the address and name of each node, host name and Sentinel.
     pub(crate) fn listeners(&self) -> impl Iterator<Item = (Addr, &str)> {
         let addresses = (0..self.ports.len() as u16).map(Addr);
         addresses.map(|address| (address, self.name(address)))
@@ -100,13 +101,14 @@ impl Setting {
         &self.plan.addresses.entry(address).host
     }
 
-    /// Bytes that requests, values and replies may take. Judging a session takes as much twice more.
-    pub(crate) fn room(&self) -> usize {
+    /// Returns the memory limit for requests, values and replies, in bytes. It is a third of the
+    /// budget, because checking a session takes twice as much again.
+    pub(crate) fn memory_limit(&self) -> usize {
         usize::try_from(self.plan.limits.max_memory / 3).unwrap_or(usize::MAX)
     }
 
-    /// The scenario with these guests.
-    pub(crate) fn visited(&self, guests: &[Guest], visit: impl Visit + 'static) -> Arc<Plan> {
+    /// Returns the scenario's plan with these real clients in place of the simulated ones.
+    pub(crate) fn plan_with(&self, guests: &[Guest], visit: impl Visit + 'static) -> Arc<Plan> {
         let place = (self.group, self.start());
         Arc::new(self.plan.with_guests(place, guests, Arc::new(visit)))
     }

@@ -1,4 +1,4 @@
-//! One word of a request: any bytes.
+//! The arguments of a request, which are arbitrary bytes.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -8,62 +8,64 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A command's name, a key or a value. Copies share their bytes.
+/// An argument of a request: a command name, a key or a value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(from = "Written", into = "Written")]
-pub struct Word(Arc<[u8]>);
+#[serde(from = "JsonArg", into = "JsonArg")]
+#[serde(rename = "Word")]
+pub struct Arg(Arc<[u8]>);
 
-/// A word in JSON: text if it is UTF-8, otherwise its bytes.
+/// An argument in JSON: a string if it is UTF-8, otherwise an array of bytes.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "expected a text or a list of bytes")]
-enum Written {
+#[serde(rename = "Written")]
+enum JsonArg {
     Text(String),
     Bytes(Vec<u8>),
 }
 
-impl From<Written> for Word {
-    fn from(written: Written) -> Word {
+impl From<JsonArg> for Arg {
+    fn from(written: JsonArg) -> Arg {
         match written {
-            Written::Text(text) => Word::new(text),
-            Written::Bytes(bytes) => Word::new(bytes),
+            JsonArg::Text(text) => Arg::new(text),
+            JsonArg::Bytes(bytes) => Arg::new(bytes),
         }
     }
 }
 
-impl From<Word> for Written {
-    fn from(word: Word) -> Written {
-        let text = String::from_utf8(word.to_vec());
-        text.map_or_else(|error| Written::Bytes(error.into_bytes()), Written::Text)
+impl From<Arg> for JsonArg {
+    fn from(arg: Arg) -> JsonArg {
+        let text = String::from_utf8(arg.to_vec());
+        text.map_or_else(|error| JsonArg::Bytes(error.into_bytes()), JsonArg::Text)
     }
 }
 
-impl Word {
-    /// A copy of these bytes.
-    pub fn new(bytes: impl AsRef<[u8]>) -> Word {
-        Word(bytes.as_ref().into())
+impl Arg {
+    /// Creates an argument from a copy of the bytes. Clones share that copy.
+    pub fn new(bytes: impl AsRef<[u8]>) -> Arg {
+        Arg(bytes.as_ref().into())
     }
 
-    /// Bytes that it takes in memory, roughly.
+    /// Returns the approximate memory use in bytes.
     pub(crate) fn size(&self) -> usize {
         self.len() + 48
     }
 
-    /// Whether it is this keyword, in any case.
+    /// Returns true if it equals `keyword`, ignoring ASCII case.
     pub(crate) fn is(&self, keyword: &str) -> bool {
         self.eq_ignore_ascii_case(keyword.as_bytes())
     }
 
-    /// Its first 128 bytes, as errors quote it.
+    /// Returns the first 128 bytes, which is what Valkey's errors quote.
     pub(crate) fn quoted(&self) -> Cow<'_, str> {
         String::from_utf8_lossy(&self[..self.len().min(128)])
     }
 
-    /// The same in small letters, to be compared with keywords.
+    /// Returns the first 128 bytes in lower case, for comparison with keywords.
     pub(crate) fn keyword(&self) -> String {
         self.quoted().to_ascii_lowercase()
     }
 
-    /// The integer that it is.
+    /// Parses the argument as an integer.
     pub(crate) fn integer(&self) -> Option<i64> {
         integer(self)
     }
@@ -75,7 +77,7 @@ pub(super) fn integer(bytes: &[u8]) -> Option<i64> {
     (number.to_string().as_bytes() == bytes).then_some(number)
 }
 
-impl Deref for Word {
+impl Deref for Arg {
     type Target = [u8];
 
     fn deref(&self) -> &[u8] {
@@ -83,8 +85,8 @@ impl Deref for Word {
     }
 }
 
-/// Its beginning, in characters that are safe to print.
-impl fmt::Display for Word {
+/// Shows the first 40 bytes, escaped for printing.
+impl fmt::Display for Arg {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (shown, rest) = self.split_at(self.len().min(40));
         let more = if rest.is_empty() { "" } else { "…" };

@@ -1,0 +1,127 @@
+//! The replay of recorded steps, on its own or as the real clients of a plan.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_engine::Time;
+use rebound_sim::guests::{Departure, Guest, Guests, Visit};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{CallId, WriteId};
+
+use super::{Bridge, BridgeStatus, Frontend};
+use crate::config::SessionConfig;
+use crate::reconstruct::Reconstruction;
+use crate::step::{ClientAction, SessionStep};
+
+/// The frontend that replays recorded steps.
+pub(crate) struct ReplayFrontend<'a> {
+    pub steps: &'a [SessionStep],
+    /// The bytes sent to each connection; empty if they are not collected.
+    pub received: Vec<Vec<u8>>,
+}
+
+impl ReplayFrontend<'_> {
+    pub(crate) fn of(steps: &[SessionStep]) -> ReplayFrontend<'_> {
+        ReplayFrontend {
+            steps,
+            received: Vec::new(),
+        }
+    }
+}
+
+impl Frontend for ReplayFrontend<'_> {
+    fn next_step(&mut self, _: Time, until: Time, _: &BridgeStatus) -> Option<Time> {
+        Some(Time(self.steps.first()?.at_ns)).filter(|at| *at < until)
+    }
+
+    fn take_step(&mut self, _: Time) -> ClientAction {
+        let step = self.steps.split_off_first().expect("it was announced");
+        step.action.clone()
+    }
+
+    fn send(&mut self, connection: u32, bytes: &[u8]) {
+        if let Some(received) = self.received.get_mut(connection as usize) {
+            received.extend_from_slice(bytes);
+        }
+    }
+}
+
+/// A session in the form that a plan holds.
+#[derive(Debug)]
+pub(crate) struct RecordedSession {
+    pub file: String,
+    pub setting: SessionConfig,
+    pub steps: Vec<SessionStep>,
+    pub reconstruction: Reconstruction,
+    /// A summary of each request and of its reply.
+    pub summaries: Vec<(String, String)>,
+    pub channels: BTreeMap<u32, String>,
+    pub cut_short: Option<String>,
+}
+
+impl RecordedSession {
+    /// Returns the plan for the first pass, which has no recorded steps yet.
+    pub(crate) fn empty_plan(setting: &SessionConfig) -> Arc<Plan> {
+        let empty = RecordedSession {
+            file: String::new(),
+            setting: setting.clone(),
+            steps: Vec::new(),
+            reconstruction: Reconstruction::NONE,
+            summaries: Vec::new(),
+            channels: BTreeMap::new(),
+            cut_short: None,
+        };
+        let all = Guest {
+            name: "clients".to_owned(),
+            readonly: false,
+        };
+        setting.plan_with(&[all], empty)
+    }
+}
+
+impl Visit for RecordedSession {
+    fn guests(&self) -> Box<dyn Guests + '_> {
+        Box::new(Bridge::new(
+            &self.setting,
+            &self.reconstruction,
+            ReplayFrontend::of(&self.steps),
+        ))
+    }
+
+    fn file(&self) -> &str {
+        &self.file
+    }
+
+    fn request(&self, call: CallId) -> Option<&str> {
+        Some(&self.summaries.get(call.0 as usize)?.0)
+    }
+
+    fn reply(&self, call: CallId) -> Option<&str> {
+        Some(&*self.summaries.get(call.0 as usize)?.1)
+            .filter(|reply_summary| !reply_summary.is_empty())
+    }
+
+    fn stored(&self, write: WriteId) -> Option<WriteId> {
+        self.reconstruction.history.stored(write)
+    }
+
+    fn key(&self, key: u32) -> Option<&str> {
+        self.reconstruction
+            .history
+            .keys
+            .get(key as usize)
+            .map(String::as_str)
+    }
+
+    fn channel(&self, channel: u32) -> Option<&str> {
+        self.channels.get(&channel).map(String::as_str)
+    }
+
+    fn departures(&self) -> &[Departure] {
+        &self.reconstruction.departures
+    }
+
+    fn cut_short(&self) -> Option<&str> {
+        self.cut_short.as_deref()
+    }
+}

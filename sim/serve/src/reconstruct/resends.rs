@@ -1,0 +1,120 @@
+//! Grouping of attempts into the application's commands.
+//!
+//! The protocol does not mark a resend, so this is a heuristic: the same arguments from the same
+//! client after a failure count as one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::Duration;
+use rebound_sim::valkey::{AddressBook, CommandKind, Redirect};
+
+use super::attempts::{Attempt, AttemptOutcome};
+use crate::resp::Arg;
+use crate::transcript::Transcript;
+
+/// The longest expected wait before a resend. valkey-swift waits 1.28 s.
+pub(super) const MAX_RESEND_DELAY: Duration = Duration::secs(2);
+
+/// The limit on failed attempts with the same arguments that are examined, latest first.
+const MAX_CANDIDATES: usize = 1_000;
+
+/// A command of an application, with all its attempts.
+#[derive(Debug)]
+pub(super) struct LogicalCommand<'a> {
+    /// In order, and at least one. All but the last have failed.
+    pub attempts: Vec<&'a Attempt<'a>>,
+    /// True if the client repeats commands of this kind verbatim, as with `INCR visits` in a loop.
+    /// A second attempt may then have been a new command.
+    pub is_repetitive: bool,
+}
+
+impl<'a> LogicalCommand<'a> {
+    pub(super) fn last(&self) -> &'a Attempt<'a> {
+        self.attempts[self.attempts.len() - 1]
+    }
+}
+
+/// A request's client label, kind and arguments. Unlabelled connections may all belong to one
+/// client.
+type RequestSignature<'a> = (Option<&'a Arg>, CommandKind, &'a [Arg]);
+
+/// Returns the commands in order of issue.
+pub(super) fn commands<'a>(
+    transcript: &'a Transcript,
+    attempts: &'a [Attempt<'a>],
+) -> Vec<LogicalCommand<'a>> {
+    let label = |attempt: &Attempt| transcript.connection(attempt.connection).client.label();
+    let signature = |attempt: &Attempt<'a>| (label(attempt), attempt.kind, attempt.args);
+    let sender = |attempt: &Attempt| label(attempt).ok_or(attempt.connection);
+    let repetitive_kinds = repetitive_kinds(attempts, signature);
+    let mut previous = BTreeMap::new();
+    let overlapping = attempts.iter().filter(|attempt| {
+        let before: Option<&Attempt> = previous.insert(sender(attempt), attempt);
+        before.is_some_and(|before| before.overlaps(attempt))
+    });
+    // A concurrent client may issue other commands without having given up on a failed one.
+    let concurrent: BTreeSet<_> = overlapping.map(sender).collect();
+    let mut commands: Vec<LogicalCommand> = Vec::new();
+    let mut failed: BTreeMap<RequestSignature, Vec<usize>> = BTreeMap::new();
+    let mut last_issue = BTreeMap::new();
+    for attempt in attempts {
+        let is_repetitive = repetitive_kinds.contains(&(label(attempt), attempt.kind));
+        let is_resent = |earlier: &Attempt| {
+            let Some((ended, outcome)) = earlier.ended.filter(|(ended, _)| *ended < attempt.begun)
+            else {
+                return false;
+            };
+            let went_on = last_issue
+                .get(&sender(earlier))
+                .is_some_and(|at| *at > ended);
+            let is_prompt = attempt.begun.at.since(ended.at) <= MAX_RESEND_DELAY;
+            let followed = matches!(outcome, AttemptOutcome::Redirected(to) if follows(transcript, attempt, to));
+            !is_repetitive
+                || !went_on
+                || (is_prompt && (followed || concurrent.contains(&sender(earlier))))
+        };
+        let resent = failed.get_mut(&signature(attempt)).and_then(|failed| {
+            let latest = failed.iter().enumerate().rev().take(MAX_CANDIDATES);
+            let fitting = latest.filter(|(_, place)| is_resent(commands[**place].last()));
+            // Prefer a failed attempt of the same sender.
+            let is_foreign = |place: usize| sender(commands[place].last()) != sender(attempt);
+            let (index, _) = fitting.min_by_key(|(_, place)| is_foreign(**place))?;
+            Some(failed.remove(index))
+        });
+        let place = resent.unwrap_or_else(|| {
+            last_issue.insert(sender(attempt), attempt.begun);
+            commands.push(LogicalCommand {
+                attempts: Vec::new(),
+                is_repetitive,
+            });
+            commands.len() - 1
+        });
+        commands[place].attempts.push(attempt);
+        if attempt.has_failed() {
+            failed.entry(signature(attempt)).or_default().push(place);
+        }
+    }
+    commands
+}
+
+/// Returns each client label and kind of command that is repeated verbatim without a failure.
+fn repetitive_kinds<'a>(
+    attempts: &[Attempt<'a>],
+    signature: impl Fn(&Attempt<'a>) -> RequestSignature<'a>,
+) -> BTreeSet<(Option<&'a Arg>, CommandKind)> {
+    let mut previous = BTreeMap::new();
+    let anew = attempts.iter().filter(|attempt| {
+        let before: Option<&Attempt> = previous.insert(signature(attempt), attempt);
+        before.is_some_and(|before| !before.has_failed() || before.overlaps(attempt))
+    });
+    anew.map(&signature)
+        .map(|(who, kind, _)| (who, kind))
+        .collect()
+}
+
+/// Returns true if an attempt goes to a redirect's target.
+pub(super) fn follows(transcript: &Transcript, attempt: &Attempt, redirect: Redirect) -> bool {
+    let connection = transcript.connection(attempt.connection);
+    connection.client.address == redirect.to
+        || connection.node.map(AddressBook::of) == Some(redirect.to)
+}
