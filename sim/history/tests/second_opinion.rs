@@ -1,5 +1,5 @@
-//! Random histories, judged by Rebound and by another checker (`porcupine-rs`), which searches in
-//! depth and remembers whole prefixes. `PROPTEST_CASES=100000` tries that many of each object.
+//! Differential tests on random histories against `porcupine-rs`, which searches depth-first and
+//! caches whole prefixes. `PROPTEST_CASES=100000` tries that many for each kind of object.
 
 use porcupine_rs::{CheckResult, Model, Operation, check_operations_timeout};
 use proptest::prelude::*;
@@ -7,38 +7,38 @@ use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use rebound_history::{History, Judgement, ParseOptions};
 
-/// What a key holds: no value is empty, a number is one element, a text is one for each letter.
+/// A key's value: empty if absent, one element for a number, one per letter for a string.
 type Held = Vec<u8>;
 
-/// What an operation does to a key.
+/// The effect of an operation on a key.
 #[derive(Clone, Debug, PartialEq)]
-enum Does {
-    /// Returns this; nothing if that is not known.
+enum KeyOp {
+    /// Returns this value, or `None` if the result is unknown.
     Read(Option<Held>),
     Write(u8),
     Swap(u8, u8),
     Append(u8),
 }
 
-/// What an operation does, and whether that is known to have happened.
+/// An operation's effects, and whether its outcome is known.
 #[derive(Clone, Debug)]
-struct Call {
-    does: Vec<(usize, Does)>,
+struct TestCall {
+    does: Vec<(usize, KeyOp)>,
     known: bool,
 }
 
-/// Carries out a call if it can be, and returns what is held then.
-fn after(held: &[Held; 2], does: &[(usize, Does)]) -> Option<[Held; 2]> {
+/// Returns the values after a call, or `None` if it is impossible.
+fn after(held: &[Held; 2], does: &[(usize, KeyOp)]) -> Option<[Held; 2]> {
     let mut held = held.clone();
     for (key, does) in does {
         let held = &mut held[*key];
         match does {
-            Does::Read(told) if told.as_ref().is_some_and(|told| told != held) => return None,
-            Does::Read(_) => {}
-            Does::Write(value) => *held = vec![*value],
-            Does::Swap(from, _) if *held != [*from] => return None,
-            Does::Swap(_, to) => *held = vec![*to],
-            Does::Append(value) => held.push(*value),
+            KeyOp::Read(told) if told.as_ref().is_some_and(|told| told != held) => return None,
+            KeyOp::Read(_) => {}
+            KeyOp::Write(value) => *held = vec![*value],
+            KeyOp::Swap(from, _) if *held != [*from] => return None,
+            KeyOp::Swap(_, to) => *held = vec![*to],
+            KeyOp::Append(value) => held.push(*value),
         }
     }
     Some(held)
@@ -49,14 +49,14 @@ struct Keys;
 
 impl Model for Keys {
     type State = [Held; 2];
-    type Op = Call;
+    type Op = TestCall;
     type Metadata = ();
 
     fn init() -> [Held; 2] {
         Default::default()
     }
 
-    fn step(held: &[Held; 2], call: &Call) -> (bool, [Held; 2]) {
+    fn step(held: &[Held; 2], call: &TestCall) -> (bool, [Held; 2]) {
         match after(held, &call.does) {
             Some(after) => (true, after),
             // It never took effect.
@@ -65,9 +65,9 @@ impl Model for Keys {
     }
 }
 
-/// What the history is of.
+/// The kind of object.
 #[derive(Copy, Clone, Debug, PartialEq)]
-enum Of {
+enum ObjectUnderTest {
     CasRegister,
     /// A register whose written values are all different.
     Register,
@@ -75,7 +75,7 @@ enum Of {
     Registers,
 }
 
-/// A choice for a process: which one, what it does next, with which key and values, and how well.
+/// A random step: the process, its next action, the key and values, and the outcome.
 type Choice = (usize, u8, usize, u8, u8, u8);
 
 fn choices() -> impl Strategy<Value = Vec<Choice>> {
@@ -84,45 +84,51 @@ fn choices() -> impl Strategy<Value = Vec<Choice>> {
 }
 
 /// An operation in progress.
-struct Open {
+struct OpenCall {
     began: usize,
-    call: Vec<(usize, Does)>,
-    /// Whether it has taken effect, if it has been tried.
+    call: Vec<(usize, KeyOp)>,
+    /// Once it has been attempted, true if it took effect.
     worked: Option<bool>,
 }
 
-/// A history in the making, as a text and for the other checker.
-struct Recorder {
-    of: Of,
+/// A builder of a history, both as text and for Porcupine.
+struct HistoryRecorder {
+    of: ObjectUnderTest,
     text: String,
     calls: Vec<Operation<Keys>>,
     held: [Held; 2],
     moments: usize,
 }
 
-impl Recorder {
-    fn chosen(&self, (_, what, key, one, other, _): Choice) -> Vec<(usize, Does)> {
-        let read = Does::Read(None);
+impl HistoryRecorder {
+    fn chosen(&self, (_, what, key, one, other, _): Choice) -> Vec<(usize, KeyOp)> {
+        let read = KeyOp::Read(None);
         let does = match (self.of, what) {
             (_, 0..3) => read,
-            (Of::CasRegister, 3..6) => Does::Swap(one, other),
-            (Of::Texts, 3..7) => Does::Append(one),
-            (Of::Register, _) => Does::Write(self.moments as u8 + 10),
-            (Of::Registers, 3..5) => {
-                return vec![(key, read), (1 - key, Does::Write(one))];
+            (ObjectUnderTest::CasRegister, 3..6) => KeyOp::Swap(one, other),
+            (ObjectUnderTest::Texts, 3..7) => KeyOp::Append(one),
+            (ObjectUnderTest::Register, _) => KeyOp::Write(self.moments as u8 + 10),
+            (ObjectUnderTest::Registers, 3..5) => {
+                return vec![(key, read), (1 - key, KeyOp::Write(one))];
             }
-            (Of::Registers, 5) => {
-                return vec![(0, Does::Write(one)), (1, Does::Write(other))];
+            (ObjectUnderTest::Registers, 5) => {
+                return vec![(0, KeyOp::Write(one)), (1, KeyOp::Write(other))];
             }
-            (Of::CasRegister | Of::Texts | Of::Registers, _) => Does::Write(one),
+            (
+                ObjectUnderTest::CasRegister | ObjectUnderTest::Texts | ObjectUnderTest::Registers,
+                _,
+            ) => KeyOp::Write(one),
         };
-        let single = matches!(self.of, Of::CasRegister | Of::Register);
+        let single = matches!(
+            self.of,
+            ObjectUnderTest::CasRegister | ObjectUnderTest::Register
+        );
         vec![(if single { 0 } else { key }, does)]
     }
 
     fn value(&self, held: &[u8]) -> String {
         match (self.of, held) {
-            (Of::Texts, _) => {
+            (ObjectUnderTest::Texts, _) => {
                 let letters = held.iter().map(|value| char::from(b'a' + value));
                 format!("\"{}\"", letters.collect::<String>())
             }
@@ -131,21 +137,21 @@ impl Recorder {
         }
     }
 
-    fn step(&self, does: &Does) -> (&'static str, String) {
+    fn step(&self, does: &KeyOp) -> (&'static str, String) {
         match does {
-            Does::Read(None) => ("r", "nil".to_owned()),
-            Does::Read(Some(told)) => ("r", self.value(told)),
-            Does::Write(value) => ("w", self.value(&[*value])),
-            Does::Append(value) => ("a", self.value(&[*value])),
-            Does::Swap(from, to) => ("c", format!("[{from} {to}]")),
+            KeyOp::Read(None) => ("r", "nil".to_owned()),
+            KeyOp::Read(Some(told)) => ("r", self.value(told)),
+            KeyOp::Write(value) => ("w", self.value(&[*value])),
+            KeyOp::Append(value) => ("a", self.value(&[*value])),
+            KeyOp::Swap(from, to) => ("c", format!("[{from} {to}]")),
         }
     }
 
-    fn write(&mut self, process: usize, stage: &str, call: &[(usize, Does)]) {
+    fn write(&mut self, process: usize, stage: &str, call: &[(usize, KeyOp)]) {
         self.moments += 1;
         let (key, (name, value)) = (call[0].0, self.step(&call[0].1));
         let what = match (self.of, name) {
-            (Of::Registers, _) => {
+            (ObjectUnderTest::Registers, _) => {
                 let steps = call.iter().map(|(key, does)| {
                     let (name, value) = self.step(does);
                     format!("[:{name} {key} {value}]")
@@ -153,9 +159,9 @@ impl Recorder {
                 let steps = steps.collect::<Vec<_>>().join(" ");
                 format!(":f :txn, :value [{steps}]")
             }
-            (Of::Texts, "r") => format!(":f :get, :key {key}, :value {value}"),
-            (Of::Texts, "w") => format!(":f :put, :key {key}, :value {value}"),
-            (Of::Texts, _) => format!(":f :append, :key {key}, :value {value}"),
+            (ObjectUnderTest::Texts, "r") => format!(":f :get, :key {key}, :value {value}"),
+            (ObjectUnderTest::Texts, "w") => format!(":f :put, :key {key}, :value {value}"),
+            (ObjectUnderTest::Texts, _) => format!(":f :append, :key {key}, :value {value}"),
             (_, "r") => format!(":f :read, :value {value}"),
             (_, "w") => format!(":f :write, :value {value}"),
             (_, _) => format!(":f :cas, :value {value}"),
@@ -164,11 +170,11 @@ impl Recorder {
         self.text.push_str(&line);
     }
 
-    /// Carries out an operation; what it was told may be a lie.
-    fn carry_out(&mut self, open: &mut Open, (_, _, _, lie, _, luck): Choice) {
+    /// Executes an operation. The recorded result may be wrong on purpose.
+    fn carry_out(&mut self, open: &mut OpenCall, (_, _, _, lie, _, luck): Choice) {
         let mut call = open.call.clone();
         for (key, does) in &mut call {
-            if let Does::Read(told) = does {
+            if let KeyOp::Read(told) = does {
                 let truth = self.held[*key].clone();
                 *told = Some(if luck < 6 { vec![lie] } else { truth });
             }
@@ -179,7 +185,7 @@ impl Recorder {
         open.call = call;
     }
 
-    fn end(&mut self, process: usize, open: &Open, known: bool) {
+    fn end(&mut self, process: usize, open: &OpenCall, known: bool) {
         let worked = open.worked.unwrap_or(true);
         let stage = match known {
             true if !worked => "fail",
@@ -192,10 +198,10 @@ impl Recorder {
         }
     }
 
-    fn keep(&mut self, open: &Open, known: bool) {
+    fn keep(&mut self, open: &OpenCall, known: bool) {
         let mut does = open.call.clone();
         for (_, does) in &mut does {
-            if let (Does::Read(told), false) = (does, known) {
+            if let (KeyOp::Read(told), false) = (does, known) {
                 *told = None;
             }
         }
@@ -203,22 +209,23 @@ impl Recorder {
             client_id: None,
             call_time: open.began as i64,
             return_time: if known { self.moments as i64 } else { i64::MAX },
-            op: Call { does, known },
+            op: TestCall { does, known },
             metadata: None,
         });
     }
 }
 
-/// The history that comes of choices.
-fn recorded(of: Of, choices: &[Choice]) -> Recorder {
-    let mut recorder = Recorder {
+/// Builds the history for a list of choices.
+fn recorded(of: ObjectUnderTest, choices: &[Choice]) -> HistoryRecorder {
+    let mut recorder = HistoryRecorder {
         of,
         text: String::new(),
         calls: Vec::new(),
         held: Default::default(),
         moments: 0,
     };
-    let mut processes: Vec<(usize, Option<Open>)> = (0..4).map(|number| (number, None)).collect();
+    let mut processes: Vec<(usize, Option<OpenCall>)> =
+        (0..4).map(|number| (number, None)).collect();
     for choice in choices {
         let (number, open) = &mut processes[choice.0];
         let lost = choice.5 > 36;
@@ -228,7 +235,7 @@ fn recorded(of: Of, choices: &[Choice]) -> Recorder {
                 recorder.write(*number, "invoke", &call);
                 let began = recorder.moments;
                 let worked = None;
-                *open = Some(Open {
+                *open = Some(OpenCall {
                     began,
                     call,
                     worked,
@@ -255,7 +262,12 @@ fn recorded(of: Of, choices: &[Choice]) -> Recorder {
 
 #[test]
 fn histories_of_both_kinds_are_tried() {
-    for of in [Of::CasRegister, Of::Register, Of::Texts, Of::Registers] {
+    for of in [
+        ObjectUnderTest::CasRegister,
+        ObjectUnderTest::Register,
+        ObjectUnderTest::Texts,
+        ObjectUnderTest::Registers,
+    ] {
         let mut runner = TestRunner::deterministic();
         let fine = (0..200).filter(|_| {
             let tree = choices().new_tree(&mut runner).expect("choices");
@@ -268,8 +280,8 @@ fn histories_of_both_kinds_are_tried() {
     }
 }
 
-/// Both checkers say the same.
-fn agree(of: Of, choices: &[Choice]) -> Result<(), TestCaseError> {
+/// Asserts that both checkers agree.
+fn agree(of: ObjectUnderTest, choices: &[Choice]) -> Result<(), TestCaseError> {
     let recorder = recorded(of, choices);
     let history = History::read(&recorder.text, &ParseOptions::default()).expect("a history");
     let ours = match history.judge() {
@@ -288,28 +300,28 @@ fn agree(of: Of, choices: &[Choice]) -> Result<(), TestCaseError> {
 proptest! {
     #[test]
     fn on_a_register_with_compare_and_set(choices in choices()) {
-        agree(Of::CasRegister, &choices)?;
+        agree(ObjectUnderTest::CasRegister, &choices)?;
     }
 
     #[test]
     fn on_a_register_whose_values_differ(choices in choices()) {
-        agree(Of::Register, &choices)?;
+        agree(ObjectUnderTest::Register, &choices)?;
     }
 
     // Porcupine's search is exponential in the number of concurrent appends.
     #[test]
     fn on_short_texts(choices in choices()) {
-        agree(Of::Texts, &choices[..choices.len().min(24)])?;
+        agree(ObjectUnderTest::Texts, &choices[..choices.len().min(24)])?;
     }
 
     #[test]
     #[ignore = "slow: Porcupine takes seconds on some histories"]
     fn on_texts(choices in choices()) {
-        agree(Of::Texts, &choices)?;
+        agree(ObjectUnderTest::Texts, &choices)?;
     }
 
     #[test]
     fn on_registers_that_are_written_together(choices in choices()) {
-        agree(Of::Registers, &choices)?;
+        agree(ObjectUnderTest::Registers, &choices)?;
     }
 }

@@ -434,7 +434,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_index_finds_what_a_look_at_each_connection_finds(
+        fn the_index_matches_a_linear_scan(
             steps in prop::collection::vec((0..100, any::<prop::sample::Index>(), 0_u16..2, any::<bool>()), 0..400)
         ) {
             let mut conns = ConnPool::default();

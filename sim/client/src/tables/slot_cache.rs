@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn known_nodes_are_gone_through_in_a_circle() {
+    fn known_nodes_wrap_around() {
         let (_, cache) = three();
         assert_eq!(cache.count(), 6);
         assert_eq!(cache.nth(0), Addr(0));

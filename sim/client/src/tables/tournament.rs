@@ -95,7 +95,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_finds_what_a_look_at_each_entrant_finds(
+        fn the_tree_matches_a_linear_scan(
             steps in prop::collection::vec((0_usize..20, prop::option::of(0_u64..50), 0_u64..50), 0..100)
         ) {
             let mut tree = TournamentTree::default();

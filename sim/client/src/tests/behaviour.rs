@@ -1,10 +1,10 @@
-//! What sets the policies apart.
+//! The behaviour that distinguishes the families of presets.
 
 use super::*;
 
 #[test]
 fn a_fresh_connection_costs_three_round_trips() {
-    let mut rig = Rig::preset("no-capa", sets(), 2);
+    let mut rig = ClientRig::preset("no-capa", sets(), 2);
     rig.spec.policy.capa = true;
     rig.run(ms(10), |_, command, _| served(command));
     let sends = rig.sends();
@@ -16,7 +16,7 @@ fn a_fresh_connection_costs_three_round_trips() {
 
 #[test]
 fn a_server_without_the_capability_is_tolerated() {
-    let mut rig = Rig::preset("warm", sets(), 1);
+    let mut rig = ClientRig::preset("warm", sets(), 1);
     rig.spec.policy.readonly = true;
     rig.run(ms(10), |_, command, _| match command {
         Command::ClientCapa => error(ErrorKind::UnknownCapa),
@@ -28,7 +28,7 @@ fn a_server_without_the_capability_is_tolerated() {
 
 #[test]
 fn p1_dials_for_each_hop_and_keeps_old_connections_for_5_s() {
-    let mut rig = Rig::preset("valkey-go", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-go", sets(), 1);
     rig.run(ms(3_000), window(ms(20)));
     let ended = rig.ended();
     let (outcome, hops, bounces) = ended[0];
@@ -44,7 +44,7 @@ fn p1_dials_for_each_hop_and_keeps_old_connections_for_5_s() {
 
 #[test]
 fn p1_shares_one_dial_among_concurrent_redirects() {
-    let mut rig = Rig::new(policy("valkey-go").expect("known"), busy(10, sets(), 10));
+    let mut rig = ClientRig::new(policy("valkey-go").expect("known"), busy(10, sets(), 10));
     rig.run(ms(100), window(ms(0)));
     assert_eq!(rig.dials(), [(ms(0), OLD), (ms(3), NEW)]);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0); 10]);
@@ -53,7 +53,7 @@ fn p1_shares_one_dial_among_concurrent_redirects() {
 
 #[test]
 fn p1_goes_back_to_the_old_primary_when_the_dial_fails() {
-    let mut rig = Rig::preset("valkey-go", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-go", sets(), 1);
     rig.down = vec![NEW];
     rig.run(ms(50), window(ms(0)));
     assert!(rig.ended().is_empty());
@@ -69,7 +69,7 @@ fn p1_goes_back_to_the_old_primary_when_the_dial_fails() {
 
 #[test]
 fn p2_sends_five_times_and_surfaces() {
-    let mut rig = Rig::preset("valkey-java", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-java", sets(), 1);
     rig.run(ms(1_000), window(ms(500)));
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 4, 3)]);
     assert_eq!(rig.count(CommandKind::Set), 5);
@@ -78,17 +78,17 @@ fn p2_sends_five_times_and_surfaces() {
 }
 
 #[test]
-fn p2_ignores_redirects_of_a_pool_that_it_has_left() {
-    let mut rig = Rig::new(policy("valkey-java").expect("known"), busy(2, sets(), 2));
+fn p2_ignores_redirects_on_an_abandoned_pool() {
+    let mut rig = ClientRig::new(policy("valkey-java").expect("known"), busy(2, sets(), 2));
     rig.spec.workload.connections = 2;
     let mut first = true;
     rig.run(ms(100), |addr, command, _| match command {
-        Command::Set(..) if addr == OLD && std::mem::take(&mut first) => Does::Silence,
+        Command::Set(..) if addr == OLD && std::mem::take(&mut first) => ServerResponse::Silence,
         Command::Set(..) if addr == OLD => redirect(NEW),
         _ => served(command),
     });
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
-    // The one that was held is redirected to where it already is: no hop, no new pool.
+    // The delayed command is redirected to the client's current node: no hop and no new pool.
     let before = rig.dials().len();
     let tag = rig.log.iter().find_map(|(_, effect)| match effect {
         Effect::Send(slot, request) if matches!(request.command, Command::Set(..)) => {
@@ -116,10 +116,10 @@ fn p2_ignores_redirects_of_a_pool_that_it_has_left() {
 
 #[test]
 fn p3_sleeps_before_it_moves() {
-    let mut rig = Rig::preset("valkey-swift", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-swift", sets(), 1);
     rig.run(ms(1_000), window(ms(2_000)));
     assert_eq!(rig.client.primary(), OLD);
-    let reason = |rig: &Rig| {
+    let reason = |rig: &ClientRig| {
         let pending = rig.client.oldest_open().expect("open");
         pending.reason(rig.now, &rig.addresses)
     };
@@ -142,7 +142,7 @@ fn p3_sleeps_before_it_moves() {
 
 #[test]
 fn p4_follows_per_command_by_warm_connections() {
-    let mut rig = Rig::preset("redisson", sets(), 2);
+    let mut rig = ClientRig::preset("redisson", sets(), 2);
     rig.run(ms(1_000), window(ms(20)));
     // Sent at 2, 3, 4 … ms; `old` at even ones.
     assert_eq!(
@@ -158,7 +158,7 @@ fn p4_follows_per_command_by_warm_connections() {
 
 #[test]
 fn p4s_sends_to_the_same_node_again() {
-    let mut rig = Rig::preset("redisson-single", sets(), 1);
+    let mut rig = ClientRig::preset("redisson-single", sets(), 1);
     rig.run(ms(30), window(ms(0)));
     assert!(rig.ended().is_empty());
     assert_eq!(rig.dials(), [(ms(0), OLD)]);
@@ -168,7 +168,7 @@ fn p4s_sends_to_the_same_node_again() {
 #[test]
 fn p5_surfaces_after_its_cap() {
     for (name, cap) in [("cap-1", 1), ("cap-3", 3), ("cap-5", 5), ("cap-16", 16)] {
-        let mut rig = Rig::preset(name, sets(), 1);
+        let mut rig = ClientRig::preset(name, sets(), 1);
         rig.run(ms(1_000), window(ms(500)));
         assert_eq!(rig.ended(), [(CommandOutcome::Redirect, cap, cap - 1)]);
         assert_eq!(rig.count(CommandKind::Set), cap as usize + 1);
@@ -181,14 +181,14 @@ fn p6_retries_readonly_at_the_same_address_or_reports_it() {
         Command::Set(..) => error(ErrorKind::ReadOnly),
         _ => served(command),
     };
-    let mut rig = Rig::preset("go-redis", sets(), 1);
+    let mut rig = ClientRig::preset("go-redis", sets(), 1);
     rig.run(ms(5_000), readonly);
     let failed = (CommandOutcome::Error(ErrorKind::ReadOnly), 0, 0);
     assert_eq!(rig.ended(), [failed]);
     assert_eq!(rig.count(CommandKind::Set), 4);
     assert_eq!(rig.count(CommandKind::ClientCapa), 0);
     assert_eq!(rig.dials(), [(ms(0), OLD)]);
-    let mut rig = Rig::preset("no-capa", sets(), 1);
+    let mut rig = ClientRig::preset("no-capa", sets(), 1);
     rig.run(ms(5_000), readonly);
     assert_eq!(rig.ended(), [failed]);
     assert_eq!(rig.count(CommandKind::Set), 1);
@@ -196,11 +196,11 @@ fn p6_retries_readonly_at_the_same_address_or_reports_it() {
 
 #[test]
 fn rediscovery_finds_the_primary() {
-    let mut rig = Rig::preset("no-capa-rediscover", sets(), 2);
+    let mut rig = ClientRig::preset("no-capa-rediscover", sets(), 2);
     rig.run(ms(5_000), |addr, command, now| match command {
         Command::Set(..) if addr == OLD => error(ErrorKind::ReadOnly),
         Command::Role if addr == OLD || now < ms(300) => {
-            Does::Reply(role(Role::Replica, Some(other(addr))))
+            ServerResponse::Reply(role(Role::Replica, Some(other(addr))))
         }
         _ => served(command),
     });
@@ -211,47 +211,47 @@ fn rediscovery_finds_the_primary() {
 }
 
 #[test]
-fn p7_asks_round_and_round_without_delay() {
+fn p7_loops_on_role_without_delay() {
     let ping = Mix {
         ping: 1,
         ..Mix::default()
     };
     let replicas = |addr: Addr, command: Command, now: Time| match command {
         Command::Role if now < ms(30_100) || addr == OLD => {
-            Does::Reply(role(Role::Replica, Some(other(addr))))
+            ServerResponse::Reply(role(Role::Replica, Some(other(addr))))
         }
         _ => served(command),
     };
-    let mut rig = Rig::preset("valkey-swift-refresh", ping, 1);
+    let mut rig = ClientRig::preset("valkey-swift-refresh", ping, 1);
     rig.run(ms(40_000), replicas);
     let roles = rig.count(CommandKind::Role);
     assert!((95..=102).contains(&roles), "{roles} in 100 round trips");
     assert_eq!(rig.client.primary(), NEW);
-    let mut rig = Rig::preset("rediscover", ping, 1);
+    let mut rig = ClientRig::preset("rediscover", ping, 1);
     rig.run(ms(2_400), replicas);
     assert_eq!(rig.count(CommandKind::Role), 2, "at 1 s and 1.28 s later");
 }
 
 #[test]
 fn p8_reports_and_its_application_may_retry() {
-    let mut rig = Rig::preset("valkey-py", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-py", sets(), 1);
     rig.run(ms(1_000), window(ms(50)));
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 0, 0)]);
-    let mut rig = Rig::preset("valkey-py-retry", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-py-retry", sets(), 1);
     rig.run(ms(5_000), window(ms(50)));
     let (outcome, hops, bounces) = rig.ended()[0];
     assert_eq!(outcome, CommandOutcome::Served);
     assert!(hops >= 1 && bounces + 1 == hops);
-    let mut rig = Rig::preset("valkey-py-retry", sets(), 1);
+    let mut rig = ClientRig::preset("valkey-py-retry", sets(), 1);
     rig.run(ms(60_000), window(ms(60_000)));
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 10, 9)]);
 }
 
 #[test]
-fn p9_waits_when_it_is_sent_back() {
-    let mut guarded = Rig::preset("bounce-guard", sets(), 1);
+fn p9_waits_after_a_bounce() {
+    let mut guarded = ClientRig::preset("bounce-guard", sets(), 1);
     guarded.run(ms(5_000), window(ms(200)));
-    let mut plain = Rig::preset("warm", sets(), 1);
+    let mut plain = ClientRig::preset("warm", sets(), 1);
     plain.run(ms(5_000), window(ms(200)));
     let (waits, storms) = (guarded.ended()[0], plain.ended()[0]);
     assert_eq!(
@@ -261,7 +261,7 @@ fn p9_waits_when_it_is_sent_back() {
     assert_eq!(storms.1, 199);
     assert!((3..=20).contains(&waits.1), "{waits:?}");
     // The first hop is no bounce and is followed at once.
-    let mut healthy = Rig::preset("bounce-guard", sets(), 1);
+    let mut healthy = ClientRig::preset("bounce-guard", sets(), 1);
     healthy.run(ms(4), window(ms(0)));
     assert_eq!(healthy.ended(), [(CommandOutcome::Served, 1, 0)]);
 }

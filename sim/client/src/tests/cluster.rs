@@ -1,13 +1,13 @@
-//! Clients of a cluster: where commands go, and what MOVED, ASK and errors lead to.
+//! Cluster clients: routing, and the handling of `MOVED`, `ASK` and errors.
 
 use super::*;
 use crate::event::ClientEvent;
 
-pub(super) fn moved(slot: u16, to: Addr) -> Does {
+pub(super) fn moved(slot: u16, to: Addr) -> ServerResponse {
     redirect_by(RedirectKind::Moved(HashSlot(slot)), to)
 }
 
-pub(super) fn ask(slot: u16, to: Addr) -> Does {
+pub(super) fn ask(slot: u16, to: Addr) -> ServerResponse {
     redirect_by(RedirectKind::Ask(HashSlot(slot)), to)
 }
 
@@ -26,9 +26,9 @@ fn upper(slot: HashSlot) -> bool {
     slot.0 >= 8_192
 }
 
-/// A node of a cluster in which the lower half of the slots is `lower`'s and the upper half
-/// `upper_half`'s: it serves what is its own and redirects the rest.
-fn sharded(lower: Addr, upper_half: Addr) -> impl FnMut(Addr, Command, Time) -> Does {
+/// A cluster node that serves its own slots and redirects the rest. `lower` owns the lower half of
+/// the slots and `upper_half` the upper.
+fn sharded(lower: Addr, upper_half: Addr) -> impl FnMut(Addr, Command, Time) -> ServerResponse {
     move |addr, command, _| match slot_of(command) {
         None => served(command),
         Some(slot) => {
@@ -51,12 +51,12 @@ pub(super) fn policy_with(change: impl FnOnce(&mut Policy, &mut ClusterPolicy)) 
     policy
 }
 
-pub(super) fn writer(policy: Policy, count: u64) -> Rig {
-    Rig::new(policy, busy(1, sets(), count))
+pub(super) fn writer(policy: Policy, count: u64) -> ClientRig {
+    ClientRig::new(policy, busy(1, sets(), count))
 }
 
-/// Where commands about keys were sent.
-fn sent_to(rig: &Rig) -> Vec<(Addr, Command)> {
+/// Returns the destinations of the commands that have keys.
+fn sent_to(rig: &ClientRig) -> Vec<(Addr, Command)> {
     let mut open = BTreeMap::new();
     let mut sent = Vec::new();
     for (_, effect) in &rig.log {
@@ -71,7 +71,7 @@ fn sent_to(rig: &Rig) -> Vec<(Addr, Command)> {
     sent
 }
 
-fn hops(rig: &Rig) -> Vec<(RedirectKind, Addr)> {
+fn hops(rig: &ClientRig) -> Vec<(RedirectKind, Addr)> {
     let hop = |(_, effect): &(Time, Effect)| match effect {
         Effect::Note(ClientEvent::Hop { via, to, .. }) => Some((*via, *to)),
         _ => None,
@@ -79,7 +79,7 @@ fn hops(rig: &Rig) -> Vec<(RedirectKind, Addr)> {
     rig.log.iter().filter_map(hop).collect()
 }
 
-pub(super) fn served_all(rig: &Rig, count: usize) {
+pub(super) fn served_all(rig: &ClientRig, count: usize) {
     let ended = rig.ended();
     assert_eq!(ended.len(), count);
     for (outcome, ..) in ended {
@@ -104,13 +104,13 @@ fn nothing_is_sent_before_the_map_is_known_and_then_to_the_slot_s_owner() {
 }
 
 #[test]
-fn a_silent_seed_keeps_commands_waiting_and_the_wait_has_a_name() {
+fn commands_wait_for_the_topology_while_the_seed_is_silent() {
     let mut rig = writer(policy_with(|_, _| {}), 1);
     rig.down = vec![OLD];
     rig.run(ms(950), sharded(OLD, NEW));
     let pending = rig.client.oldest_open().expect("waits");
     assert_eq!(pending.waits, WaitReason::Topology);
-    // The seed is all that it knows: it tries again after each pause.
+    // The client knows only the seed, and retries it after each backoff.
     assert_eq!(rig.dials().len(), 10);
     rig.down.clear();
     rig.run(ms(2_000), sharded(OLD, NEW));
@@ -119,7 +119,7 @@ fn a_silent_seed_keeps_commands_waiting_and_the_wait_has_a_name() {
 
 #[test]
 fn moved_is_followed_at_once_and_corrects_its_slot_alone() {
-    // The shards have changed places since the map was drawn, and nobody gives a new one.
+    // The shards have swapped slots since the map was fetched, and it is never refreshed.
     let mut rig = writer(
         policy_with(|_, cluster| cluster.on_moved = RefreshPolicy::Never),
         200,
@@ -152,15 +152,15 @@ fn a_map_that_is_never_corrected_costs_a_hop_each_time() {
 }
 
 #[test]
-fn moved_renews_the_map_as_the_policy_says() {
+fn moved_refreshes_the_map_as_the_policy_says() {
     let asked = |refresh: RefreshPolicy| {
         let policy = policy_with(|_, cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = refresh;
         });
         let mut rig = writer(policy, 20);
-        // The answer stays wrong, so that each command is redirected: 20 in 40 ms or a little
-        // more, since each takes two round trips.
+        // The map stays wrong, so every command is redirected: 20 in a little over 40 ms, since
+        // each takes two round trips.
         rig.run(ms(1_000), sharded(NEW, OLD));
         served_all(&rig, 20);
         assert_eq!(hops(&rig).len(), 20);
@@ -174,7 +174,7 @@ fn moved_renews_the_map_as_the_policy_says() {
 }
 
 #[test]
-fn a_renewed_map_is_right_for_every_slot() {
+fn a_refreshed_map_is_right_for_every_slot() {
     let mut rig = writer(
         policy_with(|_, cluster| cluster.moved_corrects = false),
         100,
@@ -184,7 +184,7 @@ fn a_renewed_map_is_right_for_every_slot() {
     let mut servers = sharded(NEW, OLD);
     rig.run(ms(2_000), move |addr, command, now| {
         if command == Command::ClusterSlots && !std::mem::take(&mut first) {
-            return Does::Reply(Reply::Topology(swapped));
+            return ServerResponse::Reply(Reply::Topology(swapped));
         }
         servers(addr, command, now)
     });
@@ -210,7 +210,7 @@ fn ask_is_followed_after_asking_and_changes_nothing() {
     let mut rig = writer(policy_with(|_, _| {}), 3);
     let mut asked = false;
     rig.run(ms(1_000), move |addr, command, _| {
-        // The owner has given its keys away; the other serves only who asks first.
+        // The owner has migrated its keys; the other node serves them only after ASKING.
         match slot_of(command) {
             _ if command == Command::Asking => {
                 asked = true;
@@ -245,7 +245,7 @@ fn asking_goes_before_multi() {
         multi: 1,
         ..Mix::default()
     };
-    let mut rig = Rig::new(policy_with(|_, _| {}), busy(1, mix, 1));
+    let mut rig = ClientRig::new(policy_with(|_, _| {}), busy(1, mix, 1));
     let mut asked = false;
     rig.run(ms(1_000), move |addr, command, _| {
         asked |= command == Command::Asking;
@@ -359,7 +359,7 @@ fn tryagain_and_clusterdown_are_waited_out() {
 }
 
 #[test]
-fn clusterdown_makes_it_ask() {
+fn clusterdown_triggers_a_refresh() {
     let mut rig = writer(policy("redis-py-cluster").expect("known"), 1);
     let mut left = 2;
     rig.run(ms(2_000), move |_, command, _| {
@@ -386,7 +386,7 @@ fn a_dead_node_s_commands_go_where_the_new_map_says() {
     rig.down = vec![NEW];
     rig.run(ms(3_000), move |_, command, now| {
         if command == Command::ClusterSlots && now > ms(300) {
-            return Does::Reply(Reply::Topology(all_old));
+            return ServerResponse::Reply(Reply::Topology(all_old));
         }
         served(command)
     });
@@ -428,7 +428,7 @@ fn moved_to_one_s_own_address_is_resent_or_redialled() {
 fn pipelines_are_split_by_node_and_transactions_are_not() {
     let mut workload = busy(1, sets(), 40);
     workload.pipeline = 20;
-    let mut rig = Rig::new(policy_with(|_, _| {}), workload);
+    let mut rig = ClientRig::new(policy_with(|_, _| {}), workload);
     rig.run(ms(500), sharded(OLD, NEW));
     served_all(&rig, 40);
     assert_eq!(hops(&rig), []);
@@ -446,7 +446,7 @@ fn pipelines_are_split_by_node_and_transactions_are_not() {
         mget: 1,
         ..Mix::default()
     };
-    let mut rig = Rig::new(policy_with(|_, _| {}), busy(1, mix, 60));
+    let mut rig = ClientRig::new(policy_with(|_, _| {}), busy(1, mix, 60));
     rig.run(ms(1_000), sharded(OLD, NEW));
     served_all(&rig, 60);
     assert_eq!(hops(&rig), []);
@@ -462,17 +462,17 @@ fn pipelines_are_split_by_node_and_transactions_are_not() {
 fn a_pipeline_is_split_anew_after_a_lost_connection() {
     let mut workload = busy(1, sets(), 20);
     workload.pipeline = 20;
-    let mut rig = Rig::new(policy_with(|_, _| {}), workload);
+    let mut rig = ClientRig::new(policy_with(|_, _| {}), workload);
     let swapped = rig.topologies.keep(halves(NEW, OLD));
     let mut hung = false;
     let mut servers = sharded(NEW, OLD);
     rig.run(ms(1_000), move |addr, command, now| {
         if command == Command::ClusterSlots && hung {
-            return Does::Reply(Reply::Topology(swapped));
+            return ServerResponse::Reply(Reply::Topology(swapped));
         }
         if slot_of(command).is_some() && !hung {
             hung = true;
-            return Does::Hangs;
+            return ServerResponse::Hangs;
         }
         servers(addr, command, now)
     });
@@ -490,14 +490,14 @@ fn reads_go_to_replicas_where_the_policy_says_so() {
         policy.readonly = true;
         cluster.read_from = ReadFrom::Replicas;
     });
-    let mut rig = Rig::new(policy, busy(1, mix, 60));
+    let mut rig = ClientRig::new(policy, busy(1, mix, 60));
     let mut table = halves(OLD, OLD);
     for range in &mut table {
         range.replicas = vec![NEW];
     }
     let table = rig.topologies.keep(table);
     rig.run(ms(1_000), move |_, command, _| match command {
-        Command::ClusterSlots => Does::Reply(Reply::Topology(table)),
+        Command::ClusterSlots => ServerResponse::Reply(Reply::Topology(table)),
         _ => served(command),
     });
     served_all(&rig, 60);
@@ -512,7 +512,7 @@ fn reads_go_to_replicas_where_the_policy_says_so() {
 }
 
 #[test]
-fn it_asks_by_itself_until_the_drain() {
+fn periodic_refreshes_continue_until_the_drain() {
     let every = Some(Duration::secs(5));
     let mut rig = writer(policy_with(|_, cluster| cluster.every = every), 1);
     rig.run(ms(20_500), sharded(OLD, NEW));

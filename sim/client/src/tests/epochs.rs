@@ -1,23 +1,23 @@
-//! Redirects with epochs: what is followed, what is ignored, and for how long.
+//! Redirects with epochs: following newer ones and ignoring stale ones.
 
 use super::*;
 use crate::machine::epochs::MAX_IGNORED_REDIRECTS;
 use crate::{EpochPolicy, Policy};
 use rebound_server::valkey::Epoch;
 
-fn says(epoch: u32, to: Addr) -> Does {
+fn says(epoch: u32, to: Addr) -> ServerResponse {
     let mut said = Epoch::FIRST;
     for _ in 1..epoch {
         said = said.next();
     }
-    Does::Reply(Reply::Redirect(Redirect {
+    ServerResponse::Reply(Reply::Redirect(Redirect {
         epoch: Some(said),
         ..Redirect::new(RedirectKind::Redirect, to, Belief::default())
     }))
 }
 
-/// A hand-over from `old` to `new` that lasts until `until`: the demoted node knows more.
-fn hand_over(until: Time) -> impl FnMut(Addr, Command, Time) -> Does {
+/// A hand-over from `old` to `new` that lasts until `until`. The demoted node has the higher epoch.
+fn hand_over(until: Time) -> impl FnMut(Addr, Command, Time) -> ServerResponse {
     move |addr, command, now| {
         let data = matches!(command, Command::Get(_) | Command::Set(..));
         match (data, addr) {
@@ -28,7 +28,7 @@ fn hand_over(until: Time) -> impl FnMut(Addr, Command, Time) -> Does {
     }
 }
 
-fn ignored(rig: &Rig) -> Vec<Time> {
+fn ignored(rig: &ClientRig) -> Vec<Time> {
     let ignored = |(at, effect): &(Time, Effect)| {
         matches!(effect, Effect::Note(ClientEvent::Ignored { .. })).then_some(*at)
     };
@@ -36,7 +36,7 @@ fn ignored(rig: &Rig) -> Vec<Time> {
 }
 
 #[test]
-fn an_older_redirect_is_waited_out_at_the_node_that_says_it() {
+fn a_stale_redirect_is_retried_at_its_sender() {
     for name in [
         "warm",
         "valkey-go",
@@ -44,7 +44,7 @@ fn an_older_redirect_is_waited_out_at_the_node_that_says_it() {
         "valkey-java",
         "valkey-swift",
     ] {
-        let mut rig = Rig::preset(name, sets(), 1);
+        let mut rig = ClientRig::preset(name, sets(), 1);
         rig.run(ms(20_000), hand_over(ms(1_800)));
         let ended = rig.ended();
         assert_eq!(ended, [(CommandOutcome::Served, 1, 0)], "{name}");
@@ -54,7 +54,7 @@ fn an_older_redirect_is_waited_out_at_the_node_that_says_it() {
 
 #[test]
 fn the_wait_grows_to_half_a_second_and_has_jitter() {
-    let mut rig = Rig::preset("warm", sets(), 1);
+    let mut rig = ClientRig::preset("warm", sets(), 1);
     rig.run(ms(6_000), hand_over(ms(2_000)));
     let times = ignored(&rig);
     assert!((10..25).contains(&times.len()), "{times:?}");
@@ -68,7 +68,7 @@ fn the_wait_grows_to_half_a_second_and_has_jitter() {
 
 #[test]
 fn a_library_that_does_not_know_epochs_goes_back_and_forth() {
-    let mut rig = Rig::preset("warm", sets(), 1);
+    let mut rig = ClientRig::preset("warm", sets(), 1);
     rig.spec.policy.epochs = EpochPolicy::Ignore;
     rig.run(ms(100), hand_over(ms(20)));
     let (outcome, hops, bounces) = rig.ended()[0];
@@ -77,17 +77,17 @@ fn a_library_that_does_not_know_epochs_goes_back_and_forth() {
     assert!(ignored(&rig).is_empty());
 }
 
-/// The same number with another address is no news; with the same address it is what is known.
+/// An equal epoch is stale if the address differs, and is followed if the address is the known one.
 #[test]
 fn equal_epochs_agree_or_are_ignored() {
-    let mut rig = Rig::preset("warm", sets(), 1);
+    let mut rig = ClientRig::preset("warm", sets(), 1);
     rig.run(ms(500), |addr, command, now| match (command, addr) {
         (Command::Set(..), OLD) => says(2, NEW),
         (Command::Set(..), _) if now < ms(100) => says(2, OLD),
         _ => served(command),
     });
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
-    let mut rig = Rig::new(policy("valkey-go").expect("known"), busy(10, sets(), 10));
+    let mut rig = ClientRig::new(policy("valkey-go").expect("known"), busy(10, sets(), 10));
     rig.run(ms(100), hand_over(ms(0)));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0); 10]);
 }
@@ -95,7 +95,7 @@ fn equal_epochs_agree_or_are_ignored() {
 /// A newer redirect is followed, wherever it leads: back, if the failover was aborted.
 #[test]
 fn a_newer_redirect_leads_back() {
-    let mut rig = Rig::preset("warm", sets(), 1);
+    let mut rig = ClientRig::preset("warm", sets(), 1);
     rig.run(ms(1_000), |addr, command, now| match (command, addr) {
         (Command::Set(..), OLD) if now < ms(50) => says(2, NEW),
         (Command::Set(..), NEW) if now < ms(50) => says(1, OLD),
@@ -105,10 +105,10 @@ fn a_newer_redirect_leads_back() {
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 2, 1)]);
 }
 
-/// Epochs that no node knows any more do not hold a client for ever, and are forgotten.
+/// An epoch that no node has any more does not block a client forever.
 #[test]
-fn after_many_in_a_row_one_is_followed_all_the_same() {
-    let mut rig = Rig::preset("warm", sets(), 2);
+fn a_stale_redirect_is_followed_after_too_many_in_a_row() {
+    let mut rig = ClientRig::preset("warm", sets(), 2);
     rig.run(ms(60_000), |addr, command, now| match (command, addr) {
         (Command::Set(..), OLD) if now < ms(5) => says(9, NEW),
         (Command::Set(..), NEW) => says(1, OLD),
@@ -120,10 +120,10 @@ fn after_many_in_a_row_one_is_followed_all_the_same() {
     assert_eq!(ended[1], (CommandOutcome::Served, 0, 0));
 }
 
-/// The deadline of redirects ends ignoring too.
+/// `redirect_deadline` also limits the time spent ignoring redirects.
 #[test]
 fn the_redirect_deadline_applies() {
-    let mut rig = Rig::preset("warm", sets(), 1);
+    let mut rig = ClientRig::preset("warm", sets(), 1);
     rig.spec.policy = Policy {
         redirect_deadline: Some(Duration::millis(200)),
         ..rig.spec.policy.clone()

@@ -1,20 +1,20 @@
-//! Time-outs, resends and errors: what each parameter alone changes.
+//! The effect of each parameter for timeouts, resends and errors.
 
 use super::*;
 
 /// `no-capa` with changes; one worker that writes `count` times.
-fn writer(change: impl FnOnce(&mut Policy), count: u64) -> Rig {
+fn writer(change: impl FnOnce(&mut Policy), count: u64) -> ClientRig {
     let mut policy = policy("no-capa").expect("known");
     change(&mut policy);
-    Rig::new(policy, busy(1, sets(), count))
+    ClientRig::new(policy, busy(1, sets(), count))
 }
 
-fn outcomes(rig: &Rig) -> Vec<CommandOutcome> {
+fn outcomes(rig: &ClientRig) -> Vec<CommandOutcome> {
     let ended = rig.ended();
     ended.into_iter().map(|(outcome, ..)| outcome).collect()
 }
 
-fn when_ended(rig: &Rig) -> Vec<Time> {
+fn when_ended(rig: &ClientRig) -> Vec<Time> {
     let end = |(at, effect): &(Time, Effect)| {
         matches!(effect, Effect::Note(ClientEvent::Ended { .. })).then_some(*at)
     };
@@ -22,7 +22,7 @@ fn when_ended(rig: &Rig) -> Vec<Time> {
 }
 
 /// Answers the first `count` writes with `does`, and serves the others.
-fn at_first(count: u32, does: Does) -> impl FnMut(Addr, Command, Time) -> Does {
+fn at_first(count: u32, does: ServerResponse) -> impl FnMut(Addr, Command, Time) -> ServerResponse {
     let mut left = count;
     move |_, command, _| match command {
         Command::Set(..) if left > 0 => {
@@ -37,27 +37,27 @@ fn at_first(count: u32, does: Does) -> impl FnMut(Addr, Command, Time) -> Does {
 #[test]
 fn without_a_limit_a_reply_is_waited_for_forever() {
     let mut limited = writer(|policy| policy.timeout_resends = Some(0), 1);
-    limited.run(ms(100_000), at_first(9, Does::Silence));
+    limited.run(ms(100_000), at_first(9, ServerResponse::Silence));
     assert_eq!(outcomes(&limited), [CommandOutcome::TimedOut]);
     let mut patient = writer(|policy| policy.command_timeout = None, 1);
-    patient.run(ms(100_000), at_first(9, Does::Silence));
+    patient.run(ms(100_000), at_first(9, ServerResponse::Silence));
     assert_eq!(outcomes(&patient), []);
     // The end of the load closes pops that would wait forever, and nothing else.
     patient.schedule(patient.now, None, Input::Drain);
-    patient.run(ms(200_000), at_first(9, Does::Silence));
+    patient.run(ms(200_000), at_first(9, ServerResponse::Silence));
     assert_eq!(outcomes(&patient), []);
     assert_eq!(patient.open(), 1);
 }
 
 #[test]
-fn a_time_out_closes_the_connection_or_leaves_it_open() {
+fn a_timeout_closes_the_connection_or_leaves_it_open() {
     let run = |on_timeout| {
         let change = |policy: &mut Policy| {
             policy.on_timeout = on_timeout;
             policy.timeout_resends = Some(0);
         };
         let mut rig = writer(change, 2);
-        rig.run(ms(20_000), at_first(1, Does::Silence));
+        rig.run(ms(20_000), at_first(1, ServerResponse::Silence));
         let expected = [CommandOutcome::TimedOut, CommandOutcome::Served];
         assert_eq!(outcomes(&rig), expected);
         rig
@@ -65,7 +65,7 @@ fn a_time_out_closes_the_connection_or_leaves_it_open() {
     assert_eq!(run(TimeoutAction::Close).dials().len(), 2);
     let mut kept = run(TimeoutAction::Keep);
     assert_eq!((kept.dials().len(), kept.closes().len()), (1, 0));
-    // The late reply is nobody's.
+    // The late reply is ignored.
     let late = kept.log.iter().find_map(|(_, effect)| match effect {
         Effect::Send(slot, request) if request.command.kind() == CommandKind::Set => {
             Some((*slot, request.tag))
@@ -77,12 +77,12 @@ fn a_time_out_closes_the_connection_or_leaves_it_open() {
 }
 
 #[test]
-fn a_time_out_that_keeps_the_connection_spares_the_other_commands_on_it() {
+fn a_timeout_that_keeps_the_connection_spares_its_other_commands() {
     let run = |on_timeout| {
         let mut policy = policy("no-capa").expect("known");
         policy.on_timeout = on_timeout;
         policy.timeout_resends = Some(0);
-        let mut rig = Rig::new(policy, busy(2, sets(), 3));
+        let mut rig = ClientRig::new(policy, busy(2, sets(), 3));
         // The first write and the third get no answer: the third is a millisecond younger.
         let mut writes = 0;
         rig.run(ms(20_000), move |_, command, _| {
@@ -90,7 +90,7 @@ fn a_time_out_that_keeps_the_connection_spares_the_other_commands_on_it() {
             if writes == 2 {
                 served(command)
             } else {
-                Does::Silence
+                ServerResponse::Silence
             }
         });
         outcomes(&rig)
@@ -109,12 +109,12 @@ fn a_command_that_cannot_be_sent_gives_up_in_time() {
         1,
     );
     rig.down = vec![OLD];
-    rig.run(ms(5_000), at_first(0, Does::Silence));
+    rig.run(ms(5_000), at_first(0, ServerResponse::Silence));
     assert_eq!(outcomes(&rig), [CommandOutcome::TimedOut]);
     assert_eq!(when_ended(&rig), [ms(1_234)]);
     let mut patient = writer(|_| {}, 1);
     patient.down = vec![OLD];
-    patient.run(ms(5_000), at_first(0, Does::Silence));
+    patient.run(ms(5_000), at_first(0, ServerResponse::Silence));
     assert_eq!(outcomes(&patient), []);
 }
 
@@ -125,7 +125,7 @@ fn resends_may_be_without_limit() {
         (None, CommandOutcome::Served),
     ] {
         let mut rig = writer(|policy| policy.timeout_resends = resends, 1);
-        rig.run(ms(1_000), at_first(50, Does::Hangs));
+        rig.run(ms(1_000), at_first(50, ServerResponse::Hangs));
         assert_eq!(outcomes(&rig), [outcome]);
     }
 }
@@ -152,9 +152,9 @@ fn readonly_may_lead_to_a_new_connection() {
     }
 }
 
-/// Each error has a parameter of its own, which says nothing about the others.
+/// Each error has its own parameter, which does not affect the others.
 #[test]
-fn errors_that_pass_are_retried_each_by_itself() {
+fn each_transient_error_has_its_own_retry_policy() {
     let retry = ErrorAction::Retry {
         attempts: 1,
         backoff: Backoff::constant(Duration::millis(40)),
@@ -172,7 +172,7 @@ fn errors_that_pass_are_retried_each_by_itself() {
         for (kind, _) in changes {
             let mut rig = writer(|policy| change(policy, retry), 1);
             rig.run(ms(1_000), at_first(1, error(kind)));
-            // LOADING and MASTERDOWN are as the other transient errors unless they are named.
+            // LOADING and MASTERDOWN follow `on_transient` unless they are set.
             let meant = kind == *own || (place == 3 && kind != ErrorKind::NoReplicas);
             let expected = if meant {
                 (CommandOutcome::Served, ms(3 + 40))
@@ -191,7 +191,7 @@ fn a_transaction_may_follow_fewer_redirects() {
         let mut policy = policy("warm").expect("known");
         policy.max_redirects = Some(9);
         policy.max_transaction_redirects = Some(2);
-        let mut rig = Rig::new(policy, busy(1, mix, 1));
+        let mut rig = ClientRig::new(policy, busy(1, mix, 1));
         rig.run(ms(1_000), |addr, command, _| match command.kind() {
             CommandKind::Set | CommandKind::Exec => redirect(other(addr)),
             _ => served(command),
@@ -233,7 +233,7 @@ fn waits_that_grow_exactly_differ_by_their_jitter() {
 fn a_resend_can_wait() {
     let wait = Duration::millis(70);
     let mut rig = writer(|policy| policy.resend_delay = Backoff::constant(wait), 1);
-    rig.run(ms(1_000), |_, _, _| Does::Hangs);
+    rig.run(ms(1_000), |_, _, _| ServerResponse::Hangs);
     assert_eq!(rig.dials()[1].0, rig.sends()[0].0 + RTT + wait);
     assert_eq!(outcomes(&rig), [CommandOutcome::Disconnected]);
 }

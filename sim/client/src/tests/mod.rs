@@ -1,7 +1,7 @@
-//! The client against hand-written servers: each reply is a function of address, command and
-//! time, each way takes half a millisecond, and nothing is lost unless a test says so.
+//! Tests of the client against scripted servers. Each reply is a function of address, command and
+//! time. The one-way latency is 0.5 ms, and nothing is lost unless a test says so.
 
-// A hand-written server names what it treats in its own way; the rest is the rest.
+// A scripted server matches only the commands that its test cares about.
 #![allow(clippy::wildcard_enum_match_arm)]
 
 mod behaviour;
@@ -47,36 +47,36 @@ pub(super) fn halves(lower: Addr, upper: Addr) -> Vec<TopologyRange> {
     vec![range(0, 8_191, lower), range(8_192, 16_383, upper)]
 }
 
-/// What a server does with a command.
+/// A scripted server's response to a command.
 #[derive(Copy, Clone, Debug, PartialEq)]
-pub(super) enum Does {
+pub(super) enum ServerResponse {
     Reply(Reply),
-    /// Nothing, ever.
+    /// Never replies.
     Silence,
     /// Closes the connection.
     Hangs,
 }
 
-pub(super) fn redirect(to: Addr) -> Does {
+pub(super) fn redirect(to: Addr) -> ServerResponse {
     redirect_by(RedirectKind::Redirect, to)
 }
 
-pub(super) fn redirect_by(kind: RedirectKind, to: Addr) -> Does {
+pub(super) fn redirect_by(kind: RedirectKind, to: Addr) -> ServerResponse {
     let redirect = Redirect::new(kind, to, Belief::default());
-    Does::Reply(Reply::Redirect(redirect))
+    ServerResponse::Reply(Reply::Redirect(redirect))
 }
 
-pub(super) fn error(kind: ErrorKind) -> Does {
-    Does::Reply(Reply::Error(kind))
+pub(super) fn error(kind: ErrorKind) -> ServerResponse {
+    ServerResponse::Reply(Reply::Error(kind))
 }
 
 pub(super) fn other(addr: Addr) -> Addr {
     if addr == OLD { NEW } else { OLD }
 }
 
-/// What a healthy primary answers.
-pub(super) fn served(command: Command) -> Does {
-    Does::Reply(match command.kind() {
+/// Returns the response of a healthy primary.
+pub(super) fn served(command: Command) -> ServerResponse {
+    ServerResponse::Reply(match command.kind() {
         CommandKind::Get => Reply::Value(WriteId(0)),
         CommandKind::MGet | CommandKind::Exec | CommandKind::BlPop => Reply::Array(1),
         CommandKind::Subscribe => Reply::Subscribed,
@@ -112,7 +112,7 @@ pub(super) fn role(role: Role, primary: Option<Addr>) -> Reply {
 }
 
 /// Both nodes redirect data commands to each other until `until`; then `new` serves.
-pub(super) fn window(until: Time) -> impl FnMut(Addr, Command, Time) -> Does {
+pub(super) fn window(until: Time) -> impl FnMut(Addr, Command, Time) -> ServerResponse {
     move |addr, command, now| {
         let data = matches!(command, Command::Get(_) | Command::Set(..));
         if data && (now < until || addr == OLD) {
@@ -123,8 +123,8 @@ pub(super) fn window(until: Time) -> impl FnMut(Addr, Command, Time) -> Does {
     }
 }
 
-/// A client with its surroundings.
-pub(super) struct Rig {
+/// A client with a simulated network and clock.
+pub(super) struct ClientRig {
     pub client: Client,
     pub spec: ClientSpec,
     pub chooser: Chooser,
@@ -133,21 +133,21 @@ pub(super) struct Rig {
     pub addresses: AddressBook,
     pub topologies: Topologies,
     pub now: Time,
-    /// Everything that the client wanted, and when.
+    /// Every effect of the client, with its time.
     pub log: Vec<(Time, Effect)>,
     queue: BTreeMap<(Time, u64), (Option<u64>, Input)>,
     serial: u64,
     inputs: u64,
-    /// Connections by slot: where to, and a number of their own.
+    /// The address and a unique ID of the connection in each slot.
     conns: BTreeMap<u32, (Addr, u64)>,
     /// Addresses that refuse connections.
     pub down: Vec<Addr>,
-    /// Whether the general rules take every input, and the routine none.
+    /// If true, every input takes the general path.
     pub without_routine: bool,
 }
 
-impl Rig {
-    pub(super) fn new(policy: Policy, workload: Workload) -> Rig {
+impl ClientRig {
+    pub(super) fn new(policy: Policy, workload: Workload) -> ClientRig {
         let mut chooser = Chooser::default();
         let streams = (chooser.stream("workload"), chooser.stream("policy"));
         chooser.reset(7);
@@ -167,7 +167,7 @@ impl Rig {
         let sentinels = ["sentinel/0", "sentinel/1"].map(|name| addresses.intern(name, 26379));
         let first = sentinels[0].clone().expect("room");
         let spec = spec.with_sentinels(first, 2);
-        Rig {
+        ClientRig {
             client,
             spec,
             chooser,
@@ -187,11 +187,11 @@ impl Rig {
     }
 
     /// A preset whose one worker issues `count` commands back to back.
-    pub(super) fn preset(name: &str, mix: Mix, count: u64) -> Rig {
-        Rig::new(policy(name).expect("known"), busy(1, mix, count))
+    pub(super) fn preset(name: &str, mix: Mix, count: u64) -> ClientRig {
+        ClientRig::new(policy(name).expect("known"), busy(1, mix, count))
     }
 
-    /// Hands the client an input; what it wants is noted down and returned.
+    /// Gives the client an input, and logs and returns its effects.
     pub(super) fn input(&mut self, input: Input) -> Vec<Effect> {
         self.inputs += 1;
         assert!(
@@ -227,8 +227,12 @@ impl Rig {
         self.queue.insert((at, self.serial), (conn, input));
     }
 
-    /// Lets the client live until `until` (or until nothing is pending).
-    pub(super) fn run(&mut self, until: Time, mut serve: impl FnMut(Addr, Command, Time) -> Does) {
+    /// Runs the client until `until`, or until nothing is pending.
+    pub(super) fn run(
+        &mut self,
+        until: Time,
+        mut serve: impl FnMut(Addr, Command, Time) -> ServerResponse,
+    ) {
         if self.log.is_empty() {
             self.schedule(self.now, None, Input::Start);
         }
@@ -251,7 +255,11 @@ impl Rig {
         self.now = until;
     }
 
-    fn obey(&mut self, effect: Effect, serve: &mut impl FnMut(Addr, Command, Time) -> Does) {
+    fn obey(
+        &mut self,
+        effect: Effect,
+        serve: &mut impl FnMut(Addr, Command, Time) -> ServerResponse,
+    ) {
         match effect {
             Effect::Dial(slot, addr) => {
                 self.serial += 1;
@@ -267,9 +275,9 @@ impl Rig {
             Effect::Send(slot, request) => {
                 let (addr, conn) = self.conns[&slot.0];
                 let input = match serve(addr, request.command, self.now) {
-                    Does::Silence => return,
-                    Does::Hangs => Input::Closed(slot, Closing::Fin),
-                    Does::Reply(reply) => Input::Reply(slot, request.tag, reply),
+                    ServerResponse::Silence => return,
+                    ServerResponse::Hangs => Input::Closed(slot, Closing::Fin),
+                    ServerResponse::Reply(reply) => Input::Reply(slot, request.tag, reply),
                 };
                 self.schedule(self.now + RTT, Some(conn), input);
             }
@@ -284,7 +292,7 @@ impl Rig {
         }
     }
 
-    /// How commands ended: outcome, hops, bounces.
+    /// Returns the outcome, hops and bounces of each completed command.
     pub(super) fn ended(&self) -> Vec<(CommandOutcome, u32, u32)> {
         let ended = |(_, effect): &(Time, Effect)| match effect {
             Effect::Note(ClientEvent::Ended {
@@ -298,7 +306,7 @@ impl Rig {
         self.log.iter().filter_map(ended).collect()
     }
 
-    /// When and where connections were dialled.
+    /// Returns the time and address of each dial.
     pub(super) fn dials(&self) -> Vec<(Time, Addr)> {
         let dial = |(at, effect): &(Time, Effect)| match effect {
             Effect::Dial(_, addr) => Some((*at, *addr)),
@@ -307,7 +315,7 @@ impl Rig {
         self.log.iter().filter_map(dial).collect()
     }
 
-    /// What was sent, and when.
+    /// Returns each request with its time.
     pub(super) fn sends(&self) -> Vec<(Time, Command)> {
         let send = |(at, effect): &(Time, Effect)| match effect {
             Effect::Send(_, request) => Some((*at, request.command)),

@@ -1,10 +1,10 @@
-//! Pipelines, transactions, blocking commands, time-outs, reconnecting, the end of a run.
+//! Pipelines, transactions, blocking commands, timeouts, reconnects and draining.
 
 use super::*;
 use crate::event::{ClientEvent, WriteRange};
 use rebound_server::valkey::{MessageId, Tag};
 
-fn ended_writes(rig: &Rig) -> Vec<WriteRange> {
+fn ended_writes(rig: &ClientRig) -> Vec<WriteRange> {
     let writes = |(_, effect): &(Time, Effect)| match effect {
         Effect::Note(ClientEvent::Ended { writes, .. }) => Some(*writes),
         _ => None,
@@ -13,12 +13,12 @@ fn ended_writes(rig: &Rig) -> Vec<WriteRange> {
 }
 
 /// A pipeline of four SETs; the second and third are redirected the first time.
-fn pipeline(batch: PipelineRetry) -> Rig {
+fn pipeline(batch: PipelineRetry) -> ClientRig {
     let mut policy = policy("warm").expect("known");
     policy.batch = batch;
     let mut workload = busy(1, sets(), 4);
     workload.pipeline = 4;
-    let mut rig = Rig::new(policy, workload);
+    let mut rig = ClientRig::new(policy, workload);
     let mut seen = 0;
     rig.run(ms(100), |addr, command, _| match command {
         Command::Set(..) if addr == OLD => {
@@ -61,7 +61,7 @@ fn transactions() -> Mix {
 fn a_transaction_is_one_command_with_writes_in_a_row() {
     let mut workload = busy(1, transactions(), 2);
     workload.transaction_size = 3;
-    let mut rig = Rig::new(policy("warm").expect("known"), workload);
+    let mut rig = ClientRig::new(policy("warm").expect("known"), workload);
     rig.run(ms(100), |_, command, _| served(command));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 0, 0); 2]);
     let range = |first| WriteRange {
@@ -73,27 +73,26 @@ fn a_transaction_is_one_command_with_writes_in_a_row() {
     assert_eq!(rig.count(CommandKind::Set), 4);
 }
 
-/// Release candidate 1: what is redirected inside MULTI is dropped and EXEC gives an empty
-/// array.
-fn rc1(addr: Addr, command: Command, _: Time) -> Does {
+/// 8.0.0-rc1 drops the commands that it redirects inside MULTI, and EXEC returns an empty array.
+fn rc1(addr: Addr, command: Command, _: Time) -> ServerResponse {
     match command {
         Command::Set(..) | Command::Get(_) if addr == OLD => redirect(NEW),
-        Command::Exec if addr == OLD => Does::Reply(Reply::Array(0)),
+        Command::Exec if addr == OLD => ServerResponse::Reply(Reply::Array(0)),
         _ => served(command),
     }
 }
 
 #[test]
-fn an_empty_exec_is_taken_for_success_only_by_those_who_do_not_look() {
-    let mut rig = Rig::preset("warm", transactions(), 1);
+fn an_empty_exec_succeeds_only_if_queued_replies_are_ignored() {
+    let mut rig = ClientRig::preset("warm", transactions(), 1);
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 0, 0)]);
     assert_eq!(rig.client.primary(), OLD);
-    let mut rig = Rig::preset("valkey-go", transactions(), 1);
+    let mut rig = ClientRig::preset("valkey-go", transactions(), 1);
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
     assert_eq!(rig.count(CommandKind::Exec), 2);
-    let mut rig = Rig::preset("valkey-java", transactions(), 1);
+    let mut rig = ClientRig::preset("valkey-java", transactions(), 1);
     rig.spec.policy.batch = PipelineRetry::Whole;
     rig.run(ms(100), rc1);
     assert_eq!(rig.ended(), [(CommandOutcome::Redirect, 0, 0)]);
@@ -108,10 +107,10 @@ fn an_aborted_exec_is_run_again_if_something_was_redirected() {
             _ => served(command),
         }
     };
-    let mut rig = Rig::preset("warm", transactions(), 1);
+    let mut rig = ClientRig::preset("warm", transactions(), 1);
     rig.run(ms(100), serve(true));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 1, 0)]);
-    let mut rig = Rig::preset("warm", transactions(), 1);
+    let mut rig = ClientRig::preset("warm", transactions(), 1);
     rig.run(ms(100), serve(false));
     let aborted = CommandOutcome::Error(ErrorKind::ExecAbort);
     assert_eq!(rig.ended(), [(aborted, 0, 0)]);
@@ -119,7 +118,7 @@ fn an_aborted_exec_is_run_again_if_something_was_redirected() {
 
 #[test]
 fn a_redirected_exec_leaves_a_connection_to_be_cleaned() {
-    let mut rig = Rig::preset("redisson", transactions(), 2);
+    let mut rig = ClientRig::preset("redisson", transactions(), 2);
     rig.run(ms(100), |addr, command, _| match command {
         Command::Exec if addr == OLD => redirect(NEW),
         _ => served(command),
@@ -141,7 +140,7 @@ fn nothing_gets_into_a_transaction() {
         set: 1,
         ..Mix::default()
     };
-    let mut rig = Rig::new(policy("no-capa").expect("known"), busy(8, mix, 200));
+    let mut rig = ClientRig::new(policy("no-capa").expect("known"), busy(8, mix, 200));
     rig.run(ms(2_000), |_, command, _| served(command));
     assert_eq!(rig.ended().len(), 200);
     // After MULTI come its two commands and EXEC, and nothing more until EXEC is answered.
@@ -167,11 +166,11 @@ fn nothing_gets_into_a_transaction() {
 }
 
 #[test]
-fn a_time_out_is_resent_on_a_new_connection() {
-    let mut rig = Rig::preset("redisson", sets(), 1);
+fn a_timed_out_command_is_resent_on_a_new_connection() {
+    let mut rig = ClientRig::preset("redisson", sets(), 1);
     rig.spec.policy.timeout_resends = Some(2);
     rig.run(ms(20_000), |_, command, _| match command {
-        Command::Set(..) => Does::Silence,
+        Command::Set(..) => ServerResponse::Silence,
         _ => served(command),
     });
     assert_eq!(rig.ended(), [(CommandOutcome::TimedOut, 0, 0)]);
@@ -187,11 +186,11 @@ fn a_lost_connection_is_dialled_again() {
         (1, CommandOutcome::Served),
         (0, CommandOutcome::Disconnected),
     ] {
-        let mut rig = Rig::preset("warm", sets(), 1);
+        let mut rig = ClientRig::preset("warm", sets(), 1);
         rig.spec.policy.timeout_resends = Some(resends);
         let mut first = true;
         rig.run(ms(100), |_, command, _| match command {
-            Command::Set(..) if std::mem::take(&mut first) => Does::Hangs,
+            Command::Set(..) if std::mem::take(&mut first) => ServerResponse::Hangs,
             _ => served(command),
         });
         assert_eq!(rig.ended(), [(outcome, 0, 0)]);
@@ -200,7 +199,7 @@ fn a_lost_connection_is_dialled_again() {
 
 #[test]
 fn an_address_that_refuses_is_given_up_after_some_attempts() {
-    let mut rig = Rig::preset("go-redis", sets(), 1);
+    let mut rig = ClientRig::preset("go-redis", sets(), 1);
     rig.down = vec![OLD];
     rig.run(ms(5_000), |_, command, _| served(command));
     assert_eq!(rig.ended(), [(CommandOutcome::Unreachable, 0, 0)]);
@@ -209,7 +208,7 @@ fn an_address_that_refuses_is_given_up_after_some_attempts() {
 
 #[test]
 fn a_redirect_to_nowhere_is_no_bounce() {
-    let mut rig = Rig::preset("warm", sets(), 1);
+    let mut rig = ClientRig::preset("warm", sets(), 1);
     rig.down = vec![Addr(2)];
     rig.run(ms(1_000), |addr, command, _| match command {
         Command::Set(..) if addr == OLD => redirect(Addr(2)),
@@ -223,8 +222,8 @@ fn a_redirect_to_nowhere_is_no_bounce() {
 }
 
 #[test]
-fn a_node_that_names_itself_sends_back() {
-    let mut rig = Rig::preset("cap-3", sets(), 1);
+fn a_redirect_to_its_sender_is_a_bounce() {
+    let mut rig = ClientRig::preset("cap-3", sets(), 1);
     rig.run(ms(100), |addr, command, _| match command {
         Command::Set(..) => redirect(addr),
         _ => served(command),
@@ -238,15 +237,15 @@ fn a_blocking_pop_has_its_own_connection_and_as_much_time_as_it_asked_for() {
         blpop: 1,
         ..Mix::default()
     };
-    let mut rig = Rig::preset("warm", mix, 1);
+    let mut rig = ClientRig::preset("warm", mix, 1);
     let silent = |_: Addr, command: Command, _: Time| match command {
-        Command::BlPop { .. } => Does::Silence,
+        Command::BlPop { .. } => ServerResponse::Silence,
         _ => served(command),
     };
     rig.run(ms(600_000), silent);
     assert_eq!(rig.dials().len(), 3);
     assert_eq!(rig.client.open_commands(), 1);
-    // The end of the load is no answer: that is the server's to give.
+    // Draining does not complete the pop; only the server's reply does.
     rig.input(Input::Drain);
     assert_eq!(rig.client.open_commands(), 1);
     let sent = rig.log.iter().find_map(|(_, effect)| match effect {
@@ -259,7 +258,7 @@ fn a_blocking_pop_has_its_own_connection_and_as_much_time_as_it_asked_for() {
     rig.input(Input::Reply(slot, tag, Reply::Nil));
     assert_eq!(rig.ended(), [(CommandOutcome::Served, 0, 0)]);
 
-    let mut rig = Rig::preset("no-capa", mix, 1);
+    let mut rig = ClientRig::preset("no-capa", mix, 1);
     rig.spec.workload.blpop_timeout = Duration::secs(1);
     rig.spec.policy.timeout_resends = Some(0);
     rig.run(ms(60_000), silent);
@@ -273,7 +272,7 @@ fn subscriptions_ignore_what_is_published() {
         subscribe: 1,
         ..Mix::default()
     };
-    let mut rig = Rig::preset("no-capa", mix, 1);
+    let mut rig = ClientRig::preset("no-capa", mix, 1);
     rig.run(ms(10), |_, command, _| served(command));
     rig.input(Input::Reply(
         ConnSlot(0),
@@ -297,7 +296,7 @@ fn nothing_is_issued_after_the_drain() {
     ] {
         let mut workload = busy(1, sets(), 1_000_000);
         workload.pace = pace;
-        let mut rig = Rig::new(policy("warm").expect("known"), workload);
+        let mut rig = ClientRig::new(policy("warm").expect("known"), workload);
         rig.schedule(ms(100), None, Input::Drain);
         rig.run(ms(50), |_, command, _| served(command));
         assert!(rig.client.issued > 20, "{}", rig.client.issued);

@@ -132,8 +132,7 @@ fn p6_knows_no_redirects() {
     assert_eq!(rediscover.refresh, None);
 }
 
-/// Each library has its own limits. A reply: how long it may take, and what becomes of the
-/// connection then; a command: how long it may wait to be sent, and how often it is sent again.
+/// Each library has its own reply timeout, timeout action, unsent timeout and resend limit.
 #[test]
 fn libraries_without_the_capability_differ_in_their_limits() {
     let limits = |name: &str| {
@@ -209,7 +208,7 @@ fn p8_surfaces() {
 }
 
 #[test]
-fn p9_waits_when_it_is_sent_back() {
+fn p9_waits_after_a_bounce() {
     let guard = get("bounce-guard").bounce_guard.expect("has a guard");
     let longest: Vec<u64> = (0..10).map(|k| guard.bounds(k).1.0 / 1_000_000).collect();
     assert_eq!(longest, [2, 4, 8, 16, 32, 64, 128, 256, 500, 500]);
@@ -315,7 +314,7 @@ fn more_libraries_know_clusters() {
 }
 
 #[test]
-fn what_was_read_is_a_parameter_and_was_read_once() {
+fn each_citation_names_a_parameter_once() {
     for preset in PRESETS {
         let parameters = preset.parameters();
         let mut read: Vec<_> = preset.citations().collect();

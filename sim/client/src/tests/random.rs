@@ -1,5 +1,5 @@
-//! Whatever servers and networks do, every command ends exactly once, and the same inputs give
-//! the same effects.
+//! Property tests against arbitrary servers: every command ends exactly once, and the same inputs
+//! give the same effects.
 
 use super::*;
 use proptest::prelude::*;
@@ -45,8 +45,8 @@ fn workload(pick: u8, policy: &Policy) -> Workload {
     workload
 }
 
-/// Servers that answer as the next number of `dice` says, and behave once those run out.
-fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Does + '_ {
+/// Servers that respond according to the next number of `dice`, and are healthy once it runs out.
+fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> ServerResponse + '_ {
     let mut dice = dice.iter();
     let redirect = move |to| {
         if cluster {
@@ -64,15 +64,17 @@ fn whim(dice: &[u8], cluster: bool) -> impl FnMut(Addr, Command, Time) -> Does +
             (50..60, Command::Del(..)) if cluster => cluster::ask(7, other(addr)),
             (50..60, Command::MGet(..)) if cluster => error(ErrorKind::TryAgain),
             (50..60, Command::Incr(..)) if cluster => error(ErrorKind::ClusterDown),
-            (60..65, _) => Does::Hangs,
-            (65..70, _) => Does::Silence,
+            (60..65, _) => ServerResponse::Hangs,
+            (65..70, _) => ServerResponse::Silence,
             (70..80, Command::Set(..) | Command::Exec) => error(ErrorKind::ReadOnly),
             (80..85, Command::BlPop { .. }) => error(ErrorKind::Unblocked),
             (85..90, _) => error(ErrorKind::Loading),
             (90..95, Command::Exec) => error(ErrorKind::ExecAbort),
-            (95..100, Command::Role) => Does::Reply(role(Role::Replica, Some(other(addr)))),
+            (95..100, Command::Role) => {
+                ServerResponse::Reply(role(Role::Replica, Some(other(addr))))
+            }
             (100..102, Command::Get(_)) => redirect(Addr(2)),
-            (102..140, Command::Sentinel(_)) => Does::Reply(named(NEW, roll < 120)),
+            (102..140, Command::Sentinel(_)) => ServerResponse::Reply(named(NEW, roll < 120)),
             _ => served(command),
         }
     }
@@ -85,14 +87,14 @@ fn impatient(preset: &Preset) -> Policy {
     policy
 }
 
-fn live(preset: usize, pick: u8, dice: &[u8]) -> Rig {
+fn live(preset: usize, pick: u8, dice: &[u8]) -> ClientRig {
     let policy = impatient(&PRESETS[preset % PRESETS.len()]);
     let workload = workload(pick, &policy);
     let mut serve = whim(dice, policy.cluster.is_some());
-    let mut rig = Rig::new(policy, workload);
+    let mut rig = ClientRig::new(policy, workload);
     rig.down = vec![Addr(2)];
     rig.run(ms(2_000), &mut serve);
-    // The address that nobody listened at is given to somebody, so that all can end.
+    // Start a server at the dead address, so that every command can complete.
     rig.down.clear();
     rig.run(ms(4_000_000), &mut serve);
     rig.schedule(rig.now, None, Input::Drain);
@@ -140,7 +142,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(20))]
 
     #[test]
-    fn the_routine_does_what_the_general_rules_do(
+    fn the_fast_path_matches_the_general_path(
         dice in prop::collection::vec(prop_oneof![any::<u8>(), Just(255)], 0..100),
         think in prop::sample::select(vec![2, 300_000, 30_000_000]),
         subscribes in prop::bool::weighted(0.2),
@@ -154,7 +156,7 @@ proptest! {
                 workload.commands = Some(60);
                 workload.mix.subscribe *= u32::from(subscribes);
                 let mut serve = whim(&dice, policy.cluster.is_some());
-                let mut rig = Rig { without_routine, ..Rig::new(policy, workload) };
+                let mut rig = ClientRig { without_routine, ..ClientRig::new(policy, workload) };
                 let looks: Vec<_> = (0..60).map(|look| {
                     rig.run(ms(look * look), &mut serve);
                     (rig.client.oldest_open(), rig.client.next_due())
@@ -174,7 +176,7 @@ fn a_reset_client_is_as_good_as_new() {
         let policy = impatient(named);
         let workload = workload(0, &policy);
         let mut serve = whim(&dice, policy.cluster.is_some());
-        let mut again = Rig::new(policy, workload);
+        let mut again = ClientRig::new(policy, workload);
         again.client = first.client;
         again.client.reset(Addr(0));
         again.down = vec![Addr(2)];
@@ -189,9 +191,9 @@ fn a_reset_client_is_as_good_as_new() {
 }
 
 #[test]
-fn every_preset_gets_into_its_routine() {
+fn every_preset_reaches_the_fast_path() {
     for preset in PRESETS.iter() {
-        let mut rig = Rig::new(preset.policy(), Workload::default());
+        let mut rig = ClientRig::new(preset.policy(), Workload::default());
         let waits_in_routine = (1..200).any(|until| {
             rig.run(ms(until), |_, command, _| served(command));
             rig.client.pending_on_fast_path().is_some()

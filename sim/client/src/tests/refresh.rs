@@ -1,10 +1,10 @@
-//! What makes a client of a cluster ask for the map, and how long it waits for the answer.
+//! The triggers and the timeout of slot map refreshes.
 
 use super::cluster::{policy_with, served_all, slot_of, writer};
 use super::*;
 
 #[test]
-fn each_sign_of_trouble_counts_by_itself() {
+fn each_refresh_trigger_is_independent() {
     let questions = |sign: Option<RefreshTrigger>, kind| {
         let retry = ErrorAction::Retry {
             attempts: 1,
@@ -22,7 +22,7 @@ fn each_sign_of_trouble_counts_by_itself() {
                 left -= 1;
                 return match kind {
                     Some(kind) => error(kind),
-                    None => Does::Hangs,
+                    None => ServerResponse::Hangs,
                 };
             }
             served(command)
@@ -48,9 +48,9 @@ fn each_sign_of_trouble_counts_by_itself() {
     }
 }
 
-/// Nothing limits other replies, so the seed's silence would last.
+/// Other replies have no timeout, so a silent seed would otherwise block the client forever.
 #[test]
-fn the_question_has_a_time_out_of_its_own() {
+fn a_refresh_has_its_own_timeout() {
     let asked = |ask_timeout| {
         let change = |policy: &mut Policy, cluster: &mut ClusterPolicy| {
             policy.command_timeout = None;
@@ -60,7 +60,7 @@ fn the_question_has_a_time_out_of_its_own() {
         let mut silent = true;
         rig.run(ms(9_000), move |_, command, _| {
             if command == Command::ClusterSlots && std::mem::take(&mut silent) {
-                return Does::Silence;
+                return ServerResponse::Silence;
             }
             served(command)
         });
@@ -71,7 +71,7 @@ fn the_question_has_a_time_out_of_its_own() {
 }
 
 #[test]
-fn questions_can_have_connections_of_their_own() {
+fn a_refresh_can_use_its_own_connection() {
     let made_and_open = |ask_over| {
         let policy = policy_with(|policy, cluster| {
             cluster.every = Some(Duration::millis(60));

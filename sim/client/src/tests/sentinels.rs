@@ -1,29 +1,29 @@
-//! Which Sentinels a library asks, and what it makes of their answers.
+//! The order in which libraries query Sentinels, and their handling of the replies.
 
 use super::*;
 
 /// A write while both Sentinels lead a failover and name a node that has this role. Returns the
 /// places of the Sentinels that were asked within `millis`.
-fn write(preset: &str, is: Role, millis: u64) -> (Vec<u16>, Rig) {
-    let mut rig = Rig::preset(preset, sets(), 1);
+fn write(preset: &str, is: Role, millis: u64) -> (Vec<u16>, ClientRig) {
+    let mut rig = ClientRig::preset(preset, sets(), 1);
     let (first, _) = rig.spec.sentinels;
     let mut asked = Vec::new();
     rig.run(ms(millis), |addr, command, _| match command {
         Command::Sentinel(_) => {
             asked.push(addr.0 - first.0);
-            Does::Reply(Reply::Sentinel(Answer::Primary {
+            ServerResponse::Reply(Reply::Sentinel(Answer::Primary {
                 node: NodeId(OLD.0),
                 down: false,
                 failing_over: true,
             }))
         }
-        Command::Role => Does::Reply(role(is, None)),
+        Command::Role => ServerResponse::Reply(role(is, None)),
         _ => served(command),
     });
     (asked, rig)
 }
 
-fn dials_of_old(rig: &Rig) -> usize {
+fn dials_of_old(rig: &ClientRig) -> usize {
     rig.dials().iter().filter(|(_, to)| *to == OLD).count()
 }
 
@@ -53,13 +53,13 @@ fn node_redis_waits_until_its_sentinel_has_ended_the_failover() {
 
 #[test]
 fn node_redis_dials_a_lost_node_while_it_asks() {
-    let mut rig = Rig::preset("node-redis-sentinel", sets(), 1);
+    let mut rig = ClientRig::preset("node-redis-sentinel", sets(), 1);
     let mut lost = false;
     rig.run(ms(500), |_, command, _| match command {
-        Command::Sentinel(_) => Does::Reply(named(OLD, lost)),
+        Command::Sentinel(_) => ServerResponse::Reply(named(OLD, lost)),
         Command::Set(..) => {
             lost = true;
-            Does::Hangs
+            ServerResponse::Hangs
         }
         _ => served(command),
     });
@@ -83,13 +83,15 @@ fn a_command_survives_when_the_known_primary_turns_out_to_be_a_replica() {
             every: Duration::micros(300),
             max_open: 100,
         };
-        let mut rig = Rig::new(preset.policy(), workload);
+        let mut rig = ClientRig::new(preset.policy(), workload);
         rig.run(ms(60_000), |addr, command, now| {
             let is_demoted = addr == OLD && now >= ms(10);
             match command {
-                Command::Sentinel(_) if now >= ms(50) => Does::Reply(named(NEW, false)),
-                Command::Role if is_demoted => Does::Reply(role(Role::Replica, Some(NEW))),
-                Command::Set(..) | Command::BlPop { .. } if is_demoted => Does::Hangs,
+                Command::Sentinel(_) if now >= ms(50) => ServerResponse::Reply(named(NEW, false)),
+                Command::Role if is_demoted => {
+                    ServerResponse::Reply(role(Role::Replica, Some(NEW)))
+                }
+                Command::Set(..) | Command::BlPop { .. } if is_demoted => ServerResponse::Hangs,
                 _ => served(command),
             }
         });

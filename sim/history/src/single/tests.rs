@@ -1,4 +1,4 @@
-//! Histories with and without an order, also against the tester of the `stateright` crate.
+//! Linearizable and non-linearizable histories, also compared with the `stateright` crate's tester.
 
 use proptest::prelude::*;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
@@ -33,7 +33,7 @@ fn verdict(history: &[Operation]) -> Result<bool, Undecided> {
 }
 
 #[test]
-fn reads_of_one_register_have_an_order() {
+fn reads_of_one_register_are_linearizable() {
     let history = [
         get(None, 0, 5),
         set(0, 10, 20),
@@ -47,7 +47,7 @@ fn reads_of_one_register_have_an_order() {
 }
 
 #[test]
-fn what_was_overwritten_cannot_be_read_again() {
+fn an_overwritten_value_cannot_be_read_again() {
     let mut history = vec![set(0, 0, 10), set(1, 20, 30), get(Some(0), 40, 41)];
     assert_eq!(verdict(&history), Ok(false));
     // While the second write is under way, both may be read, but not the old one after the new.
@@ -95,7 +95,7 @@ fn a_counter_goes_up_by_one() {
 }
 
 #[test]
-fn what_nobody_wrote_cannot_be_read() {
+fn an_unwritten_value_cannot_be_read() {
     assert_eq!(verdict(&[get(Some(7), 0, 1)]), Ok(false));
 }
 
@@ -108,7 +108,7 @@ fn many_writes_at_one_time_are_no_trouble() {
 }
 
 #[test]
-fn what_is_too_much_is_not_decided() {
+fn a_history_beyond_the_limits_is_undecided() {
     let many: Vec<Operation> = (0..129).map(|write| set(write, 0, 100)).collect();
     assert_eq!(verdict(&many), Err(Undecided::TooManyOpen(129)));
     let late = [
@@ -125,33 +125,33 @@ fn what_is_too_much_is_not_decided() {
     assert_eq!(is_linearizable(&late), Ok(false));
 }
 
-/// The register as `stateright` has it.
+/// The register as a `stateright` specification.
 #[derive(Clone, Debug)]
 struct Register(Option<u32>);
 
 #[derive(Clone, Debug)]
-enum Does {
+enum RegisterOp {
     Read,
     Write(u32),
     Remove,
 }
 
 impl SequentialSpec for Register {
-    type Op = Does;
-    /// What a read is told.
+    type Op = RegisterOp;
+    /// The result of a read.
     type Ret = Option<Option<u32>>;
 
-    fn invoke(&mut self, does: &Does) -> Self::Ret {
+    fn invoke(&mut self, does: &RegisterOp) -> Self::Ret {
         match does {
-            Does::Read => return Some(self.0),
-            Does::Write(write) => self.0 = Some(*write),
-            Does::Remove => self.0 = None,
+            RegisterOp::Read => return Some(self.0),
+            RegisterOp::Write(write) => self.0 = Some(*write),
+            RegisterOp::Remove => self.0 = None,
         }
         None
     }
 }
 
-/// What `stateright` says of a history: each operation is a thread of its own.
+/// Returns the verdict of `stateright`, with each operation on its own thread.
 fn reference(history: &[Operation]) -> bool {
     let mut boundaries: Vec<(Time, bool, usize)> = Vec::new();
     for (index, one) in history.iter().enumerate() {
@@ -164,10 +164,10 @@ fn reference(history: &[Operation]) -> bool {
     let mut tester = LinearizabilityTester::new(Register(None));
     for (_, ends, index) in boundaries {
         let (does, observed) = match history[index].action {
-            Action::Read(Value::Text(write)) => (Does::Read, Some(Some(write))),
-            Action::Read(_) => (Does::Read, Some(None)),
-            Action::Write(write) => (Does::Write(write), None),
-            Action::Remove => (Does::Remove, None),
+            Action::Read(Value::Text(write)) => (RegisterOp::Read, Some(Some(write))),
+            Action::Read(_) => (RegisterOp::Read, Some(None)),
+            Action::Write(write) => (RegisterOp::Write(write), None),
+            Action::Remove => (RegisterOp::Remove, None),
             Action::Increment(_) => unreachable!("not generated"),
         };
         if ends {
@@ -179,8 +179,8 @@ fn reference(history: &[Operation]) -> bool {
     tester.is_consistent()
 }
 
-/// An operation before it is known what it is told: what it does, when it begins, takes effect
-/// and ends, and whether its outcome is known.
+/// An operation without its result: the action, the times of its invocation, effect and completion,
+/// and whether its outcome is known.
 type Draft = (u8, u64, u64, u64, bool);
 
 fn drafts(most: usize) -> impl Strategy<Value = Vec<Draft>> {
@@ -194,7 +194,7 @@ fn drafts(most: usize) -> impl Strategy<Value = Vec<Draft>> {
     prop::collection::vec(draft, 1..most)
 }
 
-/// What a register makes of drafts: a history that has an order.
+/// Executes drafts on a register, which gives a linearizable history.
 fn carried_out(drafts: &[Draft]) -> Vec<Operation> {
     let mut order: Vec<usize> = (0..drafts.len()).collect();
     order.sort_by_key(|index| (drafts[*index].1 + drafts[*index].2, *index));
@@ -223,14 +223,14 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
-    fn what_one_register_did_has_an_order(drafts in drafts(60)) {
+    fn the_history_of_a_real_register_is_linearizable(drafts in drafts(60)) {
         prop_assert_eq!(verdict(&carried_out(&drafts)), Ok(true));
     }
 
-    /// With reads told something else, as often wrong as right: the same verdict as the tester
-    /// that tries every order.
+    /// With some reads corrupted, so that about half of the histories are wrong, the verdict
+    /// matches that of exhaustive search.
     #[test]
-    fn the_verdict_is_that_of_trying_every_order(
+    fn the_verdict_matches_exhaustive_search(
         drafts in drafts(8),
         lies in prop::collection::vec((0..8_usize, 0..9_usize), 0..3),
     ) {

@@ -10,7 +10,7 @@ use crate::script::Script;
 
 const VERSIONS: [&str; 4] = ["8.0.1", "8.1.1", "9.0.3", "9.1.0"];
 
-/// Bytes as the files have them.
+/// Escapes bytes as the dialogue files do.
 fn written(bytes: &[u8]) -> String {
     let greeting = r"(?s)(.\d+)\r\n\$6\r\nserver\r\n.*?\nmode\r\n(.*?)\$7\r\nmodules\r\n\*0\r\n";
     let bytes = Regex::new(greeting)

@@ -1,6 +1,6 @@
 //! Sessions of given steps, without sockets or a clock. `tests/cli/serve` has those with both.
 
 mod dialogues;
-mod hindsight;
+mod reconstruct;
 mod script;
 mod topology;

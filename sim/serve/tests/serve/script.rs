@@ -1,4 +1,4 @@
-//! What clients do, written down by hand.
+//! A builder of scripted sessions.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::world::Runner;
 use serde_json::{Value, json};
 
-/// Steps so far. Listeners have the ports from 6379 on, connections those from 50000 on.
+/// The steps so far. Listeners have ports from 6379 up, and connections from 50000 up.
 pub struct Script {
     setting: SessionConfig,
     steps: Vec<SessionStep>,
@@ -55,7 +55,7 @@ impl Script {
         self
     }
 
-    /// Opens a connection to the listener at this place, and says something there.
+    /// Connects to the listener with this index, and sends the given lines.
     pub fn open(&mut self, to: u16, greeting: &str) -> u32 {
         let (on, port) = (self.opened, 50_000 + self.opened as u16);
         self.opened += 1;
@@ -76,14 +76,14 @@ impl Script {
         self.at(self.now_ms + 20)
     }
 
-    /// The session, which ends now unless it has, and what each connection has received.
+    /// Ends the session if necessary, and returns it with the bytes that each connection received.
     pub fn play(&mut self) -> (Session, Vec<Vec<u8>>) {
         self.at(self.now_ms + 5)
             .act(ClientAction::End(EndReason::Left));
         Session::play(self.setting.clone(), self.steps.clone()).expect("steps in order")
     }
 
-    /// What a connection has received: the lines of RESP, without the lengths of strings.
+    /// Returns the RESP lines that a connection received, without the lengths of bulk strings.
     pub fn heard(&mut self, on: u32) -> String {
         let text = String::from_utf8_lossy(&self.play().1[on as usize]).into_owned();
         let lines: Vec<&str> = text.lines().filter(|line| !line.starts_with('$')).collect();

@@ -1,4 +1,5 @@
-//! What servers say of each other before and after a failover, with the ports that clients can reach.
+//! The topology that servers report before and after a failover, with the ports that clients can
+//! reach.
 
 use serde_json::json;
 
@@ -36,7 +37,7 @@ fn roles_follow_a_failover() {
 }
 
 #[test]
-fn a_cluster_tells_of_its_election() {
+fn a_cluster_reports_its_election() {
     let mut script = Script::of(json!({
         "cluster": {},
         "config": {"cluster-node-timeout": "1s"},
@@ -81,7 +82,7 @@ fn keys_go_with_their_slots() {
 }
 
 #[test]
-fn a_sentinel_tells_of_its_failover() {
+fn a_sentinel_reports_its_failover() {
     let mut script = Script::of(json!({
         "sentinel": {"count": 1, "down_after": "2s"},
         "timeline": [{"at": "1s", "do": {"crash": {"node": "old"}}}],

@@ -1,4 +1,4 @@
-//! What is made of the wire: clients, their commands, and findings.
+//! Reconstruction of clients, commands and findings from the wire.
 
 use rebound_serve::{ClientAction, EndReason};
 use rebound_sim::results::{RunReport, Verdict};
@@ -71,7 +71,7 @@ fn a_command_is_followed_over_connections() {
 }
 
 #[test]
-fn clients_that_say_the_same_are_kept_apart() {
+fn clients_with_identical_commands_are_kept_apart() {
     let mut script = switch_over();
     let one = script.open(0, APP);
     let other = script.open(1, "CLIENT SETNAME other");
@@ -120,7 +120,7 @@ fn an_error_that_is_overcome_has_not_surfaced() {
 }
 
 #[test]
-fn words_that_are_said_in_a_loop_are_new_commands() {
+fn commands_repeated_in_a_loop_are_not_resends() {
     let mut script = switch_over();
     let on = script.open(0, "");
     for at in [500, 2_100, 2_200] {
@@ -131,7 +131,7 @@ fn words_that_are_said_in_a_loop_are_new_commands() {
 
 #[test]
 fn a_write_that_is_sent_again_after_a_lost_reply_is_a_duplicate() {
-    // If the client also says the same anew, nobody can tell.
+    // If the client also repeats the command without a failure, a resend cannot be detected.
     for (before, found) in [("INCR other", vec!["duplicate-write"]), ("INCR k", vec![])] {
         let mut script = replies_held();
         let on = script.open(0, before);
@@ -146,7 +146,7 @@ fn a_write_that_is_sent_again_after_a_lost_reply_is_a_duplicate() {
 }
 
 #[test]
-fn hanging_up_is_a_time_out_unless_it_ends_a_blocking_pop() {
+fn closing_is_a_timeout_unless_it_ends_a_blocking_pop() {
     for (command, timeouts) in [("GET k", Some(&1)), ("BRPOP k 0", None)] {
         let mut script = replies_held();
         let on = script.open(0, "");
@@ -232,7 +232,7 @@ fn leaving_before_the_failover_proves_nothing() {
 }
 
 #[test]
-fn a_clients_own_mistakes_flag_nothing() {
+fn usage_errors_flag_nothing() {
     let mut script = Script::of(json!({}));
     script.open(
         0,
@@ -247,7 +247,7 @@ fn a_clients_own_mistakes_flag_nothing() {
 }
 
 #[test]
-fn old_values_are_found_where_keys_are_plain() {
+fn stale_values_are_found_on_keys_with_only_simple_commands() {
     let both = vec!["linearizability", "stale-read"];
     for (writes, reader, found, left_out) in [
         ("SET k v", (1, "GET k"), both, 0),
