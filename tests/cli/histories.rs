@@ -115,44 +115,47 @@ fn what_is_no_history_is_refused_with_its_place() {
     let lab = Lab::new();
     let invoke = "{:process 0, :type :invoke, :f :read, :value nil}";
     for (text, parts) in [
-        ("{:name 1", &["line 1, column 9", "still open"][..]),
-        ("hello", &["line 1", "`hello`, but a history is expected"]),
-        ("[{:process 0, :type :invoke}]", &["line 1", "without :f"]),
-        ("[\n[1]]", &["line 2", "[1], but a map"]),
+        (
+            "{:name 1",
+            &["line 1, column 9", "unexpected end of input"][..],
+        ),
+        ("hello", &["line 1", "expected a history", "found `hello`"]),
+        ("[{:process 0, :type :invoke}]", &["line 1", "has no :f"]),
+        ("[\n[1]]", &["line 2", "expected a map", "found [1]"]),
         (
             "[{:process 0, :type :begin, :f :read}]",
-            &[":type is :begin, but :invoke"],
+            &["for :type, found :begin"],
         ),
         (
             &format!("[{invoke}\n\n{invoke}]"),
-            &["line 3", "its last one, of line 1"],
+            &["line 3", "its previous one, on line 1"],
         ),
         (
             "{:process 0, :type :ok, :f :read}",
-            &["line 1", "did not begin"],
+            &["line 1", "did not invoke"],
         ),
-        (&format!("[{invoke}"), &["but `]` is expected for line 1"]),
+        (&format!("[{invoke}"), &["expected `]` to close line 1"]),
         (&format!("[{invoke}\n}}]"), &["line 2, column 1", "`}`"]),
         (
             "{:process 0, :type :invoke, :f :enqueue}",
-            &[":enqueue, but read, write, cas"],
+            &["expected read, write, cas", "found :enqueue"],
         ),
         (
             &format!("{invoke}{{:process 1, :type :invoke, :f :txn}}"),
-            &[":txn, but an operation of a register"],
+            &["expected an operation of a register, found :txn"],
         ),
         (
             "{:process 0, :type :invoke, :f :cas, :value 3}",
-            &["3, but a pair of the old"],
+            &["expected a pair of the old", "found 3"],
         ),
         (
             "{:process 0, :type :invoke, :f :txn, :value [[:x 1 2]]}",
-            &["[:x 1 2], but steps such as"],
+            &["expected steps such as", "found [:x 1 2]"],
         ),
         (&"[".repeat(300_000), &["broken.edn", "line 1"]),
         (
             &["[".repeat(300_000), "]".repeat(300_000)].concat(),
-            &["a value of more than 100 levels"],
+            &["nested more than 100 levels deep"],
         ),
     ] {
         lab.write("broken.edn", text);
@@ -169,7 +172,7 @@ fn what_is_no_history_is_refused_with_its_place() {
     for (more, part) in [
         (
             &["read.edn", "--model", "mutex"][..],
-            ":read, but a mutex has only :acquire, :release",
+            ":read: a mutex has only :acquire, :release",
         ),
         (&["read.edn", "--model", "muetx"], "'mutex'"),
         (

@@ -24,6 +24,11 @@ impl ParseError {
         }
     }
 
+    /// Creates the error "expected …, found …".
+    pub(crate) fn expected(line: usize, expected: &str, found: &str) -> ParseError {
+        ParseError::new(line, format!("expected {expected}, found {found}"))
+    }
+
     /// Creates an error in the options, which has no position.
     pub(crate) fn in_options(what: impl Into<String>) -> ParseError {
         ParseError {
@@ -46,17 +51,17 @@ impl ParseError {
 
 fn describe(code: &Code) -> String {
     let what = match code {
-        Code::HashMapDuplicateKey => "a duplicate map key",
-        Code::SetDuplicateKey => "a duplicate set element",
-        Code::InvalidChar => "an invalid character",
-        Code::InvalidEscape => "an invalid escape",
-        Code::InvalidKeyword => "an invalid keyword",
-        Code::InvalidNumber | Code::InvalidRadix(_) => "a number that cannot be read",
-        Code::InvalidTag => "an invalid tag",
-        Code::UnexpectedEOF => "the end, with something still open",
-        Code::UnmatchedDelimiter(found) => return format!("`{found}`, which closes nothing"),
-        Code::NoFloatFeature => "a floating-point number",
-        _ => "something that is not EDN",
+        Code::HashMapDuplicateKey => "duplicate map key",
+        Code::SetDuplicateKey => "duplicate set element",
+        Code::InvalidChar => "invalid character",
+        Code::InvalidEscape => "invalid escape",
+        Code::InvalidKeyword => "invalid keyword",
+        Code::InvalidNumber | Code::InvalidRadix(_) => "invalid number",
+        Code::InvalidTag => "invalid tag",
+        Code::UnexpectedEOF => "unexpected end of input",
+        Code::UnmatchedDelimiter(found) => return format!("unmatched `{found}`"),
+        Code::NoFloatFeature => "floating-point numbers are not supported",
+        _ => "invalid EDN",
     };
     what.to_owned()
 }

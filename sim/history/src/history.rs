@@ -79,7 +79,7 @@ impl History {
         let mut values = ValueTable::new();
         let initial = match &options.initial {
             Some(_) if object == ObjectKind::Mutex => {
-                let what = "an initial value is given, but a mutex is free at first";
+                let what = "a mutex takes no initial value: it always starts unlocked";
                 return Err(ParseError::in_options(what));
             }
             Some(initial) => {
@@ -131,15 +131,16 @@ impl HistoryBuilder {
                     return Err(ParseError::new(
                         record.line,
                         format!(
-                            "process {process} begins an operation, but its last one, of line \
-                             {before}, has not ended"
+                            "process {process} invokes an operation while its previous one, on line \
+                             {before}, is still open"
                         ),
                     ));
                 }
                 continue;
             }
             let begun = open.remove(&process).ok_or_else(|| {
-                let what = format!("process {process} ends an operation that it did not begin");
+                let what =
+                    format!("process {process} completes an operation that it did not invoke");
                 ParseError::new(record.line, what)
             })?;
             if records[begun].function != record.function {
@@ -147,7 +148,7 @@ impl HistoryBuilder {
                     [record, &records[begun]].map(|one| truncate(&one.function));
                 return Err(ParseError::new(
                     record.line,
-                    format!("process {process} ends :{found}, but :{expected} is expected"),
+                    format!("process {process} completes :{found}, but it invoked :{expected}"),
                 ));
             }
             ends.insert(begun, at);
@@ -253,8 +254,11 @@ impl HistoryBuilder {
             "append" if matches!(value, Edn::Str(_)) => Some(KeyEffect::Append(values.id(value))),
             "append" => {
                 let found = abbreviate(&value);
-                let what = format!("{found} is appended, but a string is expected");
-                return Err(ParseError::new(begin.line, what));
+                return Err(ParseError::expected(
+                    begin.line,
+                    "a string to append",
+                    &found,
+                ));
             }
             "cas" => {
                 let [from, to] = pair(begin.line, &value, "a pair of the old and the new value")?;
@@ -285,10 +289,7 @@ impl HistoryBuilder {
         known: bool,
     ) -> Result<KeyEffects, ParseError> {
         let expected = "steps such as [:r key value] and [:w key value]";
-        let wrong = |found: &Edn<'_>| {
-            let found = abbreviate(found);
-            ParseError::new(line, format!("{found}, but {expected} are expected"))
-        };
+        let wrong = |found: &Edn<'_>| ParseError::expected(line, expected, &abbreviate(found));
         let (Edn::Vector(list) | Edn::List(list)) = &steps else {
             return Err(wrong(&steps));
         };
@@ -327,7 +328,7 @@ impl HistoryBuilder {
         ParseError::new(
             record.line,
             format!(
-                "the operation :{found}, but a {} has only :{expected}",
+                "unsupported operation :{found}: a {} has only :{expected}",
                 object.name()
             ),
         )

@@ -206,7 +206,7 @@ impl History {
                 format!("{open} operations{on} were open at once, and the limit is {MAX_OPEN}")
             }
             Undecided::TooLong(open) => format!(
-                "the search ran out of steps or memory while placing one \
+                "the search ran out of steps or memory while linearizing one \
                  operation{on}, with {open} open at once"
             ),
         }

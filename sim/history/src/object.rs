@@ -67,11 +67,8 @@ impl ObjectKind {
                 } else {
                     "read, write, cas, txn, acquire, release, get, put or append".into()
                 };
-                let found = format!("the operation :{}", truncate(&record.function));
-                return Err(ParseError::new(
-                    record.line,
-                    format!("{found}, but {expected} is expected"),
-                ));
+                let found = format!(":{}", truncate(&record.function));
+                return Err(ParseError::expected(record.line, &expected, &found));
             }
             fits.retain(has);
         }
@@ -111,9 +108,5 @@ pub(crate) fn pair(
     {
         return Ok([one.clone(), other.clone()]);
     }
-    let found = abbreviate(value);
-    Err(ParseError::new(
-        line,
-        format!("{found}, but {expected} is expected"),
-    ))
+    Err(ParseError::expected(line, expected, &abbreviate(value)))
 }

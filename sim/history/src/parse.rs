@@ -88,7 +88,7 @@ fn parse_edn(mut cursor: Cursor<'_>) -> Result<Vec<HistoryRecord>, ParseError> {
                 None => Ok(records),
                 Some(end) => Err(ParseError::new(
                     cursor.line,
-                    format!("the end, but `{end}` is expected for line {opened}"),
+                    format!("unexpected end of input: expected `{end}` to close line {opened}"),
                 )),
             };
         }
@@ -99,7 +99,7 @@ fn parse_edn(mut cursor: Cursor<'_>) -> Result<Vec<HistoryRecord>, ParseError> {
                 None => Ok(records),
                 Some(found) => Err(ParseError::new(
                     cursor.line,
-                    format!("`{found}` after the end of the history"),
+                    format!("unexpected `{found}` after the end of the history"),
                 )),
             };
         }
@@ -131,13 +131,12 @@ fn parse_log(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
     }
     if records.is_empty() {
         let found = text.trim_start().lines().next().unwrap_or_default();
-        return Err(ParseError::new(
+        let expected = "a history (EDN that begins with `[` or `{`, or log lines such as \
+                        `INFO jepsen.util - 3 :ok :read 1`)";
+        return Err(ParseError::expected(
             1,
-            format!(
-                "`{}`, but a history is expected: EDN that begins with `[` or `{{`, or lines \
-                 such as `INFO jepsen.util - 3 :ok :read 1`",
-                truncate(found)
-            ),
+            expected,
+            &format!("`{}`", truncate(found)),
         ));
     }
     Ok(records)
@@ -160,8 +159,7 @@ fn parse_log_line(number: usize, line: &str) -> Result<Option<HistoryRecord>, Pa
     let rest = words.next().unwrap_or_default().trim_start();
     let mut words = rest.splitn(2, char::is_whitespace);
     let function = keyword(words.next()).ok_or_else(|| {
-        let what = format!("`{}`, but a keyword is expected", truncate(rest));
-        ParseError::new(number, what)
+        ParseError::expected(number, "a keyword", &format!("`{}`", truncate(rest)))
     })?;
     let value = words.next().unwrap_or("nil");
     let column = line.len() - value.len() + 1;

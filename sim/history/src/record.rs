@@ -63,11 +63,8 @@ impl HistoryRecord {
     pub(crate) fn of(line: usize, map: Edn<'static>) -> Result<Option<HistoryRecord>, ParseError> {
         let map = untagged(map);
         let Edn::Map(_) = &map else {
-            let found = abbreviate(&map);
-            return Err(ParseError::new(
-                line,
-                format!("{found}, but a map with :process, :type and :f is expected"),
-            ));
+            let expected = "a map with :process, :type and :f";
+            return Err(ParseError::expected(line, expected, &abbreviate(&map)));
         };
         let field = |name: &str| map.get(&Edn::key(name.to_owned()));
         let named = |name: &str| match field(name) {
@@ -76,26 +73,21 @@ impl HistoryRecord {
             Some(other) => Err(ParseError::new(
                 line,
                 format!(
-                    ":{name} is {}, but a keyword is expected",
+                    "expected a keyword for :{name}, found {}",
                     abbreviate(other)
                 ),
             )),
-            None => Err(ParseError::new(line, format!("a record without :{name}"))),
+            None => Err(ParseError::new(line, format!("the record has no :{name}"))),
         };
         let process = match field("process") {
             Some(Edn::Int(process)) => *process,
             Some(_) => return Ok(None),
-            None => return Err(ParseError::new(line, "a record without :process")),
+            None => return Err(ParseError::new(line, "the record has no :process")),
         };
         let kind = named("type")?;
         let kind = RecordType::named(&kind).ok_or_else(|| {
-            ParseError::new(
-                line,
-                format!(
-                    ":type is :{}, but :invoke, :ok, :fail or :info is expected",
-                    truncate(&kind)
-                ),
-            )
+            let expected = ":invoke, :ok, :fail or :info for :type";
+            ParseError::expected(line, expected, &format!(":{}", truncate(&kind)))
         })?;
         let value = |name| field(name).cloned().map(untagged);
         Ok(Some(HistoryRecord {
@@ -125,7 +117,7 @@ pub(crate) fn checked_value(
     let mut ahead = vec![(&value, 0)];
     while let Some((value, depth)) = ahead.pop() {
         if depth > MAX_DEPTH {
-            let what = format!("a value of more than {MAX_DEPTH} levels");
+            let what = format!("a value is nested more than {MAX_DEPTH} levels deep");
             return Err(ParseError::new(line, what));
         }
         let below = depth + 1;

@@ -96,7 +96,7 @@ pub(crate) fn check(steps: &[SessionStep], listeners: usize) -> Result<(), Strin
                 return wrong(format!("connection {on} has not been opened"));
             }
             ClientAction::Send { words, .. } if words.is_empty() => {
-                return wrong("there are no words: expected a command".to_owned());
+                return wrong("words is empty: expected a command".to_owned());
             }
             ClientAction::Send { .. }
             | ClientAction::Garble { .. }

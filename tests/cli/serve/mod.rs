@@ -171,7 +171,7 @@ fn mistakes_are_named() {
             &*format!("--port {}", taken.port()),
             &*format!("cannot listen at {taken}"),
         ),
-        ("--port 65535", "expected 65534 or lower"),
+        ("--port 65535", "must be 65534 or lower"),
         ("--pace 0", "expected a number from 0.001 to 10"),
         ("--pace NaN", "expected a number from 0.001 to 10"),
         ("--group ap", "no group \"ap\""),

@@ -101,7 +101,7 @@ impl LiveServer {
         };
         if ports.len() < count {
             return Err(io::Error::other(format!(
-                "the scenario needs {count} ports: expected {} or lower as the first",
+                "the scenario needs {count} consecutive ports, so the first must be {} or lower",
                 (1 << 16) - count
             )));
         }

@@ -16,7 +16,7 @@ pub struct Arg(Arc<[u8]>);
 
 /// An argument in JSON: a string if it is UTF-8, otherwise an array of bytes.
 #[derive(Serialize, Deserialize, JsonSchema)]
-#[serde(untagged, expecting = "expected a text or a list of bytes")]
+#[serde(untagged, expecting = "expected a string or an array of bytes")]
 #[serde(rename = "Written")]
 enum JsonArg {
     Text(String),

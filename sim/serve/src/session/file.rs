@@ -133,5 +133,5 @@ impl Session {
 }
 
 fn json(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("all keys are texts")
+    serde_json::to_string(value).expect("all keys are strings")
 }

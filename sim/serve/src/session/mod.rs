@@ -145,7 +145,7 @@ impl LastPromotion {
             Some((at, node)) => (at, format!("{} became a primary", plan.node_name(node))),
             None => (
                 self.disturbed?,
-                "the first fault or operator's command came".to_owned(),
+                "the first fault or operator command occurred".to_owned(),
             ),
         };
         (left < at).then(|| format!("no client was connected after {left}, and {what} at {at}"))
