@@ -8,7 +8,7 @@
 
 use super::generate::{GeneratedCommand, generate};
 use super::in_flight::{CommandBody, CommandResult, InFlightCommand};
-use super::replies::{answer_of, saw_in};
+use super::replies::{classify_reply, read_result};
 use super::routing::RoutingKey;
 use super::{Client, PendingCommand, WaitReason, Worker};
 use crate::event::{ClientEvent, CommandOutcome};

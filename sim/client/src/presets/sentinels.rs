@@ -5,7 +5,7 @@ use super::neutral::no_capa;
 use super::standalone::{FRED_WAIT, fred};
 use crate::policy::{
     Backoff, DisconnectAction, ErrorAction, Policy, QueryConnection, SentinelOrder, SentinelPolicy,
-    SentinelQuestion,
+    SentinelQuery,
 };
 use rebound_engine::Duration;
 
