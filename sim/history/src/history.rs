@@ -131,8 +131,8 @@ impl HistoryBuilder {
                     return Err(ParseError::new(
                         record.line,
                         format!(
-                            "process {process} invokes an operation while its previous one, on line \
-                             {before}, is still open"
+                            "process {process} invokes an operation while its previous one, on \
+                             line {before}, is still open"
                         ),
                     ));
                 }

@@ -7,8 +7,8 @@
 //!              └─► session file
 //! ```
 //!
-//! The only nondeterministic input is the sequence of [`SessionStep`]s, which is recorded. Everything
-//! else follows from the seed, so a [`Session`] gives the same replies in every replay.
+//! The only nondeterministic input is the sequence of [`SessionStep`]s, which is recorded.
+//! Everything else follows from the seed, so a [`Session`] gives the same replies in every replay.
 //!
 //! The checks rely on this. While a client runs, it is not known whether it will follow a redirect
 //! or give up. The complete transcript shows that, so a second pass replays the session with the
@@ -16,7 +16,7 @@
 //!
 //! ```
 //! use std::sync::Arc;
-//! use rebound_serve::{ClientAction, Session, SessionConfig, SessionStep, Arg};
+//! use rebound_serve::{Arg, ClientAction, Session, SessionConfig, SessionStep};
 //!
 //! let plan = rebound_sim::scenario::parse(r#"{"name": "one", "nodes": [{"name": "a"}]}"#, "one")?;
 //! let behaviour = plan.behaviour;

@@ -1,7 +1,8 @@
 //! Canonical form of a client's state, so that the model checker can merge equivalent states.
 
 use super::Client;
-use super::in_flight::{CommandBody, CommandResult, InFlightCommand};
+use super::generate::CommandBody;
+use super::in_flight::{CommandResult, InFlightCommand};
 use crate::event::{ReadResult, WriteRange};
 use crate::spec::ClientSpec;
 use crate::tables::batches::BatchState;

@@ -1,8 +1,8 @@
 //! The life cycle of a command: issuing, sending, resending and completing it.
 
 use super::Client;
-use super::generate::{GeneratedCommand, generate, inner_command};
-use super::in_flight::{CommandBody, CommandResult, InFlightCommand};
+use super::generate::{CommandBody, GeneratedCommand, generate, inner_command};
+use super::in_flight::{CommandResult, InFlightCommand};
 use crate::event::CommandOutcome;
 use crate::interface::{ConnSlot, Context, Effect};
 use crate::policy::{

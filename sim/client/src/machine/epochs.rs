@@ -7,7 +7,7 @@
 
 use super::Client;
 use super::in_flight::CommandResult;
-use super::replies::ReplySource;
+
 use crate::event::ClientEvent;
 use crate::interface::{Context, Effect};
 use crate::policy::{Backoff, EpochPolicy};
@@ -51,10 +51,10 @@ impl Client {
         &mut self,
         ctx: &mut Context<'_>,
         batch: u16,
-        source: ReplySource,
+        sender: Addr,
         (said, known): (Epoch, Epoch),
     ) -> Duration {
-        let from = node_of(ctx, source.node);
+        let from = node_of(ctx, sender);
         let entry = &mut self.batches.table[usize::from(batch)];
         for index in &entry.members[entry.first..] {
             let member = &self.in_flight[*index as usize];

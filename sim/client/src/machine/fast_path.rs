@@ -6,8 +6,8 @@
 //! any other input first updates the tables and then takes the general path. Both paths have the
 //! same effects, which `tests/random.rs` checks for every preset.
 
-use super::generate::{GeneratedCommand, generate};
-use super::in_flight::{CommandBody, CommandResult, InFlightCommand};
+use super::generate::{CommandBody, GeneratedCommand, generate};
+use super::in_flight::{CommandResult, InFlightCommand};
 use super::replies::{classify_reply, read_result};
 use super::routing::RoutingKey;
 use super::{Client, PendingCommand, WaitReason, Worker};

@@ -3,7 +3,6 @@
 //! Every command uses the same random draws whatever its kind, so that changing one parameter of a
 //! workload leaves the rest of the run largely unchanged.
 
-use super::in_flight::CommandBody;
 use crate::event::WriteRange;
 use crate::interface::{ClientId, Context};
 use crate::spec::ClientSpec;
@@ -22,6 +21,18 @@ fn first_key_with_tag(spec: &ClientSpec, base: u32, key: u32, count: u32, free: 
             tag + (at - tag).min(per_tag.saturating_sub(count))
         }
     }
+}
+
+/// The requests that make up a command.
+#[derive(Copy, Clone, Debug, Hash)]
+pub(super) enum CommandBody {
+    Single(Command),
+    /// `MULTI`, commands on the key space that starts at `keys`, then `EXEC`.
+    Transaction {
+        keys: u32,
+        at: u32,
+        first: WriteId,
+    },
 }
 
 /// A generated command, with its worker's think time after it.

@@ -1,22 +1,10 @@
 //! The state of a command between its issue and its completion, and the trace events for both.
 
-use super::generate::GeneratedCommand;
+use super::generate::{CommandBody, GeneratedCommand};
 use crate::event::{ClientEvent, CommandOutcome, ReadResult, WriteRange, WrittenKeys};
 use crate::spec::ClientSpec;
 use rebound_engine::{Duration, Time};
-use rebound_server::valkey::{Addr, Command, CommandKind, ErrorKind, HashSlot, Redirect, WriteId};
-
-/// The requests that make up a command.
-#[derive(Copy, Clone, Debug, Hash)]
-pub(super) enum CommandBody {
-    Single(Command),
-    /// `MULTI`, commands on the key space that starts at `keys`, then `EXEC`.
-    Transaction {
-        keys: u32,
-        at: u32,
-        first: WriteId,
-    },
-}
+use rebound_server::valkey::{Addr, Command, CommandKind, ErrorKind, HashSlot, Redirect};
 
 /// The latest reply to a command, classified.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]

@@ -2,7 +2,8 @@
 
 use super::Client;
 use super::epochs::node_of;
-use super::in_flight::{CommandBody, CommandResult};
+use super::generate::CommandBody;
+use super::in_flight::CommandResult;
 use super::subscriptions::Subscription;
 use crate::event::{ClientEvent, CommandOutcome, ReadResult};
 use crate::interface::{Context, Effect};
@@ -411,7 +412,7 @@ impl Client {
             && !late
             && let Some(epochs) = self.stale_epochs(spec, batch, redirect)
         {
-            let wait = self.ignore(ctx, batch, source, epochs);
+            let wait = self.ignore(ctx, batch, source.node, epochs);
             self.sleep(spec, ctx, batch, wait, WakeAction::Retry);
             return;
         }

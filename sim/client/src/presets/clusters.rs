@@ -2,8 +2,8 @@
 //! [`neutral`].
 
 use super::Preset;
-use super::neutral::warm;
-use super::redirecting::SLOW_BACKOFF;
+use super::neutral::{retry, warm};
+use super::redirecting::{self, SLOW_BACKOFF};
 use super::standalone::{FRED_WAIT, doubling, node_redis};
 use crate::policy::default_triggers;
 use crate::policy::{
@@ -472,10 +472,6 @@ fn with_cluster(mut policy: Policy, change: impl FnOnce(&mut ClusterPolicy)) -> 
     policy
 }
 
-const fn retry(attempts: u32, backoff: Backoff) -> ErrorAction {
-    ErrorAction::Retry { attempts, backoff }
-}
-
 /// On `MOVED` the library updates the slot map only where it had no connection; otherwise it relies
 /// on its lazy refresh. It queries up to four nodes at once and takes the first answer; the model
 /// queries one. It retries only reads; the model reports the error to the application.
@@ -753,13 +749,7 @@ fn node_redis_cluster() -> Policy {
 
 /// The library treats a second `MOVED` to the same address as an error; the model follows it.
 fn redisson() -> Policy {
-    let backoff = Backoff {
-        low: Duration::secs(1),
-        high: Duration::secs(2),
-        base: Duration::secs(2),
-        factor: 1,
-        jitter: None,
-    };
+    let backoff = redirecting::redisson().dial_backoff;
     let again = retry(4, backoff);
     Policy {
         readonly: true,

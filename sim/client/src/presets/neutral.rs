@@ -22,23 +22,19 @@ pub(super) const WARM: Preset = Preset {
 pub(super) const CAP_1: Preset = Preset {
     name: "cap-1",
     aliases: &["stackexchange-redis-moved"],
-    id: "P5",
     represents: "what StackExchange.Redis would do if its MOVED code served REDIRECT",
     source: "StackExchange/StackExchange.Redis 90bbf1f: ServerSelectionStrategy.cs:211-215",
-    release: None,
-    read: &[],
     build: || capped(1),
+    ..WARM
 };
 
 pub(super) const CAP_3: Preset = Preset {
     name: "cap-3",
     aliases: &["go-redis-moved", "valkey-glide-moved"],
-    id: "P5",
     represents: "what go-redis and valkey-glide would do if their MOVED code served REDIRECT",
     source: "redis/go-redis 216593c: osscluster.go:213-217; valkey-io/valkey-glide 7d61630: glide-core client/mod.rs:53-56",
-    release: None,
-    read: &[],
     build: || capped(3),
+    ..WARM
 };
 
 pub(super) const CAP_5: Preset = Preset {
@@ -49,12 +45,10 @@ pub(super) const CAP_5: Preset = Preset {
         "libvalkey-moved",
         "fred-moved",
     ],
-    id: "P5",
     represents: "what jedis, lettuce, libvalkey and fred would do if their MOVED code served REDIRECT",
     source: "redis/jedis 9bcb5c6: ClusterCommandExecutor:235-367; redis/lettuce b0bcdd8: ClusterClientOptions:48; valkey-io/libvalkey d366730: cluster.c:70; fred f222ad7: types/config.rs:416-420",
-    release: None,
-    read: &[],
     build: || capped(5),
+    ..WARM
 };
 
 pub(super) const CAP_16: Preset = Preset {
@@ -65,12 +59,10 @@ pub(super) const CAP_16: Preset = Preset {
         "redis-py-moved",
         "redis-rs-moved",
     ],
-    id: "P5",
     represents: "what ioredis, node-redis, redis-py and redis-rs would do if their MOVED code served REDIRECT",
     source: "redis/ioredis 6.0: ClusterOptions.ts:278-296; redis/node-redis: cluster/index.ts:686; redis/redis-py 34817ce: cluster.py:396; redis-rs 88fb4d6: cluster_handling/client.rs:83-130",
-    release: None,
-    read: &[],
     build: || capped(16),
+    ..WARM
 };
 
 pub(super) const NO_CAPA: Preset = Preset {
@@ -164,10 +156,7 @@ pub(super) fn warm() -> Policy {
         timeout_resends: Some(3),
         resend_delay: Backoff::NONE,
         on_readonly: ErrorAction::Surface,
-        on_transient: ErrorAction::Retry {
-            attempts: 10,
-            backoff: Backoff::constant(Duration::millis(100)),
-        },
+        on_transient: retry(10, Backoff::constant(Duration::millis(100))),
         on_loading: None,
         on_masterdown: None,
         on_noreplicas: ErrorAction::Surface,
@@ -196,4 +185,9 @@ pub(super) fn no_capa() -> Policy {
         on_transient: ErrorAction::Surface,
         ..warm()
     }
+}
+
+/// Returns the action that retries at the same node.
+pub(super) const fn retry(attempts: u32, backoff: Backoff) -> ErrorAction {
+    ErrorAction::Retry { attempts, backoff }
 }

@@ -1,7 +1,7 @@
 //! Presets of libraries that declare `CLIENT CAPA redirect`.
 
 use super::Preset;
-use super::neutral::warm;
+use super::neutral::{retry, warm};
 use crate::policy::{
     ApplicationAction, Backoff, ErrorAction, PipelineRetry, Policy, RedirectAction,
     RedirectConnection, RedirectScope,
@@ -170,15 +170,8 @@ pub(super) const VALKEY_PY: Preset = Preset {
 
 pub(super) const VALKEY_PY_RETRY: Preset = Preset {
     name: "valkey-py-retry",
-    aliases: &[],
-    id: "P8",
     represents: "the same; the application goes where the error points, 10 times, 10 ms to 1 s apart",
     source: "valkey-io/valkey-py bdcbafa; the delays are redis-py's, 34817ce: _defaults.py:37-39",
-    release: Some("valkey-py, commit bdcbafa"),
-    read: &[
-        "docs/advanced_features.rst:26-74: capa redirect application",
-        "exceptions.py:72: on_readonly",
-    ],
     build: || Policy {
         application: ApplicationAction::Retry {
             attempts: 10,
@@ -186,6 +179,7 @@ pub(super) const VALKEY_PY_RETRY: Preset = Preset {
         },
         ..surfacing()
     },
+    ..VALKEY_PY
 };
 
 /// The library retries only reads after a lost connection; the model resends nothing.
@@ -247,10 +241,7 @@ fn valkey_swift() -> Policy {
         command_timeout: Some(Duration::secs(30)),
         timeout_resends: Some(0),
         on_transient: ErrorAction::Surface,
-        on_loading: Some(ErrorAction::Retry {
-            attempts: 16,
-            backoff,
-        }),
+        on_loading: Some(retry(16, backoff)),
         batch: PipelineRetry::Whole,
         ..warm()
     }
@@ -264,10 +255,7 @@ pub(super) fn redisson() -> Policy {
         factor: 1,
         jitter: None,
     };
-    let retry = ErrorAction::Retry {
-        attempts: 4,
-        backoff,
-    };
+    let retry = retry(4, backoff);
     Policy {
         scope: RedirectScope::Command,
         dial_timeout: Duration::secs(10),

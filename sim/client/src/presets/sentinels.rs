@@ -2,7 +2,7 @@
 
 use super::Preset;
 use super::neutral::no_capa;
-use super::standalone::{FRED_WAIT, fred};
+use super::standalone::{FRED_WAIT, fred, ioredis};
 use crate::policy::{
     Backoff, DisconnectAction, ErrorAction, Policy, QueryConnection, SentinelOrder, SentinelPolicy,
     SentinelQuery,
@@ -81,15 +81,7 @@ pub(super) const IOREDIS: Preset = Preset {
     source: "redis/ioredis 6.0.0: lib/connectors/SentinelConnector/index.ts, lib/Redis.ts",
     release: Some("ioredis 6.0.0"),
     read: IOREDIS_CITATIONS,
-    build: || {
-        waiting(Backoff {
-            low: Duration::ZERO,
-            high: Duration::secs(5),
-            base: Duration::millis(50),
-            factor: 2,
-            jitter: Some(Duration::millis(200)),
-        })
-    },
+    build: || waiting(ioredis().dial_backoff),
 };
 
 pub(super) const IOVALKEY: Preset = Preset {

@@ -1,7 +1,7 @@
 //! Presets of standalone clients without `CLIENT CAPA redirect`, in their default configuration.
 
 use super::Preset;
-use super::neutral::no_capa;
+use super::neutral::{no_capa, retry};
 use super::redirecting::valkey_go;
 use crate::policy::{Backoff, ErrorAction, Policy, RedirectAction, TimeoutAction};
 use rebound_engine::Duration;
@@ -218,10 +218,7 @@ pub(super) fn go_redis() -> Policy {
         factor: 2,
         jitter: None,
     };
-    let retry = ErrorAction::Retry {
-        attempts: 3,
-        backoff,
-    };
+    let retry = retry(3, backoff);
     Policy {
         dial_backoff: backoff,
         dial_attempts: Some(4),
@@ -247,7 +244,7 @@ pub(super) const fn doubling(base: Duration, high: Duration, jitter: Duration) -
 
 /// After 20 failed attempts the library drops all queued commands. It gives up a partly answered
 /// pipeline when the connection is lost; the model resends the rest.
-fn ioredis() -> Policy {
+pub(super) fn ioredis() -> Policy {
     Policy {
         dial_timeout: Duration::secs(10),
         dial_backoff: doubling(

@@ -439,7 +439,8 @@ mod tests {
         ) {
             let mut conns = ConnPool::default();
             for (step, which, node, shared) in steps {
-                let (class, addr) = (if shared { ConnClass::Shared } else { ConnClass::Move }, Addr(node));
+                let class = if shared { ConnClass::Shared } else { ConnClass::Move };
+                let addr = Addr(node);
                 let used: Vec<u32> = (0..400).filter(|slot| conns.is_used(*slot)).collect();
                 if step < 20 || used.is_empty() {
                     conns.open(class, addr, Time::ZERO);

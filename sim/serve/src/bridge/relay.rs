@@ -131,7 +131,7 @@ impl<O: Frontend> Bridge<'_, O> {
     }
 }
 
-/// Returns whether a reply is a message for a subscriber, and not the answer to the command `asked`.
+/// Returns true if a reply is a message for a subscriber, not the answer to the command `asked`.
 fn is_pushed(tokens: &[RespToken], asked: Option<&Arg>, is_subscriber: bool) -> bool {
     let [header, first, ..] = tokens else {
         return false;

@@ -1,5 +1,5 @@
-//! `EVAL` and `SCRIPT` (eval.c, script.c). Scripts matter in a failover because the gates cannot see
-//! what they do, and because the new primary does not have them.
+//! `EVAL` and `SCRIPT` (eval.c, script.c). Scripts matter in a failover because the gates cannot
+//! see what they do, and because the new primary does not have them.
 
 use rebound_sim::valkey::{Base, CommandKind, ErrorKind, Flags, NodeId};
 

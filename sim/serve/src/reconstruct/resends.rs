@@ -68,7 +68,8 @@ pub(super) fn commands<'a>(
                 .get(&sender(earlier))
                 .is_some_and(|at| *at > ended);
             let is_prompt = attempt.begun.at.since(ended.at) <= MAX_RESEND_DELAY;
-            let followed = matches!(outcome, AttemptOutcome::Redirected(to) if follows(transcript, attempt, to));
+            let followed = matches!(outcome, AttemptOutcome::Redirected(to)
+                if follows(transcript, attempt, to));
             !is_repetitive
                 || !went_on
                 || (is_prompt && (followed || concurrent.contains(&sender(earlier))))
