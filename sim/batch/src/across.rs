@@ -1,7 +1,7 @@
-//! Findings across runs: which are new, which go on, which are gone and which are back.
+//! Classification of findings as new, regressed, ongoing or resolved, against earlier reports.
 //!
-//! Nightly jobs run other seeds each time. So a finding is known by its check, its cause and how its
-//! command was sent about ([`Same`]), and not by a seed.
+//! Nightly jobs run different seeds each time, so a finding is identified by its signature
+//! ([`Same`]: check, cause and redirect pattern), not by a seed.
 //!
 //! A report from an earlier model version may have no causes, or causes that no longer exist. Such
 //! findings are compared by their check alone.
@@ -13,13 +13,12 @@ use rebound_sim::scenario::quoted;
 
 use crate::error::Error;
 
-/// Stands for the cause in reports that have none.
+/// The placeholder cause for reports that record none.
 const UNRECORDED: &str = "an unrecorded cause";
 
-/// What a report has of each finding.
+/// The findings of one report, with the frequency of each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sightings {
-    /// The scenario's name.
     scenario: String,
     runs: u64,
     found: BTreeMap<Same, Sighting>,
@@ -27,14 +26,14 @@ pub struct Sightings {
     unclassified: BTreeSet<Same>,
 }
 
-/// How often a finding was there.
+/// The frequency of a finding in one report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Sighting {
-    /// Runs that have it.
+    /// The number of runs that have the finding.
     pub runs: u64,
-    /// Runs that were made.
+    /// The total number of runs.
     pub of: u64,
-    /// The lowest of their seeds.
+    /// The lowest seed that has the finding.
     pub seed: String,
 }
 
@@ -66,7 +65,7 @@ impl Sightings {
             || (source.unclassified.contains(same) && self.found.keys().any(is_of_check))
     }
 
-    /// The scenario's name.
+    /// Returns the scenario's name.
     pub fn scenario(&self) -> &str {
         &self.scenario
     }
@@ -127,7 +126,8 @@ fn unrecorded(check: CheckId) -> Same {
     }
 }
 
-/// The ways in which commands of one cause were sent about, if they were: runs and the lowest seed.
+/// Returns the redirect patterns of one cause, each with its number of runs and its lowest seed. A
+/// cause without redirects has one entry, with no pattern.
 fn ways(swept: &SweptCause) -> Vec<(Option<String>, u64, &String)> {
     if swept.hops.is_empty() {
         return vec![(None, swept.runs, &swept.first_seed)];
@@ -137,21 +137,21 @@ fn ways(swept: &SweptCause) -> Vec<(Option<String>, u64, &String)> {
         .collect()
 }
 
-/// What has become of a finding.
+/// The status of a finding relative to earlier reports.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Course {
     /// No earlier report has it.
     New,
-    /// The last report has it not, and one before has.
+    /// The previous report lacks it, but an older one has it.
     Regressed,
-    /// The last report has it, too.
+    /// The previous report also has it.
     Ongoing,
-    /// The last report has it, and this one has not.
+    /// The previous report has it, and the current one does not.
     Resolved,
 }
 
 impl Course {
-    /// The word for it.
+    /// Returns the name that reports use.
     pub const fn name(self) -> &'static str {
         match self {
             Course::New => "new",
@@ -162,22 +162,22 @@ impl Course {
     }
 }
 
-/// A finding, and what has become of it.
+/// A finding with its status.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Followed {
-    /// What has become of it.
+    /// The status relative to earlier reports.
     pub course: Course,
-    /// What it is.
+    /// The finding's signature.
     pub same: Same,
-    /// How often it is there now, or was there last if it is resolved.
+    /// The frequency in the current report, or in the previous one if the finding is resolved.
     pub seen: Sighting,
-    /// Runs that were made now.
+    /// The number of runs in the current report.
     pub runs_now: u64,
 }
 
 impl Followed {
-    /// How likely as many runs as were made now miss the finding if nothing has changed, in percent;
-    /// none if it is there.
+    /// Returns the probability, in percent, that the current runs missed a resolved finding
+    /// although its rate is unchanged. Returns `None` for any other status.
     pub fn missed_by_chance(&self) -> Option<f64> {
         let share = self.seen.runs as f64 / self.seen.of.max(1) as f64;
         let missed = (1.0 - share).powf(self.runs_now as f64);
@@ -185,10 +185,10 @@ impl Followed {
     }
 }
 
-/// Makes sure that findings can be followed through reports.
+/// Checks that all `reports` belong to `scenario`.
 ///
 /// # Errors
-/// If one is of another scenario.
+/// If one belongs to another scenario.
 pub fn are_of(reports: &[Sightings], scenario: &str) -> Result<(), Error> {
     let is_other = |one: &&Sightings| one.scenario != scenario;
     match reports.iter().find(is_other) {
@@ -201,7 +201,7 @@ pub fn are_of(reports: &[Sightings], scenario: &str) -> Result<(), Error> {
     }
 }
 
-/// What has become of each finding since `earlier` reports, the oldest first.
+/// Classifies the findings of `now` against the `earlier` reports, which are ordered oldest first.
 pub fn follow(earlier: &[Sightings], now: &Sightings) -> Vec<Followed> {
     let last = earlier.last();
     let was_last = |same: &Same| last.is_some_and(|last| last.has(same, now));
@@ -301,7 +301,7 @@ mod tests {
         ];
         assert_eq!(courses, expected);
         assert_eq!(followed[0].missed_by_chance(), None);
-        // One in a hundred is missed by a hundred runs more than once in three times.
+        // 100 runs miss a finding with a rate of 1% with probability 0.99^100.
         let missed = followed[3].missed_by_chance().expect("it is resolved");
         assert!((36.0..37.0).contains(&missed), "{missed}");
     }

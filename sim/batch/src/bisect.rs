@@ -1,4 +1,4 @@
-//! Which version, which rule and which remedy cures a finding, and which brings it.
+//! Bisection of a finding over server versions, their rules and the remedies.
 
 use std::sync::Arc;
 
@@ -16,22 +16,24 @@ use crate::pool::{Order, Pool};
 use crate::seeds::Seeds;
 use crate::shrink::chosen;
 
-/// What to look into, and how.
+/// The options of [`bisect`].
 #[derive(Clone, Debug)]
 pub struct BisectOptions {
     /// The scenario.
     pub plan: Arc<Plan>,
-    /// The behaviour under which it shows something.
+    /// The behaviour under which the finding occurs.
     pub behaviour: &'static Behaviour,
     /// The seeds, the same for every behaviour.
     pub seeds: Seeds,
-    /// The check whose finding is meant; else the first run's first.
+    /// The check whose finding to bisect. The default is the first finding of the first flagged
+    /// run.
     pub check: Option<CheckId>,
-    /// How many threads run seeds.
+    /// The number of worker threads.
     pub threads: usize,
 }
 
-/// What cures a finding, and what brings it: `rebound bisect --format json`.
+/// The versions, rules and remedies that fix or introduce a finding: `rebound bisect --format
+/// json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BisectReport {
@@ -39,60 +41,60 @@ pub struct BisectReport {
     pub schema: String,
     /// The scenario's name.
     pub scenario: String,
-    /// The behaviour under which it was looked for, and in how many runs it is.
+    /// The starting behaviour, and how many of its runs have the finding.
     pub under: Tried,
-    /// How many seeds were run under each behaviour.
+    /// The number of seeds run under each behaviour.
     pub seeds: u64,
-    /// The finding; missing if there is none.
+    /// The finding's signature. Missing if no run has a finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub same: Option<Same>,
-    /// Each version, the oldest first.
+    /// The result for each server version, oldest first.
     pub versions: Vec<Tried>,
-    /// Where a version has it and the next one has not, or the other way round.
+    /// The pairs of adjacent versions of which only one has the finding.
     pub turns: Vec<Turned>,
-    /// The behaviour with each remedy that can be added to it, alone.
+    /// The result for the starting behaviour with each applicable remedy added on its own.
     pub remedies: Vec<Tried>,
 }
 
-/// How often a finding is there under a behaviour.
+/// The frequency of a finding under one behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Tried {
-    /// The behaviour.
+    /// The behaviour's name.
     pub behaviour: String,
-    /// Runs that have it.
+    /// The number of runs that have the finding.
     pub runs: u64,
-    /// Runs that were stopped before it was known.
+    /// The number of inconclusive runs.
     pub inconclusive: u64,
 }
 
-/// Two neighbouring versions: one has the finding, and the other has not.
+/// Two adjacent versions of which only one has the finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Turned {
-    /// The one that has it.
+    /// The version that has the finding.
     pub with: String,
-    /// The one that has not.
+    /// The version that does not.
     pub without: String,
     /// The rules in which they differ.
     pub rules: Vec<RuleTried>,
 }
 
-/// A rule, taken over alone from one version to the other.
+/// The effect of swapping one rule between two adjacent versions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RuleTried {
-    /// Its name, such as `while_in_progress`.
+    /// The rule's name, such as `while_in_progress`.
     pub rule: String,
-    /// What the version makes of it that has the finding.
+    /// The rule's value in the version that has the finding.
     pub with: String,
-    /// What the other one makes of it.
+    /// The rule's value in the other version.
     pub without: String,
-    /// Runs that still have the finding if the version that has it takes over the other's rule: none
-    /// if that cures it.
+    /// The number of runs with the finding when the affected version adopts the other's rule. Zero
+    /// means that the rule fixes it.
     pub runs_cured: u64,
-    /// Runs that have the finding if the version without it takes over this rule: some if that brings
-    /// it.
+    /// The number of runs with the finding when the unaffected version adopts this rule. More than
+    /// zero means that the rule introduces it.
     pub runs_broken: u64,
 }
 
@@ -146,7 +148,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     })
 }
 
-/// Looks for one finding under several behaviours.
+/// The context for counting one finding under several behaviours.
 struct Search<'a> {
     options: &'a BisectOptions,
     pool: Pool,
@@ -154,7 +156,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// In how many of a behaviour's runs the finding is.
+    /// Counts the `reports` that have the finding.
     fn counted(&self, behaviour: &Behaviour, reports: &[RunReport]) -> Tried {
         let has = |report: &&RunReport| self.same.is_some_and(|same| same.find(report).is_some());
         let stopped = |report: &&RunReport| report.verdict == Verdict::Inconclusive;
@@ -178,7 +180,8 @@ impl Search<'_> {
         self.pool.results(behaviours, || (), work)
     }
 
-    /// Where one version has the finding and its neighbour has not: which rule makes the difference.
+    /// Finds the adjacent versions of which only one has the finding, and swaps each rule in which
+    /// they differ.
     fn turns(
         &self,
         versions: &[&'static Behaviour],
@@ -215,7 +218,7 @@ impl Search<'_> {
         Ok(turns)
     }
 
-    /// The behaviour with each remedy that can be added.
+    /// Tries the starting behaviour with each applicable remedy.
     fn remedies(&self) -> Result<Vec<Tried>, Error> {
         let own = self.options.behaviour;
         let name = |remedy: &Remedy| format!("{}+{}", own.name, remedy.name());

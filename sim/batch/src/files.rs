@@ -1,5 +1,4 @@
-//! Files that are written as a whole: beside, then renamed, so that a reader sees the old one or the
-//! new one.
+//! File input and output. Writes are atomic: they go to a temporary file that is then renamed.
 
 use std::fmt;
 use std::fs::File;
@@ -10,7 +9,7 @@ use rebound_sim::scenario::phrase;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// A file that cannot be read or written. [`fmt::Display`] gives one message that names it.
+/// A file that cannot be read or written. The message names the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileError(String);
 
@@ -19,7 +18,7 @@ impl FileError {
         FileError(format!("cannot write {}: {why}", path.display()))
     }
 
-    /// The same, where the file would have been made or replaced.
+    /// Returns the error for a failure to create or replace `path`.
     fn cannot_make(path: &Path, error: &std::io::Error) -> FileError {
         let folder = path.parent();
         let folder = folder.filter(|folder| !folder.as_os_str().is_empty() && !folder.exists());
@@ -27,7 +26,7 @@ impl FileError {
             Some(folder) => {
                 FileError::cannot_write(path, format!("there is no folder {}", folder.display()))
             }
-            // The temporary file's name means nothing to a person.
+            // This error quotes the temporary file's name, which would confuse the user.
             None if error.get_ref().is_some() => {
                 FileError::cannot_write(path, std::io::Error::from(error.kind()))
             }
@@ -48,7 +47,6 @@ impl fmt::Display for FileError {
 
 impl std::error::Error for FileError {}
 
-/// The folder that a file is in.
 fn folder(path: &Path) -> PathBuf {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent.to_owned(),
@@ -56,14 +54,14 @@ fn folder(path: &Path) -> PathBuf {
     }
 }
 
-/// How the names of files begin and end that are still being written.
+/// The prefix and suffix of temporary files.
 const UNFINISHED: (&str, &str) = (".rebound-", ".unfinished");
 
-/// A new file in the folder of `path`, with the rights that a plainly created one has. What killed
-/// programs left there is removed.
+/// Creates a temporary file next to `path`, with the permissions of an ordinary new file, and
+/// removes those that killed processes left behind.
 ///
-/// The file is locked: the system unlocks it when its writer ends, however that comes, so that
-/// nobody needs to know who that was.
+/// The file is locked. The kernel releases the lock however the writer ends, so an unlocked
+/// temporary file is known to be abandoned.
 fn beside(path: &Path) -> std::io::Result<tempfile::NamedTempFile> {
     let folder = folder(path);
     remove_abandoned(&folder);
@@ -76,19 +74,19 @@ fn beside(path: &Path) -> std::io::Result<tempfile::NamedTempFile> {
     }
     loop {
         let file = builder.tempfile_in(&folder)?;
-        // Where files cannot be locked, nobody removes them.
+        // If the file system has no locks, `remove_abandoned` removes nothing either.
         let _ = file.as_file().lock();
-        // Before it was locked, somebody may have found it and removed it.
+        // Another process may have removed the file before it was locked.
         if file.path().exists() {
             return Ok(file);
         }
     }
 }
 
-/// Removes files from a folder whose writers were killed.
+/// Removes the temporary files whose writers were killed.
 fn remove_abandoned(folder: &Path) {
     let Ok(entries) = std::fs::read_dir(folder) else {
-        // Whoever may not look into a folder may still write to it.
+        // A folder can be writable without being readable.
         return;
     };
     for entry in entries.flatten() {
@@ -100,7 +98,7 @@ fn remove_abandoned(folder: &Path) {
         }
         let path = entry.path();
         let file = File::options().write(true).open(&path);
-        // The lock is held until the file is gone: its writer cannot take it in between.
+        // Holding the lock during the removal keeps the file's writer from taking it in between.
         if let Ok(file) = file
             && file.try_lock().is_ok()
         {
@@ -109,27 +107,27 @@ fn remove_abandoned(folder: &Path) {
     }
 }
 
-/// Whether there is something that is neither a file nor a folder, such as `/dev/null` or a
-/// pipe: it is written to, and never replaced.
+/// Returns whether `path` is a special file, such as `/dev/null` or a pipe. Those are written in
+/// place, never replaced.
 fn is_device(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|data| !data.is_file() && !data.is_dir())
 }
 
-/// The file itself if `path` is a link to one, so that the link stays.
+/// Resolves symbolic links, so that a write replaces the target and not the link.
 fn followed(path: &Path) -> PathBuf {
     std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned())
 }
 
-/// Whether two paths lead to one file, which need not exist yet.
+/// Returns whether two paths refer to the same file, which need not exist yet.
 pub fn are_same(one: &Path, other: &Path) -> bool {
     let whole = |path: &Path| std::path::absolute(followed(path)).ok();
     one == other || whole(one).is_some_and(|one| Some(one) == whole(other))
 }
 
-/// Writes `contents` to `path`: all of it or none.
+/// Writes `contents` to `path` atomically.
 ///
 /// # Errors
-/// A message that names the file. What stood there before still does.
+/// If the file cannot be written. Its previous contents are then intact.
 pub fn write(path: &Path, contents: &[u8]) -> Result<(), FileError> {
     let failed = |error: std::io::Error| FileError::cannot_make(path, &error);
     if path.is_dir() {
@@ -149,7 +147,7 @@ pub fn write(path: &Path, contents: &[u8]) -> Result<(), FileError> {
     Ok(())
 }
 
-/// Writes `value` to `path` as JSON: all of it or none.
+/// Writes `value` to `path` atomically, as pretty-printed JSON.
 ///
 /// # Errors
 /// As [`fn@write`].
@@ -160,11 +158,11 @@ pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), FileError> 
     write(path, &text)
 }
 
-/// Tries whether a file could be written to `path` at all; a full disk counts as
-/// writable, since it may have room again later.
+/// Checks that a file could be written to `path`. A full disk passes, because it may have space
+/// again later.
 ///
 /// # Errors
-/// A message that names the file.
+/// If the file could never be written.
 pub fn probe(path: &Path) -> Result<(), FileError> {
     if path.is_dir() {
         return Err(FileError::cannot_write(path, "it is a folder"));
@@ -179,20 +177,20 @@ pub fn probe(path: &Path) -> Result<(), FileError> {
     }
 }
 
-/// Makes a folder, if it is not there, and tries whether files can be written to it.
+/// Creates `folder` if it is missing, and checks that it is writable.
 ///
 /// # Errors
-/// A message that names the folder.
+/// If it cannot be created or written to.
 pub fn prepare_folder(folder: &Path) -> Result<(), FileError> {
     std::fs::create_dir_all(folder)
         .map_err(|error| FileError(format!("cannot create {}: {error}", folder.display())))?;
     probe(&folder.join("file"))
 }
 
-/// Largest file that is read: more than any schedule or state has.
+/// The size limit for reading, in bytes. No schedule or checkpoint comes near it.
 const LARGEST: u64 = 256 << 20;
 
-/// Opens a file to read it. A folder can be opened, too, and is refused here.
+/// Opens a file for reading. Unlike `File::open`, this refuses a folder.
 fn opened(path: &Path) -> Result<File, FileError> {
     let unreadable = |error: std::io::Error| FileError::cannot_read(path, error);
     if path.is_dir() {
@@ -201,10 +199,10 @@ fn opened(path: &Path) -> Result<File, FileError> {
     File::open(path).map_err(unreadable)
 }
 
-/// Reads text from `path`.
+/// Reads a UTF-8 file.
 ///
 /// # Errors
-/// A message that names the file.
+/// If the file cannot be read or exceeds 256 MB.
 pub fn read_text(path: &Path) -> Result<String, FileError> {
     let mut text = String::new();
     let mut file = opened(path)?.take(LARGEST + 1);
@@ -217,10 +215,10 @@ pub fn read_text(path: &Path) -> Result<String, FileError> {
     Ok(text)
 }
 
-/// Reads JSON from `path`, and no further than to its first mistake.
+/// Reads JSON from `path`, stopping at the first error.
 ///
 /// # Errors
-/// A message that names the file and what it should be.
+/// If the file cannot be read or parsed. The message says that it is not `what`.
 pub fn read_json<T: DeserializeOwned>(path: &Path, what: &str) -> Result<T, FileError> {
     let file = opened(path)?;
     serde_json::from_reader(BufReader::new(file.take(LARGEST))).map_err(|error| {
@@ -250,7 +248,7 @@ mod tests {
         for name in &others {
             std::fs::write(name, "mine").expect("a new file");
         }
-        // The lock of a process ends with it, and the file stays.
+        // A killed process leaves its file behind, unlocked.
         let killed = path(".rebound-a1B2c3.unfinished");
         std::fs::write(&killed, "half a st").expect("a new file");
         write(&path("state.json"), b"whole").expect("a written file");

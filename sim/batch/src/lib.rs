@@ -1,11 +1,11 @@
-//! Many runs of Rebound's model at once: sweeps over seeds, comparisons of behaviours, and checks
-//! of what scenarios expect.
+//! Batch jobs over Rebound's model: seed sweeps, comparisons of behaviours, regression checks,
+//! fault search, and the analysis of findings.
 //!
-//! Each engine is a function that takes options and an [`Observer`], and returns its results or an
-//! [`Error`]: [`sweep()`], [`compare()`] and [`check()`]. They run on one [`pool`] of threads,
-//! each with a world of its own. Neither the number of threads nor the clock changes a result:
-//! the clock decides only when progress is shown, when a state is written, and when a sweep with a
-//! time limit is stopped.
+//! Each job, such as [`sweep()`], [`compare()`] or [`check()`], is a function that takes options and
+//! an [`Observer`], and returns its result or an [`Error`]. Jobs run on a [`pool`] of threads, each
+//! with its own simulated world. Results depend on neither the number of threads nor the wall
+//! clock, which only decides when progress is reported, when a checkpoint is written, and when a
+//! time limit is reached.
 //!
 //! ```
 //! use std::sync::Arc;

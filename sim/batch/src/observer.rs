@@ -1,14 +1,16 @@
-//! Who watches a batch of runs while it is under way, and may stop it.
+//! Progress reporting and cancellation.
 
 use std::ops::ControlFlow;
 
-/// Watches a batch of runs, from the thread that began it. `()` watches nothing.
+/// A receiver of progress reports and warnings, called on the thread that started the job. `()`
+/// ignores both.
 pub trait Observer<P> {
-    /// Called before the first run and then several times a second. To break ends the work after
-    /// the runs that are under way; what was finished counts, and a state that is kept is saved.
+    /// Reports progress before the first run and then several times a second. Returning `Break`
+    /// stops the job after the runs in progress. Finished runs still count, and the checkpoint is
+    /// saved.
     fn progress(&mut self, progress: &P) -> ControlFlow<()>;
 
-    /// Something went wrong that does not end the work, such as a state that cannot be written.
+    /// Reports a non-fatal problem, such as a checkpoint that cannot be written.
     fn warn(&mut self, message: &str);
 }
 

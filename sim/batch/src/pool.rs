@@ -1,10 +1,9 @@
 //! A pool of threads that share a queue of jobs.
 //!
-//! Workers take jobs in order, one at a time, each with a state of its own (a world to run seeds
-//! in, say). Results go to a [`Collector`] on the thread that called [`Pool::run`], in the order
-//! of jobs or as they come. When a job fails, nobody takes another one, and those under way are
-//! finished. Since jobs are taken in order, the failure that is returned, that of the first job
-//! that fails, is the same for any number of threads.
+//! Workers take jobs in order, one at a time. Each worker has its own state, such as a simulated
+//! world. Results go to a [`Collector`] on the thread that called [`Pool::run`]. When a job fails,
+//! no new job starts and those in progress finish. Because jobs start in order, the returned error,
+//! that of the first failing job, is the same for any number of threads.
 //!
 //! ```
 //! use std::ops::ControlFlow;
@@ -41,31 +40,31 @@ use std::time::Duration;
 
 use crate::guard::{Panic, guard};
 
-/// How long nothing is heard of the collector at most.
+/// The longest interval between two calls of [`Collector::tick`].
 const TICK: Duration = Duration::from_millis(100);
 
-/// As many threads as the machine can run at once.
+/// Returns the number of threads that the machine can run at once.
 pub fn available_threads() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
 
-/// When a result is handed over.
+/// The order in which results reach the collector.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Order {
-    /// In the order of jobs, up to the first that failed. Results that come early are held back.
+    /// In the order of jobs, up to the first that failed. Early results are buffered.
     OfJobs,
-    /// As soon as it is there, whatever else failed.
+    /// In the order of completion, regardless of failures.
     AsDone,
 }
 
-/// What became of a job.
+/// The outcome of a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome<T, E> {
-    /// It has a result.
+    /// The job succeeded.
     Done(T),
-    /// It failed.
+    /// The job failed.
     Failed(E),
-    /// It failed, and what it did before counts.
+    /// The job failed, but has a partial result.
     Partly(T, E),
 }
 
@@ -78,22 +77,22 @@ impl<T, E> From<Result<T, E>> for Outcome<T, E> {
     }
 }
 
-/// Takes the results, on the thread that called [`Pool::run`].
+/// A receiver of results, called on the thread that called [`Pool::run`].
 pub trait Collector<T> {
-    /// A job, by its number from zero, has a result.
+    /// Receives the result of the job with the zero-based index `job`.
     fn done(&mut self, job: usize, result: T);
 
-    /// Called after each result and at least several times a second. To break sets [`Stop`].
+    /// Runs after each result and at least several times a second. Returning `Break` sets the
+    /// [`Stop`].
     fn tick(&mut self) -> ControlFlow<()>;
 }
 
-/// Whether the collector wants the work to end. The pool then hands out no more jobs; a job that
-/// takes long looks at it, too, and returns what it has.
+/// A cancellation flag. Once it is set, the pool starts no more jobs. A long job should poll it and
+/// return its partial result.
 #[derive(Debug, Default)]
 pub struct Stop(AtomicBool);
 
 impl Stop {
-    /// Whether the work is to end.
     #[inline]
     pub(crate) fn is_set(&self) -> bool {
         self.0.load(Ordering::Relaxed)
@@ -104,7 +103,7 @@ impl Stop {
     }
 }
 
-/// How jobs are worked on.
+/// The configuration of a thread pool. The threads exist only during [`Pool::run`].
 #[derive(Copy, Clone, Debug)]
 pub struct Pool {
     threads: usize,
@@ -112,7 +111,7 @@ pub struct Pool {
 }
 
 impl Pool {
-    /// A pool of as many threads, of one if that is zero.
+    /// Creates a pool with `threads` threads, but at least one.
     pub fn new(threads: usize, order: Order) -> Pool {
         Pool {
             threads: threads.max(1),
@@ -120,7 +119,7 @@ impl Pool {
         }
     }
 
-    /// Does `work` on all jobs, and gives the results in their order.
+    /// Runs `work` on all jobs and returns the results in the order of jobs.
     ///
     /// # Errors
     /// As [`Pool::run`].
@@ -154,11 +153,11 @@ impl Pool {
         Ok(all.0)
     }
 
-    /// Does `work` on all jobs. Each thread makes a state for itself with its first job, and a new
-    /// one if `work` has panicked on it.
+    /// Runs `work` on all jobs. Each thread calls `state` before its first job, and again after
+    /// `work` has panicked.
     ///
     /// # Errors
-    /// That of the first job which failed or panicked.
+    /// The error of the first job that failed or panicked.
     pub fn run<J, S, T, E>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
@@ -210,11 +209,11 @@ impl Pool {
     }
 }
 
-/// What the workers of a pool share.
+/// The state that all workers share.
 struct Shared<I> {
     jobs: Mutex<Enumerate<I>>,
     stop: Stop,
-    /// Whether a job has failed.
+    /// Set once any job has failed.
     failed: AtomicBool,
 }
 
@@ -238,7 +237,7 @@ impl<J, I: Iterator<Item = J>> Shared<I> {
                     self.failed.store(true, Ordering::Relaxed);
                 }
             }
-            // Nobody listens only if the collector has panicked.
+            // The receiver is gone only if the collector has panicked.
             if sender.send((number, outcome)).is_err() {
                 return;
             }
@@ -254,14 +253,14 @@ impl<J, I: Iterator<Item = J>> Shared<I> {
     }
 }
 
-/// The results so far.
+/// A buffer that delivers results in the requested order.
 struct Results<T, E> {
     order: Order,
-    /// Those that have come before their turn.
+    /// Results that arrived before those of earlier jobs.
     early: BTreeMap<usize, T>,
-    /// The job whose turn it is.
+    /// The next job to deliver.
     next: usize,
-    /// The first job, by number, that has failed so far.
+    /// The failure with the lowest job index so far.
     failure: Option<(usize, E)>,
 }
 
@@ -287,7 +286,7 @@ impl<T, E> Results<T, E> {
         }
     }
 
-    /// Hands over what has its turn, up to the first job that failed.
+    /// Delivers the consecutive results, up to the first job that failed.
     fn hand_over(&mut self, collector: &mut impl Collector<T>) {
         let last = self
             .failure

@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::seeds::Seeds;
 
-/// Ranges that neither overlap nor touch, in order.
+/// Sorted ranges that neither overlap nor touch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct Ranges(Vec<Seeds>);
 
 impl Ranges {
-    /// Adds a range, joining what touches.
+    /// Adds a range, coalescing it with those that it overlaps or touches.
     pub fn add(&mut self, range: Range<u64>) {
         if range.is_empty() {
             return;
@@ -27,17 +27,17 @@ impl Ranges {
         self.0.splice(first..last, [Seeds(joined)]);
     }
 
-    /// How many seeds there are.
+    /// Returns the number of seeds.
     pub fn count(&self) -> u64 {
         self.0.iter().map(Seeds::count).sum()
     }
 
-    /// From the first to the last.
+    /// Returns the smallest range that contains all seeds.
     pub fn span(&self) -> Option<Range<u64>> {
         Some(self.0.first()?.0.start..self.0.last()?.0.end)
     }
 
-    /// What of `whole` is not there.
+    /// Returns the parts of `whole` that are not in the set.
     pub fn gaps(&self, whole: &Range<u64>) -> Vec<Range<u64>> {
         let mut gaps = Vec::new();
         let mut from = whole.start;
@@ -53,7 +53,7 @@ impl Ranges {
         gaps
     }
 
-    /// Whether the ranges are in order, as [`Ranges::add`] leaves them.
+    /// Returns whether the type's invariant holds, which a deserialized value may violate.
     pub(crate) fn in_order(&self) -> bool {
         self.0
             .windows(2)
@@ -65,7 +65,7 @@ impl Ranges {
 mod tests {
     use super::*;
 
-    /// Every way to add short ranges, against a plain set.
+    /// Compares every triple of short ranges with a `BTreeSet`.
     #[test]
     fn ranges_are_a_set() {
         let all: Vec<Range<u64>> = (0..6).flat_map(|a| (a + 1..6).map(move |b| a..b)).collect();

@@ -1,12 +1,11 @@
-//! How many worlds of a scenario are kept at once: as many as fit into memory together. What a run
-//! gives does not depend on it.
+//! The memory limit on concurrent simulations. It never affects a run's result.
 
 use rebound_sim::scenario::Plan;
 
-/// Bytes that worlds may take together, as [`Plan::memory_at_work`] counts them.
+/// The memory for all worlds together, in bytes as [`Plan::memory_at_work`] estimates them.
 const ROOM: u64 = 700_000_000;
 
-/// How many worlds of `plan` there is room for: one at least.
+/// Returns the number of worlds of `plan` that fit in memory, but at least one.
 pub(crate) fn worlds(plan: &Plan) -> usize {
     let worlds = ROOM / plan.memory_at_work().max(1);
     usize::try_from(worlds).unwrap_or(usize::MAX).max(1)

@@ -1,4 +1,4 @@
-//! A range of seeds, as people write it.
+//! Seed ranges and their `A..B` syntax.
 
 use std::fmt;
 use std::ops::Range;
@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 pub struct Seeds(pub Range<u64>);
 
 impl Seeds {
-    /// How many seeds there are.
+    /// Returns the number of seeds.
     pub fn count(&self) -> u64 {
         self.0.end.saturating_sub(self.0.start)
     }

@@ -1,4 +1,4 @@
-//! A part of a range of seeds, for one of the machines or processes that share it.
+//! Sharding of a seed range across machines or processes.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,7 +7,7 @@ use rebound_sim::scenario::quoted;
 
 use crate::seeds::Seeds;
 
-/// The `K`th of `N` parts that are as equal as can be, counted from 1: `K/N`.
+/// Shard `K/N`: the `K`th of `N` nearly equal parts, counted from 1.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct Shard {
     number: u64,
@@ -15,10 +15,10 @@ pub struct Shard {
 }
 
 impl Shard {
-    /// The part of this number.
+    /// Creates shard `number` out of `of`.
     ///
     /// # Errors
-    /// If there is none.
+    /// If `number` is not in `1..=of`.
     pub fn new(number: u64, of: u64) -> Result<Shard, String> {
         match (number, of) {
             (_, 0) => Err("expected at least one shard".to_owned()),
@@ -29,7 +29,7 @@ impl Shard {
         }
     }
 
-    /// Its seeds.
+    /// Returns this shard's part of `whole`.
     ///
     /// # Errors
     /// If there are more shards than seeds.

@@ -1,4 +1,4 @@
-//! The story of a run as lines that are kept.
+//! The story of a run, in full or summarised.
 
 use rebound_sim::results::Finding;
 use rebound_view::{StoryFilter, StoryKind, StoryLine, StorySink};
@@ -18,9 +18,10 @@ pub(crate) fn story(case: &Case, finding: &Finding) -> Result<Vec<StoryLine>, Er
     Ok(sink.finish())
 }
 
-/// A story in at most ten lines: what nodes, operators and faults do and what becomes of commands.
-/// What nodes do before the first step is their start, and left out. Of what a node does at one
-/// instant the longest line is kept; of a story that is still too long the middle is left out.
+/// Summarises a story in at most ten lines about nodes, operators, faults and commands.
+///
+/// It drops the nodes' start-up before the first step, keeps only a node's longest line per
+/// instant, and finally cuts out the middle.
 pub(crate) fn in_brief(story: Vec<StoryLine>) -> Vec<StoryLine> {
     const MOST: usize = 10;
     const LAST: usize = 4;

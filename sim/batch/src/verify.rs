@@ -1,4 +1,4 @@
-//! A single run that can be repeated, and whether it gives the same again.
+//! A single repeatable run, and the check that it is deterministic.
 
 use std::sync::Arc;
 use std::thread;
@@ -14,10 +14,11 @@ use rebound_view::{Filter, Run, Story};
 use crate::error::Error;
 use crate::guard::guard_seed;
 
-/// Bytes that a run may take beside the one that it repeats. Both stay below a gigabyte then.
+/// The memory limit, in bytes, for a repetition that runs concurrently. It keeps both runs together
+/// below a gigabyte.
 const MEMORY_AHEAD: u64 = 50_000_000;
 
-/// A run that can be made as often as one likes.
+/// Everything that determines one run.
 #[derive(Clone)]
 pub struct Case {
     /// The scenario.
@@ -26,15 +27,15 @@ pub struct Case {
     pub behaviour: &'static Behaviour,
     /// The seed.
     pub seed: u64,
-    /// What chance decided in another run, and decides in this one instead of the seed.
+    /// Recorded choices to follow instead of the seed.
     pub schedule: Option<RecordedChoices>,
 }
 
 impl Case {
-    /// Makes the run in a world of its own.
+    /// Executes the run in a fresh world.
     ///
     /// # Errors
-    /// If the model panics, or no choice of the schedule fits the run.
+    /// If the model panics, or no choice of the schedule applies to the run.
     pub fn run(&self, sink: &mut dyn Sink) -> Result<RunReport, Error> {
         let report = guard_seed(&self.plan, self.behaviour, self.seed, || {
             let mut runner = Runner::new(Arc::clone(&self.plan), self.behaviour);
@@ -55,13 +56,13 @@ impl Case {
         }
     }
 
-    /// What decides in place of the seed, if something does.
+    /// Returns the schedule that replaces the seed: the given one, or else the scenario's own.
     pub(crate) fn given_choices(&self) -> Option<&Schedule> {
         let schedule = self.schedule.as_ref().map(|schedule| &schedule.choices);
         schedule.or(self.plan.choices.as_deref())
     }
 
-    /// Makes the run, and returns what chance decided in it as well.
+    /// Executes the run and also returns its non-default choices.
     ///
     /// # Errors
     /// If the model panics.
@@ -77,7 +78,7 @@ impl Case {
         Ok((report, choices))
     }
 
-    /// Makes the run of the seed, and returns what chance decided, in order.
+    /// Executes the seed, ignoring any schedule, and returns its choices in order of time.
     ///
     /// # Errors
     /// If the model panics.
@@ -88,25 +89,25 @@ impl Case {
         })
     }
 
-    /// Makes the run again and compares it with `first`.
+    /// Repeats the run and compares it with `first`.
     ///
     /// # Errors
-    /// If it differs: names the seed, the hashes and, if it differs once more, the first event
-    /// that is another one.
+    /// If the reports differ. The message names the seed, the trace hashes and, if two further runs
+    /// also differ, their first differing event.
     pub fn reproduce(&self, first: &RunReport) -> Result<(), Error> {
         self.compare(first, &self.run(&mut NoTrace)?)
     }
 
-    /// [`reproduce`](Self::reproduce), begun on another core before it is known to be needed. What it
-    /// returns waits for that second run, and compares. If it is never called, the second run goes on
-    /// unheeded until it ends, or the program does.
+    /// Starts [`reproduce`](Self::reproduce) speculatively on another core. The returned closure
+    /// waits for the repetition and compares. If it is never called, the repetition runs detached
+    /// until it or the program ends.
     pub fn reproduce_ahead(&self) -> impl FnOnce(&RunReport) -> Result<(), Error> {
         self.reproduce_within(MEMORY_AHEAD)
     }
 
-    /// A run that needs more than this memory is repeated after the first, and not beside it.
+    /// Repeats the run concurrently if it fits in `memory` bytes, and afterwards otherwise.
     fn reproduce_within(&self, memory: u64) -> impl FnOnce(&RunReport) -> Result<(), Error> {
-        // What the real clients of a session have said is in no budget.
+        // The memory estimate does not include the transcript of real clients.
         let is_small = self.plan.memory_at_work() <= memory && self.plan.visit.is_none();
         let ahead = (is_small && crate::available_threads() > 1).then(|| {
             let mut case = self.clone();
@@ -157,7 +158,7 @@ impl Case {
             .map(|record| record.at.to_string())
             .collect::<Vec<_>>();
         let told = one.get(place).and_then(|record| {
-            // What was before it is left out: it is about two runs.
+            // Earlier records are skipped, because only this one is to be described.
             let mut run = Run::new(&self.plan, self.behaviour);
             run.observe(record);
             Story::default()
@@ -175,23 +176,23 @@ impl Case {
         )
     }
 
-    /// What the run is called where it takes long.
+    /// Returns the label for a progress line.
     pub fn title(&self) -> String {
         format!("{}, seed {}", self.plan.name, self.seed)
     }
 
-    /// The command that tells the story of this run.
+    /// Returns the `rebound replay` command for this run.
     pub fn replay(&self) -> String {
         replay_command(&self.plan, self.behaviour, self.seed)
     }
 
-    /// What the run's hosts are called.
+    /// Returns the names of the run's hosts.
     pub fn names(&self) -> Names<'_> {
         Names::new(&self.plan)
     }
 }
 
-/// The sentence on a run that gave two results.
+/// Returns the message for a seed that gave two different results.
 pub fn mismatch(seed: u64, first: &str, again: &str) -> String {
     if first == again {
         return format!("seed {seed} gave two different reports for one trace ({first}).");
@@ -215,7 +216,7 @@ mod tests {
             schedule: None,
         };
         let [own, other] = [1, 2].map(|seed| case(seed).run(&mut NoTrace).expect("a run"));
-        // It is not begun, it outgrows its room, it fits.
+        // The concurrent repetition is not started, exceeds its limit, or fits.
         for memory in [0, plan.memory_at_work(), MEMORY_AHEAD] {
             assert!(case(1).reproduce_within(memory)(&own).is_ok(), "{memory}");
             let differs = case(1).reproduce_within(memory)(&other);

@@ -1,27 +1,26 @@
-//! How much may happen in the orders that are explored.
+//! The bounds of an exploration.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// What may happen at most. Everything else may happen in any order.
+/// Upper bounds on clients and faults. Within them, every interleaving is explored.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bounds {
-    /// How many clients there are.
+    /// The number of clients.
     pub clients: u8,
-    /// How many commands each of them issues.
+    /// The number of commands per client.
     pub commands: u8,
-    /// How many connections break, with what is on its way.
+    /// The number of connections that may break, losing their data in flight.
     pub losses: u8,
-    /// How many processes die. Each is started again at some time.
+    /// The number of processes that may crash. Each restarts at some later point.
     pub crashes: u8,
-    /// How often a timer comes while something else could happen: something is on its way for so
-    /// long.
+    /// The number of times that a timer may fire while a message is still in flight.
     pub waits: u8,
 }
 
 impl Bounds {
-    /// No client, and nothing but the scenario's own steps.
+    /// No clients and no faults: only the scenario's own steps.
     pub(crate) const NOTHING: Bounds = Bounds {
         clients: 0,
         commands: 0,
@@ -31,7 +30,7 @@ impl Bounds {
     };
 }
 
-/// What somebody wants explored. What is not said is chosen.
+/// The requested bounds. If `clients` or `commands` is `None`, increasing values are tried.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub struct Asked {
     /// [`Bounds::clients`].
@@ -46,11 +45,11 @@ pub struct Asked {
     pub waits: u8,
 }
 
-/// Clients, and commands of each, one after the other.
+/// The default `(clients, commands)` pairs, in order of cost.
 const RUNGS: [(u8, u8); 5] = [(1, 1), (1, 2), (2, 1), (2, 2), (3, 2)];
 
 impl Asked {
-    /// Bounds to be explored one after the other, as long as there is room for them.
+    /// Returns the bounds to explore in turn, until one exceeds the limits.
     pub(crate) fn rungs(self) -> Vec<Bounds> {
         let Asked {
             clients,

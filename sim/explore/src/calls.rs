@@ -1,4 +1,4 @@
-//! Clients in an exploration.
+//! The client side of a transition.
 
 use rebound_engine::Duration;
 use rebound_net::{ConnectFailure, HostId};
@@ -9,12 +9,12 @@ use rebound_sim::valkey::{CommandKind, Message, Value};
 use crate::moment::Moment;
 use crate::wire::{Opener, Way};
 
-/// How long it takes a client to learn that nobody listens. In truth that is a round trip; some
-/// libraries would try thousands of times before anything else happens.
+/// The time that a refused connection attempt takes. In reality it is one round trip, but then some
+/// libraries would retry thousands of times before anything else happened.
 const ATTEMPT: Duration = Duration::millis(100);
 
 impl Moment<'_> {
-    /// A client begins.
+    /// Starts a client at its `start`th address, with this command sequence.
     pub(crate) fn begin(&mut self, client: u8, start: u8, program: u32) {
         let place = usize::from(client);
         let caller = &mut self.state.callers[place];
@@ -25,7 +25,7 @@ impl Moment<'_> {
         self.call(client, Input::Start);
     }
 
-    /// Hands a client an input, and does what it wants done.
+    /// Passes an input to a client and applies its effects.
     pub(crate) fn call(&mut self, client: u8, input: Input) {
         let place = usize::from(client);
         let caller = &mut self.state.callers[place];
@@ -135,7 +135,7 @@ impl Moment<'_> {
         }
     }
 
-    /// Attempts to connect fail that were to fail by now.
+    /// Fails the connection attempts that are due.
     pub(crate) fn attempts_fail(&mut self) {
         let now = self.state.now;
         let failing = std::mem::take(&mut self.state.failing);
@@ -146,7 +146,7 @@ impl Moment<'_> {
         }
     }
 
-    /// A client that has shown what it can is looked at no longer: it would go on for ever.
+    /// Removes a client that violated `bounce`, because it would be redirected forever.
     fn leave_alone(&mut self, client: u8) {
         self.state.callers[usize::from(client)].left = true;
         for wire in &mut self.state.wires {

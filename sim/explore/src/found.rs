@@ -1,8 +1,8 @@
-//! What an exploration looks for: the checks of runs, as far as an order alone decides them.
+//! The checks that model checking supports: those that an interleaving decides without exact times.
 
 use rebound_sim::results::CheckId;
 
-/// The checks that an exploration has.
+/// The supported checks.
 pub(crate) const CHECKS: [CheckId; 5] = [
     CheckId::Bounce,
     CheckId::TwoPrimaries,
@@ -11,7 +11,7 @@ pub(crate) const CHECKS: [CheckId; 5] = [
     CheckId::ErrorSurfaced,
 ];
 
-/// Which of the checks a state has broken. What is broken stays so.
+/// The set of checks that a state violates. A violation is permanent.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Broken(u8);
 
@@ -21,17 +21,15 @@ impl Broken {
         place.map_or(0, |place| 1 << place)
     }
 
-    /// Notes that a check is broken.
     pub(crate) fn add(&mut self, check: CheckId) {
         self.0 |= Broken::bit(check);
     }
 
-    /// All of them.
+    /// Returns the set as bits, indexed like [`CHECKS`].
     pub(crate) fn word(self) -> u8 {
         self.0
     }
 
-    /// Whether a check is broken.
     pub(crate) fn has(self, check: CheckId) -> bool {
         self.0 & Broken::bit(check) != 0
     }

@@ -1,9 +1,9 @@
-//! Every order: what can become of a scenario whatever the network, the machines and chance do,
-//! within bounds.
+//! Bounded model checking of a scenario.
 //!
-//! A run draws one order of events. An exploration takes all of them in turn: which message arrives
-//! next, when a client begins, when the operator acts, which connection breaks, which process dies,
-//! when time passes. The servers and clients are the ones that runs have; [`stateright`] searches.
+//! A run samples one interleaving of events. An exploration enumerates all of them within bounds:
+//! which message arrives next, when a client starts, when the operator acts, which connection
+//! breaks, which process crashes, and when a timer fires. It uses the same server and client models
+//! as a run, and [`stateright`] for the search.
 //!
 //! ```
 //! use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! An exploration as `stateright` searches it.
+//! The [`stateright::Model`] of a scenario.
 
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,24 +16,24 @@ use crate::state::{Calling, Kept, Left, Node, Process, State};
 use crate::step::Step;
 use crate::wire::{Way, Wire};
 
-/// A scenario within bounds, whose every order can be searched.
+/// The state space of a scenario within bounds.
 pub(crate) struct Exploration {
     setting: Setting,
     tools: Mutex<Tools>,
-    /// Checks whose nearest broken state was told.
+    /// A bit for each check whose first violation has been reported.
     known: AtomicU8,
     checks: Vec<CheckId>,
-    /// Whether the search is to end.
+    /// Set to end the search.
     halt: Arc<AtomicBool>,
-    /// How many more states it may go on from.
+    /// The number of states that may still be expanded.
     room: AtomicU64,
-    /// How many states there are at each depth, so far.
+    /// The number of states at each depth so far.
     widths: Mutex<Vec<u64>>,
 }
 
 impl Exploration {
-    /// All orders of a setting, to be held against these checks until `halt` is set, which it is
-    /// after `most` states.
+    /// Creates the model. The search ends once `halt` is set, which the model itself does after
+    /// `most` states.
     pub(crate) fn new(
         setting: Setting,
         checks: &[CheckId],
@@ -50,12 +50,12 @@ impl Exploration {
         }
     }
 
-    /// There is room again, for who takes a way that was found.
+    /// Lifts the state limit, so that `stateright` can replay the path to a discovery.
     pub(crate) fn go_on(&self) {
         self.room.store(u64::MAX, Ordering::Relaxed);
     }
 
-    /// The state in which clients and operators begin.
+    /// Returns the initial state, in which the replicas are synchronized and no client has started.
     pub(crate) fn first(&self) -> State {
         let Setting { plan, bounds, .. } = &self.setting;
         let node = |(place, node): (usize, &rebound_sim::scenario::NodePlan)| {
@@ -90,7 +90,7 @@ impl Exploration {
         state
     }
 
-    /// The state after a step.
+    /// Returns the state after a step.
     pub(crate) fn after(&self, last: &State, step: Step) -> State {
         let mut state = last.clone();
         state.depth += 1;
@@ -102,7 +102,7 @@ impl Exploration {
         &self.setting
     }
 
-    /// What happens on connections while something is done.
+    /// Runs `act` and also returns the connection events that it caused.
     pub(crate) fn telling<T>(&self, act: impl FnOnce() -> T) -> (T, Vec<Told>) {
         self.tools().told = Some(Vec::new());
         let done = act();
@@ -110,7 +110,7 @@ impl Exploration {
         (done, told.unwrap_or_default())
     }
 
-    /// How many states were reached after no step, one step, and so on.
+    /// Returns the number of states reached at each depth.
     pub(crate) fn widths(&self) -> MutexGuard<'_, Vec<u64>> {
         self.widths.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -131,7 +131,8 @@ impl Exploration {
         act(&mut Moment::new(&self.setting, &mut self.tools(), state));
     }
 
-    /// Clients that may begin: of those that are alike, the first.
+    /// Adds the steps that start a client. By symmetry, only the first waiting client of a group
+    /// may start.
     fn beginnings(&self, state: &State, steps: &mut Vec<Step>) {
         let callers = &self.setting.callers;
         for (place, caller) in callers.iter().enumerate() {
@@ -154,7 +155,7 @@ impl Exploration {
 }
 
 impl Model for Exploration {
-    /// In a box: the states that wait for their turn are moved about.
+    /// Boxed, because the search queue moves states around.
     type State = Box<State>;
     type Action = Step;
 
@@ -233,10 +234,11 @@ impl Model for Exploration {
     }
 }
 
-/// Whether a check holds.
+/// The predicate of a property.
 type Holds = fn(&Exploration, &Box<State>) -> bool;
 
-/// For each of [`CHECKS`] in turn: properties are functions that keep nothing.
+/// One predicate for each of [`CHECKS`], because `stateright` takes function pointers, not
+/// closures.
 const HOLDS: [Holds; CHECKS.len()] = [
     |all, state| all.holds(state, CHECKS[0]),
     |all, state| all.holds(state, CHECKS[1]),
@@ -246,8 +248,8 @@ const HOLDS: [Holds; CHECKS.len()] = [
 ];
 
 impl Exploration {
-    /// Whether a check holds, as far as is told: the first state that breaks it is the nearest, and a
-    /// later one would take its place.
+    /// Returns `false` only for the first state that violates `check`. That state has the shortest
+    /// path, and `stateright` would replace it with any later one.
     fn holds(&self, state: &State, check: CheckId) -> bool {
         if !state.broken.has(check) {
             return true;

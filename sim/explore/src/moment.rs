@@ -1,4 +1,4 @@
-//! A step as it is taken: processes hear something, act on it, and put something on its way.
+//! State transitions: a step delivers input to processes, which react by sending messages.
 
 use std::collections::VecDeque;
 
@@ -15,7 +15,7 @@ use crate::state::{Node, Parts, Process, State};
 use crate::step::Step;
 use crate::wire::{Carried, Opener, Way, Wire, WireState};
 
-/// What processes work with and no state has.
+/// Scratch space for transitions. It is not part of any state.
 pub(crate) struct Tools {
     pub chooser: Chooser,
     pub stream: StreamId,
@@ -23,9 +23,9 @@ pub(crate) struct Tools {
     node_effects: Vec<Effect>,
     pub client_effects: Vec<client::Effect>,
     parts: Parts,
-    /// Connections that were made.
+    /// The number of connections opened so far.
     made: u32,
-    /// What has happened on connections, for who wants to know.
+    /// The connection events, while they are being recorded.
     pub told: Option<Vec<Told>>,
 }
 
@@ -47,17 +47,17 @@ impl Default for Tools {
     }
 }
 
-/// Something that has happened on a connection, which is named by its number.
+/// An event on a connection, which is identified by its number.
 #[derive(Copy, Clone, Debug)]
 pub(crate) enum Told {
     Made(u32, Opener, NodeId),
-    /// And whether it begins a segment.
+    /// The flag is set if the payload starts a segment.
     Sent(u32, Way, Carried, bool),
-    /// A segment, by what it begins with.
+    /// A segment arrived. The payload is its first.
     Arrived(u32, Way, Carried),
 }
 
-/// Chance decides nothing here.
+/// A source of randomness that always gives the default.
 struct NoChance;
 
 impl Chance for NoChance {
@@ -69,16 +69,16 @@ impl Chance for NoChance {
     }
 }
 
-/// A step under way.
+/// A step in progress.
 pub(crate) struct Moment<'m> {
     pub setting: &'m Setting,
     pub tools: &'m mut Tools,
     pub state: &'m mut State,
-    /// What clients learn at once.
+    /// Inputs that clients receive within this step.
     pub news: VecDeque<(u8, client::Input)>,
-    /// Where the process whose turn it is has sent something.
+    /// The connections on which the current process has already sent, in this turn.
     said: Vec<(usize, Way)>,
-    /// Whether anything was done but waiting.
+    /// Set if anything happened besides the passing of time.
     pub busy: bool,
 }
 
@@ -98,7 +98,7 @@ impl<'m> Moment<'m> {
         }
     }
 
-    /// Takes a step, and all that follows at once.
+    /// Takes a step, with all its immediate consequences.
     pub(crate) fn take(&mut self, step: Step) {
         let chosen = match step {
             Step::Deliver(wire, way) => {
@@ -144,8 +144,7 @@ impl<'m> Moment<'m> {
         self.state.seal(&mut self.tools.parts);
     }
 
-    /// Forgets what makes no difference any more, so that states are equal from which the same can
-    /// follow.
+    /// Canonicalises the changed processes, so that equivalent states have equal hashes.
     fn forget(&mut self) {
         let now = self.state.now;
         for node in &mut self.state.nodes {
@@ -174,8 +173,8 @@ impl<'m> Moment<'m> {
         }
     }
 
-    /// All that happens without anything in between: turns that are due, and what changes nothing
-    /// for anybody else.
+    /// Runs everything that needs no step of its own: pending turns, and deliveries that commute
+    /// with all other steps.
     pub(crate) fn settle(&mut self) {
         loop {
             if let Some((client, input)) = self.news.pop_front() {
@@ -190,7 +189,7 @@ impl<'m> Moment<'m> {
         }
     }
 
-    /// A server that has heard something and not had its turn.
+    /// Returns a server that has unprocessed input.
     pub(crate) fn ready(&self) -> Option<NodeId> {
         let ready = |node: &Node| node.up && node.process.get().server.has_input();
         let place = self.state.nodes.iter().position(ready)?;
@@ -204,7 +203,7 @@ impl<'m> Moment<'m> {
             .server
     }
 
-    /// A turn of a server's event loop.
+    /// Runs one turn of a server's event loop.
     pub(crate) fn turn(&mut self, node: NodeId) {
         self.with_turn(node, |process, turn| {
             process.turn(turn);
@@ -230,7 +229,7 @@ impl<'m> Moment<'m> {
         act(server, &mut turn);
     }
 
-    /// Does what a server wants done.
+    /// Applies a server's effects.
     fn effects(&mut self, node: NodeId) {
         self.begins_to_speak();
         let mut effects = std::mem::take(&mut self.tools.node_effects);
@@ -285,8 +284,9 @@ impl<'m> Moment<'m> {
         }
     }
 
-    /// Whether a replica acknowledges what it has acknowledged: who hears it at once learns that it
-    /// is there, and who does not hears the next one.
+    /// Returns whether `message` repeats the previous `REPLCONF ACK`, which is then not queued. On
+    /// an idle connection it is delivered at once, as a sign of life. Otherwise the next one serves
+    /// that purpose.
     fn says_again(&mut self, wire: usize, message: Message) -> bool {
         let Message::Request(Request {
             command: Command::ReplConfAck(offset),
@@ -321,7 +321,7 @@ impl<'m> Moment<'m> {
         self.state.wires.iter().position(is)
     }
 
-    /// Puts a message on its way.
+    /// Queues a message. Messages that one turn sends in one direction share a segment.
     pub(crate) fn send(&mut self, wire: usize, way: Way, message: Message) {
         self.busy = true;
         let first = !self.said.contains(&(wire, way));
@@ -338,7 +338,8 @@ impl<'m> Moment<'m> {
         self.tell(Told::Sent(number, way, what, first));
     }
 
-    /// A connection breaks: what is on its way is lost, and each end learns of that in its time.
+    /// Breaks a connection. Its data in flight is lost, and each end sees the reset in a step of
+    /// its own.
     fn tear(&mut self, wire: usize) {
         for way in [Way::Forward, Way::Backward] {
             self.state.wires[wire].way(way).clear();
@@ -347,7 +348,7 @@ impl<'m> Moment<'m> {
         self.state.wires[wire].cut = true;
     }
 
-    /// An end closes a connection.
+    /// Closes the end that sends in direction `way`.
     pub(crate) fn close(&mut self, wire: usize, way: Way) {
         self.busy = true;
         self.put(wire, way, Carried::End(Closing::Fin), true);
@@ -360,12 +361,12 @@ impl<'m> Moment<'m> {
         }
     }
 
-    /// Whose turn it is now has said nothing yet.
+    /// Makes the next message on each connection start a new segment.
     pub(crate) fn begins_to_speak(&mut self) {
         self.said.clear();
     }
 
-    /// Makes a connection, at once. False if nobody accepts it.
+    /// Opens a connection instantly. Returns `false` if it is refused.
     pub(crate) fn connect(&mut self, opener: Opener, host: HostId, to: NodeId) -> bool {
         self.busy = true;
         let node = &mut self.state.nodes[usize::from(to.0)];
@@ -383,7 +384,7 @@ impl<'m> Moment<'m> {
         true
     }
 
-    /// What a connection carries first in a direction arrives.
+    /// Delivers the next segment in one direction.
     pub(crate) fn deliver(&mut self, wire: usize, way: Way) {
         let carried = self.state.wires[wire].take(way);
         let Wire { number, ref state } = self.state.wires[wire];
@@ -429,7 +430,7 @@ impl<'m> Moment<'m> {
         }
     }
 
-    /// A process ends: its connections do, too.
+    /// Ends a process and closes its connections.
     fn die(&mut self, node: NodeId, how: Closing) {
         self.busy = true;
         let place = usize::from(node.0);
@@ -465,7 +466,7 @@ impl<'m> Moment<'m> {
         });
     }
 
-    /// Starts all nodes as they are when a run begins, and lets time pass until clients do.
+    /// Boots all nodes as at the start of a run, and advances time to `begins`.
     pub(crate) fn start(&mut self, begins: Time) {
         let clock = Clock {
             ahead: Duration::ZERO,
@@ -483,7 +484,7 @@ impl<'m> Moment<'m> {
             let effects = std::mem::take(&mut self.tools.node_effects);
             wanted.extend(effects.into_iter().map(|effect| (node, effect)));
         }
-        // Replicas dial when their primaries are there.
+        // Effects are applied only now, so that every primary is up when its replicas dial.
         for (node, effect) in wanted {
             self.effect(node, effect);
         }

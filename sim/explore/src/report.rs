@@ -1,4 +1,4 @@
-//! What came of an exploration.
+//! The report of an exploration.
 
 use rebound_sim::results::CheckId;
 use schemars::JsonSchema;
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::bounds::Bounds;
 
-/// What came of an exploration: `rebound explore --format json`.
+/// The result of model checking: `rebound explore --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ExploreReport {
@@ -17,20 +17,21 @@ pub struct ExploreReport {
     pub scenario: String,
     /// The behaviour that nodes follow.
     pub behaviour: String,
-    /// What may happen, in any order.
+    /// The bounds that were explored.
     pub bounds: Bounds,
-    /// How many different states there are.
+    /// The number of distinct states.
     pub states: u64,
-    /// The most steps that it takes to reach one of them.
+    /// The greatest number of steps needed to reach a state.
     pub depth: u64,
-    /// Whether these are all; otherwise the search was stopped.
+    /// True if the search finished, false if it was stopped.
     pub complete: bool,
-    /// Why it was stopped, and what lay ahead; missing if it is complete.
+    /// The reason for stopping, with an estimate of the remaining work. Missing if the search is
+    /// complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<Stopped>,
-    /// Each check, and whether an order breaks it.
+    /// The result of each check.
     pub checks: Vec<Explored>,
-    /// What of the scenario has no part in the exploration, and why.
+    /// The parts of the scenario that the exploration ignores, with the reasons.
     pub left_out: Vec<String>,
 }
 
@@ -39,19 +40,19 @@ impl ExploreReport {
     pub const SCHEMA: &str = "rebound.explore/1";
 }
 
-/// A search that did not come to its end.
+/// The circumstances of a search that was stopped early.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Stopped {
-    /// What stopped it.
+    /// The limit that stopped it.
     pub by: Limit,
-    /// How many states there are five steps farther, if their number goes on changing with each step
-    /// as it last did; missing if the search was too short to tell.
+    /// The estimated number of states five steps deeper, extrapolated from the latest growth rate.
+    /// Missing if the search was too short.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub estimate: Option<u64>,
 }
 
-/// What stops a search.
+/// The reason that a search was stopped.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Limit {
@@ -59,12 +60,12 @@ pub enum Limit {
     States,
     /// The memory of the process.
     Memory,
-    /// Whoever watched it.
+    /// An interruption by the user.
     Interrupt,
 }
 
 impl Stopped {
-    /// From the states that were reached at each depth. Those of the last are not all there are.
+    /// Estimates from the number of states at each depth. The last depth is incomplete.
     pub(crate) fn new(by: Limit, widths: &[u64]) -> Stopped {
         let [earlier @ .., before, last, _] = widths else {
             return Stopped { by, estimate: None };
@@ -73,7 +74,7 @@ impl Stopped {
             let wider = (u128::from(*width) * u128::from(*last)).checked_div((*before).into())?;
             Some(u64::try_from(wider).unwrap_or(u64::MAX))
         };
-        // The last whole depth, the one that was begun, and five more.
+        // The last complete depth, the incomplete one, and five more.
         let ahead = std::iter::successors(Some(*last), next).take(7);
         let estimate = ahead.fold(earlier.iter().sum::<u64>() + before, u64::saturating_add);
         Stopped {
@@ -83,31 +84,31 @@ impl Stopped {
     }
 }
 
-/// What came of a check.
+/// The result of one check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Explored {
-    /// Which.
+    /// The check.
     pub check: CheckId,
-    /// A shortest order that breaks it, if one does.
+    /// A shortest interleaving that violates the check, if there is one.
     pub broken: Option<Counterexample>,
 }
 
-/// An order that breaks a check.
+/// An interleaving that violates a check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Counterexample {
-    /// What happened, in so few clients and commands.
+    /// The bounds within which it was found.
     pub bounds: Bounds,
-    /// The steps, in words.
+    /// A description of each step.
     pub steps: Vec<String>,
-    /// A run that shows the same, as a scenario in which nothing is left to a seed; none if no run was
-    /// found that does.
+    /// A scenario that reproduces the violation in a timed run, independently of the seed. Null if
+    /// none was found.
     pub run: Option<Value>,
 }
 
 impl Counterexample {
-    /// The run as a file's text.
+    /// Returns the scenario as the text of a file.
     pub fn text(&self) -> Option<String> {
         self.run.as_ref().map(rebound_batch::shrink::text)
     }

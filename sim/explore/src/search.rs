@@ -1,4 +1,4 @@
-//! Searches every order, the nearest first.
+//! Breadth-first search over all interleavings.
 
 use std::convert::Infallible;
 use std::net::{Ipv4Addr, TcpListener};
@@ -24,39 +24,39 @@ use crate::setting::Setting;
 use crate::step::Step;
 use crate::timed::confirmed;
 
-/// What to explore.
+/// The options of [`explore`] and [`browse`].
 pub struct ExploreOptions {
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
-    /// How much may happen.
+    /// The requested bounds.
     pub asked: Asked,
-    /// Only this check.
+    /// Restricts the search to one check.
     pub check: Option<CheckId>,
-    /// States at most.
+    /// The number of states at which the search stops.
     pub most_states: u64,
     /// The resident memory of the process, in bytes, at which the search stops.
     pub most_bytes: u64,
-    /// Threads, for what follows a search.
+    /// The number of threads for minimising counterexamples. The search itself uses one.
     pub threads: usize,
 }
 
-/// How far a search is.
+/// The progress of [`explore`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct ExploreProgress {
-    /// How much may happen.
+    /// The bounds being explored.
     pub bounds: Bounds,
-    /// States so far.
+    /// The number of distinct states so far.
     pub states: u64,
-    /// Steps that it took to reach the last.
+    /// The current depth, in steps.
     pub depth: u64,
 }
 
-/// How often the observer is asked.
+/// The interval between progress reports.
 const TICK: Duration = Duration::from_millis(50);
 
-/// One search.
+/// The result of a search within one set of bounds.
 struct Searched {
     bounds: Bounds,
     states: u64,
@@ -65,8 +65,8 @@ struct Searched {
     broken: Vec<(CheckId, Counterexample)>,
 }
 
-/// Explores a scenario. The result does not depend on the machine unless the observer or the
-/// limit of memory ends the search.
+/// Explores a scenario. The result does not depend on the machine unless the observer or the memory
+/// limit ends the search.
 ///
 /// # Errors
 /// If the scenario cannot be explored, or the model panics.
@@ -87,7 +87,7 @@ pub fn explore(
     let mut last = None;
     for bounds in options.asked.rungs() {
         let setting = match Setting::new(&options.plan, options.behaviour, bounds) {
-            // The whole before stands.
+            // These bounds are too large, so the previous result stands.
             Err(_) if last.is_some() => break,
             setting => setting.map_err(Error::Input)?,
         };
@@ -99,7 +99,7 @@ pub fn explore(
         }
         let searched = search(options, setting, &open, observer)?;
         let complete = searched.stopped.is_none();
-        // A smaller whole says more than a part of something larger.
+        // A complete search of smaller bounds says more than a partial search of larger ones.
         if !complete && last.is_some() {
             break;
         }
@@ -140,10 +140,8 @@ fn not_explored(check: CheckId, known: &[CheckId]) -> String {
     )
 }
 
-/// Opens a page on this machine, at this port, on which to go from state to state; it stays until the
-/// program is ended.
-///
-/// `ready` is called before that.
+/// Serves `stateright`'s interactive state browser on `port` of localhost, until the program ends.
+/// Calls `ready` first.
 ///
 /// # Errors
 /// If the scenario cannot be explored, the port is not free, or `ready` fails.
@@ -164,7 +162,7 @@ pub fn browse<E: From<Error>>(
     Err(Error::Stopped.into())
 }
 
-/// Searches all orders of a setting.
+/// Searches all interleavings within one set of bounds.
 fn search(
     options: &ExploreOptions,
     setting: Setting,
@@ -174,7 +172,7 @@ fn search(
     let bounds = setting.bounds;
     let halt = Arc::new(AtomicBool::new(false));
     let exploration = Exploration::new(setting, checks, (&halt, options.most_states));
-    // One thread: then the search is the same every time, and what it finds first the nearest.
+    // With one thread the search is deterministic, and its first counterexample is a shortest one.
     let mut checker = exploration.checker().spawn_bfs();
     let handles = checker.handles();
     let mut limit = Limit::States;
@@ -243,7 +241,7 @@ fn counterexample(
     })
 }
 
-/// The smallest run that shows what one of an order does.
+/// Minimises the timed run of a counterexample.
 fn smallest(scenario: Value, check: CheckId, threads: usize) -> Result<Value, Error> {
     let plan = parse(&scenario.to_string(), "explored.json")?;
     let case = Case {

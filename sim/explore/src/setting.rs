@@ -1,4 +1,4 @@
-//! What all states of an exploration have in common: a scenario as far as orders are about it.
+//! The untimed view of a scenario, shared by all states of an exploration.
 
 use std::sync::Arc;
 
@@ -13,56 +13,57 @@ use crate::bounds::Bounds;
 use crate::found::CHECKS;
 use crate::state::{Node, State};
 
-/// What a client of a group is, and what it may do.
+/// The fixed description of one client.
 pub(crate) struct Caller {
-    /// Its group's place in the plan.
+    /// The index of its group in the plan.
     pub group: usize,
-    /// Where it may begin.
+    /// The addresses at which it may start.
     pub start: Vec<Addr>,
-    /// Its library and application, for each command that it may issue next.
+    /// One specification for each kind of command that it may issue.
     pub specs: Vec<ClientSpec>,
 }
 
-/// A step that somebody surely takes.
+/// A step of the scenario's timeline, which every complete interleaving takes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Sure {
-    /// An operator runs commands on a node's own machine.
+    /// An operator runs commands on a node's own host.
     Operator(NodeId, Vec<Command>),
-    /// A process dies.
+    /// A process crashes.
     Crash(NodeId),
-    /// A dead process is started.
+    /// A crashed process restarts.
     Restart(NodeId),
 }
 
-/// What all states of an exploration have in common.
+/// The constant inputs of an exploration.
 pub(crate) struct Setting {
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     pub behaviours: Vec<&'static Behaviour>,
     pub callers: Vec<Caller>,
-    /// What surely happens, each with its place in the timeline.
+    /// The scripted steps, each with its index in the timeline.
     pub steps: Vec<(usize, Sure)>,
     pub bounds: Bounds,
-    /// How long nothing but time passes before what has not ended is stuck.
+    /// The time without a step after which unfinished work counts as stuck.
     pub patience: Duration,
-    /// Whether what is equal to something else is left out.
+    /// Enables partial-order reduction.
     pub reduced: bool,
 }
 
-/// When clients and operators begin: by then all replicas are synchronized.
+/// The time at which clients and operators start. All replicas are synchronized by then.
 pub(crate) const BEGINS: Time = Time(1_030_000_000);
 
-/// How many writes are told apart: which are acknowledged is a bit of a state for each.
+/// The maximum number of writes, because a state has one bit for each acknowledged write.
 pub(crate) const WRITES: u32 = u64::BITS;
 
-/// How many sequences of commands a client has at most: each is a step of the first state.
+/// The maximum number of command sequences per client. Each is a separate step from the initial
+/// state.
 const MOST_PROGRAMS: u64 = 10_000;
 
 impl Setting {
-    /// What is explored of a scenario under a behaviour.
+    /// Prepares `plan` for exploration under `behaviour`.
     ///
     /// # Errors
-    /// A sentence that says what cannot be explored.
+    /// If the scenario has an unsupported feature, or the bounds are too large.
     pub(crate) fn new(
         plan: &Arc<Plan>,
         behaviour: &'static Behaviour,
@@ -102,13 +103,13 @@ impl Setting {
         })
     }
 
-    /// Whether somebody will surely do something more: take a step, or start a dead process.
+    /// Returns whether a scripted step or a restart is still to come.
     pub(crate) fn goes_on(&self, state: &State) -> bool {
         let returns = |(node, one): (u16, &Node)| !one.up && self.may_return(NodeId(node));
         usize::from(state.steps) < self.steps.len() || (0..).zip(&state.nodes).any(returns)
     }
 
-    /// Whether a dead node is started again at some time: unless the scenario leaves it dead.
+    /// Returns whether `node` may restart at any time. It may not if the timeline crashes it.
     pub(crate) fn may_return(&self, node: NodeId) -> bool {
         !self
             .steps
@@ -116,7 +117,7 @@ impl Setting {
             .any(|(_, step)| *step == Sure::Crash(node))
     }
 
-    /// What of the scenario has no part in its exploration, and why.
+    /// Describes the parts of the scenario that the exploration ignores.
     pub(crate) fn left_out(&self) -> Vec<String> {
         let items = self.plan.timeline.iter().enumerate();
         let gone = items.filter(|(_, item)| sure(&item.action).is_none());
@@ -142,7 +143,7 @@ impl Setting {
         left_out
     }
 
-    /// The checks that the scenario has and an exploration, too.
+    /// Returns the supported checks that the scenario enables.
     pub(crate) fn checks(&self) -> impl Iterator<Item = CheckId> {
         let on = |check: &CheckId| self.plan.checks.enabled(*check);
         CHECKS.into_iter().filter(on)
@@ -158,7 +159,7 @@ fn steps(plan: &Plan) -> Vec<(usize, Sure)> {
     steps.collect()
 }
 
-/// The steps that an action is, if any is left when messages take as long as they like.
+/// Returns the steps for `action`, or `None` if arbitrary delays and losses subsume it.
 fn sure(action: &Action) -> Option<Vec<Sure>> {
     match action {
         Action::Operator(node, commands) => Some(vec![Sure::Operator(*node, commands.clone())]),
@@ -178,7 +179,7 @@ fn sure(action: &Action) -> Option<Vec<Sure>> {
     }
 }
 
-/// The clients, of each group in turn.
+/// Returns the clients, dealt round-robin from the groups and sorted by group.
 fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Caller> {
     let groups = plan.groups.len();
     let mut places: Vec<usize> = match groups {
@@ -197,7 +198,7 @@ fn callers(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Ca
     places.into_iter().map(caller).collect()
 }
 
-/// The clients of each group, which issue the commands that the bounds allow, one after the other.
+/// Returns each group's specification, reduced to sequential commands on one key.
 fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<ClientSpec> {
     let mut plan = plan.clone();
     for group in &mut plan.groups {
@@ -215,7 +216,7 @@ fn specs(plan: &Plan, behaviour: &'static Behaviour, bounds: Bounds) -> Vec<Clie
     client_specs(&plan, behaviour.client_guard)
 }
 
-/// What is too much for a search, if the clients are.
+/// Returns an error message if the clients have too many command sequences or writes.
 fn too_much(plan: &Plan, callers: &[Caller], bounds: Bounds) -> Option<String> {
     let (clients, commands) = (callers.len() as u64, u64::from(bounds.commands));
     callers.iter().find_map(|caller| {

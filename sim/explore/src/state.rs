@@ -1,4 +1,4 @@
-//! The state of an exploration: every process, what is on its way, and what may still happen.
+//! The state of an exploration: all processes, the data in flight, and the remaining fault budget.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -14,14 +14,15 @@ use xxhash_rust::xxh3::Xxh3Default;
 use crate::found::Broken;
 use crate::wire::{Wire, WireState};
 
-/// Something that most steps leave as it is: states share it, with its hash.
+/// A copy-on-write value with a cached hash. States share it, because most steps leave it
+/// unchanged.
 #[derive(Clone, Debug)]
 pub(crate) struct Kept<T>(Arc<Printed<T>>);
 
 #[derive(Clone, Debug)]
 struct Printed<T> {
     value: T,
-    /// Its hash, unless it has changed since.
+    /// The hash, or `None` if the value has changed since it was computed.
     print: Option<u64>,
 }
 
@@ -34,14 +35,14 @@ impl<T: Clone + Hash> Kept<T> {
         &self.0.value
     }
 
-    /// To change it, for this state alone.
+    /// Returns an unshared copy to modify, and invalidates the hash.
     pub(crate) fn change(&mut self) -> &mut T {
         let own = Arc::make_mut(&mut self.0);
         own.print = None;
         &mut own.value
     }
 
-    /// To change it, if that has been done since its hash was taken.
+    /// Returns the value if it has been modified since it was last hashed.
     pub(crate) fn changed(&mut self) -> Option<&mut T> {
         match self.0.print {
             Some(_) => None,
@@ -49,7 +50,7 @@ impl<T: Clone + Hash> Kept<T> {
         }
     }
 
-    /// Its hash, which is taken if it has changed. What is equal is kept once.
+    /// Returns the hash, computing it if needed, and deduplicates the value against `known`.
     fn seal(&mut self, known: &mut Known<T>) -> u64 {
         if let Some(print) = self.0.print {
             return print;
@@ -66,10 +67,10 @@ impl<T: Clone + Hash> Kept<T> {
     }
 }
 
-/// Everything of a kind that any state has had, by its hash.
+/// All interned values of one type, by hash.
 type Known<T> = BTreeMap<u64, Arc<Printed<T>>>;
 
-/// All parts that any state has had.
+/// The intern tables for all components of a state.
 #[derive(Default)]
 pub(crate) struct Parts {
     processes: Known<Process>,
@@ -84,14 +85,12 @@ fn print(value: &impl Hash) -> u64 {
     hasher.finish()
 }
 
-/// A node's process.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct Process {
     pub server: Server,
     pub config: Config,
 }
 
-/// A node.
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub process: Kept<Process>,
@@ -99,26 +98,25 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// Whether it is a primary that is up.
+    /// Returns whether the node is a running primary.
     pub(crate) fn leads(&self) -> bool {
         self.up && self.process.get().server.primary().is_none()
     }
 }
 
-/// A client.
+/// The mutable state of one client.
 #[derive(Clone, Debug)]
 pub(crate) struct Calling {
     pub client: Kept<Client>,
-    /// Whether it has begun.
     pub begun: bool,
-    /// Nobody looks at it any more.
+    /// Set once the client has been removed from the exploration.
     pub left: bool,
-    /// What its next commands are, in the digits of a number: the next one first.
+    /// The kinds of its remaining commands, as digits of a number. The lowest digit is next.
     pub program: u32,
     pub next_write: WriteId,
 }
 
-/// What may still happen.
+/// The remaining number of faults of each kind.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Left {
     pub losses: u8,
@@ -127,7 +125,6 @@ pub(crate) struct Left {
 }
 
 impl Left {
-    /// Whether nothing is left.
     pub(crate) fn is_spent(self) -> bool {
         let Left {
             losses,
@@ -138,29 +135,29 @@ impl Left {
     }
 }
 
-/// A state of an exploration.
+/// One state of the whole system.
 #[derive(Clone)]
 pub(crate) struct State {
     pub(crate) now: Time,
     pub(crate) nodes: Vec<Node>,
     pub(crate) callers: Vec<Calling>,
     pub(crate) wires: Vec<Wire>,
-    /// Attempts of clients to connect that will fail, and when.
+    /// The connection attempts that will fail: the time, the client and its slot.
     pub(crate) failing: Vec<(Time, u8, ConnSlot)>,
     pub(crate) snapshots: Kept<Snapshots>,
-    /// Steps of the scenario that were taken.
+    /// The number of scripted steps taken.
     pub(crate) steps: u8,
     pub(crate) left: Left,
-    /// When it is over if nothing but time passes.
+    /// The time at which the interleaving ends if no further step is taken.
     pub(crate) until: Time,
-    /// Since when there have been several primaries, if there are.
+    /// The time since which there have been several primaries.
     pub(crate) several_since: Option<Time>,
-    /// Writes that clients have had acknowledged, one bit each.
+    /// A bit for each acknowledged write.
     pub(crate) acknowledged: u64,
     pub(crate) broken: Broken,
-    /// Of all of this.
+    /// The hash of all fields above.
     print: u64,
-    /// How many steps led to it, which does not make it another state.
+    /// The number of steps that led here. It is not part of the state's identity.
     pub(crate) depth: u32,
 }
 
@@ -184,7 +181,7 @@ impl State {
         }
     }
 
-    /// Brings what has no order into one, and takes the state's hash.
+    /// Sorts the connections into canonical order and computes the state's hash.
     pub(crate) fn seal(&mut self, parts: &mut Parts) {
         self.wires.retain(|wire| !wire.is_over());
         self.wires.sort_by_key(|wire| (wire.opener, wire.to));
@@ -236,14 +233,14 @@ impl Hash for State {
     }
 }
 
-/// States with the same hash are the same.
+/// States are compared by hash alone.
 impl PartialEq for State {
     fn eq(&self, other: &State) -> bool {
         self.print == other.print
     }
 }
 
-/// A state as somebody reads it who goes from one to the next.
+/// The text that the state browser shows.
 impl fmt::Debug for State {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "at {}, {:?} left", self.now, self.left)?;

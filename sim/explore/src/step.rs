@@ -1,31 +1,31 @@
-//! What can happen next.
+//! The steps of an interleaving.
 
 use rebound_sim::valkey::NodeId;
 
 use crate::wire::Way;
 
-/// Something that happens next.
+/// An atomic step.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Step {
-    /// A client begins.
+    /// A client starts.
     Begin {
-        /// Which.
+        /// The client's index.
         client: u8,
-        /// At which of the places where it may.
+        /// The index of its start address.
         start: u8,
-        /// What it issues: one digit for each command.
+        /// Its command sequence, with one digit for each command.
         program: u32,
     },
-    /// What a connection carries first in a direction arrives.
+    /// The next segment of a connection arrives.
     Deliver(u8, Way),
-    /// The next step of the scenario is taken.
+    /// The next step of the scenario's timeline.
     Sure,
     /// A connection breaks.
     Break(u8),
-    /// A process dies.
+    /// A process crashes.
     Crash(NodeId),
-    /// A dead process is started.
+    /// A crashed process restarts.
     Restart(NodeId),
-    /// Time passes until a timer has something to do.
+    /// Time advances until a timer has an effect.
     Wait,
 }

@@ -1,8 +1,8 @@
-//! From an order to a run: the same, with times.
+//! Conversion of an interleaving into a timed run.
 //!
-//! An exploration says what comes after what. A run has times, and names for what chance decides:
-//! how long each segment takes. So each step gets a time, and each segment a delay that brings it
-//! there just then. The run says itself whether it shows the same.
+//! An interleaving only orders events, whereas a run has times and a named random choice for each
+//! segment's delay. So each step is assigned a time, and each segment the delay that makes it
+//! arrive then. The run's own checks decide whether it reproduces the violation.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -24,36 +24,36 @@ use crate::state::State;
 use crate::step::Step;
 use crate::wire::{Carried, Opener, Way};
 
-/// Between two steps, unless time passes.
+/// The intervals between consecutive steps to try, in turn.
 const GAPS: [Duration; 3] = [
     Duration::millis(1),
     Duration::micros(500),
     Duration::millis(3),
 ];
 
-/// How many events are enough to see when something is sent.
+/// The event limit for the probe runs that find out when a segment is sent.
 const SOME: u64 = 20_000;
-/// How many a run may have.
+/// The event limit for the confirming run.
 const MOST: u64 = 1_000_000;
 
-/// How long after the last step what has not arrived does.
+/// The time after the last step at which undelivered segments arrive.
 const LATER: Duration = Duration::millis(300);
 
-/// A path of steps with what has happened on connections in each, what was there at first before.
+/// An interleaving, with the connection events of each step and of the start-up.
 pub(crate) struct Path {
     pub steps: Vec<Step>,
-    /// The time of each in the exploration.
+    /// The exploration's time after each step.
     now: Vec<Time>,
     told: Vec<Vec<Told>>,
     first: Vec<Told>,
     /// The state before each step.
     pub before: Vec<State>,
-    /// The clients that begin, in that order.
+    /// The clients, in the order in which they start.
     begun: Vec<u8>,
 }
 
-/// A run of the steps that shows what they do to a check, if there is one: as a scenario in which
-/// nothing is left to a seed.
+/// Returns a seed-independent scenario whose run takes `steps` and violates `check`, if one is
+/// found.
 pub(crate) fn confirmed(
     exploration: &Exploration,
     steps: &[Step],
@@ -71,7 +71,7 @@ pub(crate) fn confirmed(
     })
 }
 
-/// What was sent in a run, and who has dialled whom.
+/// A sink that records the connections and messages of a run.
 #[derive(Default)]
 struct Log {
     dialled: Vec<(HostId, HostId, ConnId)>,
@@ -94,7 +94,7 @@ impl Sink for Log {
     }
 }
 
-/// Runs a scenario, and stops each run after this number of events.
+/// Returns a runner for `scenario` that stops after `events` events.
 fn runner(scenario: &Value, events: u64) -> Option<Runner> {
     let mut plan = parse(&scenario.to_string(), "explored.json").ok()?;
     plan.limits.max_events = plan.limits.max_events.min(events);
@@ -102,14 +102,14 @@ fn runner(scenario: &Value, events: u64) -> Option<Runner> {
     Some(Runner::new(Arc::new(plan), behaviour))
 }
 
-/// None if the model panics.
+/// Runs with `choices`. Returns `None` if the model panics.
 fn follow(runner: &mut Runner, choices: &Schedule) -> Option<(RunReport, Log)> {
     let mut log = Log::default();
     let report = guard(|| runner.follow(0, choices, &mut log)).ok()?;
     Some((report, log))
 }
 
-/// What tells a message from others on its way.
+/// Returns a key that matches a message of the exploration with its counterpart in the run.
 fn kind(message: Message) -> (Option<u32>, std::mem::Discriminant<Message>, u64) {
     let what = std::mem::discriminant(&message);
     match message {
@@ -132,14 +132,14 @@ fn is_alike(one: Carried, other: Carried) -> bool {
     }
 }
 
-/// Something that is to arrive at a time.
+/// A segment that must arrive at the time `at`.
 struct Arrival {
     wire: u32,
     way: Way,
     what: Carried,
-    /// Which one it is of those that are alike.
+    /// The number of earlier payloads with the same key.
     number: usize,
-    /// When it is sent, more or less.
+    /// The approximate time of sending.
     sent: Time,
     at: Time,
 }
@@ -148,7 +148,7 @@ pub(crate) struct Timing<'t> {
     pub setting: &'t Setting,
     pub path: &'t Path,
     pub times: Vec<Time>,
-    /// The group of each client, if it begins.
+    /// The group name of each client that starts.
     pub names: Vec<Option<String>>,
 }
 
@@ -184,7 +184,7 @@ impl<'t> Timing<'t> {
         }
     }
 
-    /// The delays that make everything arrive at its time.
+    /// Returns the delays that make each segment arrive on time.
     fn choices(&self, scenario: &Value) -> Option<Schedule> {
         let mut runner = runner(scenario, SOME)?;
         let mut schedule = self.kinds();
@@ -198,7 +198,7 @@ impl<'t> Timing<'t> {
         Some(schedule)
     }
 
-    /// Which commands clients issue.
+    /// Returns the choices that select the clients' commands.
     fn kinds(&self) -> Schedule {
         let mut choices = BTreeMap::new();
         for step in &self.path.steps {
@@ -227,10 +227,10 @@ impl<'t> Timing<'t> {
         Schedule { choices }
     }
 
-    /// What steps deliver, and what does not arrive, which would later.
+    /// Returns the segments that steps deliver, and the undelivered ones, which arrive after the
+    /// end.
     fn arrivals(&self) -> Vec<Arrival> {
-        // Segments on their way: what each begins with, which one of its kind it is, and when it was
-        // sent.
+        // The segments in flight, by connection and direction.
         let mut on_its_way: BTreeMap<(u32, Way), VecDeque<Arrival>> = BTreeMap::new();
         let mut sent: Vec<(u32, Way, Carried)> = Vec::new();
         let mut arrivals = Vec::new();
@@ -239,7 +239,7 @@ impl<'t> Timing<'t> {
         let steps = self.path.steps.iter().zip(&self.times).zip(&self.path.told);
         let steps = steps.flat_map(|((step, at), told)| {
             let delivers = matches!(step, Step::Deliver(..));
-            // What arrives next in the same step follows at once.
+            // Further arrivals within the same step need no delay of their own.
             let told = told.iter().enumerate();
             told.map(move |(place, told)| (*at, delivers && place == 0, told))
         });
@@ -268,7 +268,7 @@ impl<'t> Timing<'t> {
                 }
                 Told::Arrived(wire, way, what) => {
                     let segments = on_its_way.entry((wire, way)).or_default();
-                    // What was lost is ahead of what has arrived.
+                    // Lost segments are ahead of the one that arrived.
                     while let Some(segment) = segments.pop_front() {
                         let arrived = segment.what == what;
                         if arrived && is_step {
@@ -293,7 +293,7 @@ impl<'t> Timing<'t> {
         format!("{}/0", name.unwrap_or_default())
     }
 
-    /// What the segment is called that carries something, and when it was sent.
+    /// Returns the name of the delay choice for a segment, and its time of sending.
     fn segment(&self, arrival: &Arrival, log: &Log) -> Option<(ChoiceName, Time)> {
         let told = self
             .path
@@ -356,7 +356,7 @@ impl<'t> Timing<'t> {
         Some((name, at))
     }
 
-    /// The host of who opens connections: clients in the order in which they begin.
+    /// Returns the run's host for `opener`. Clients are numbered in the order in which they start.
     fn host(&self, opener: Opener) -> HostId {
         match opener {
             Opener::Node(node, _) => HostId(node.0.into()),
@@ -378,7 +378,7 @@ impl<'t> Timing<'t> {
 }
 
 impl Exploration {
-    /// Takes the steps again, and keeps what happens on connections.
+    /// Replays `steps` and records their connection events.
     fn path(&self, steps: &[Step]) -> Path {
         let (mut state, first) = self.telling(|| self.first());
         let mut path = Path {

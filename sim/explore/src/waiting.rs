@@ -1,4 +1,5 @@
-//! Time, which passes only when it is let.
+//! Timer steps, partial-order reduction, and the checks on a state. Virtual time advances only when
+//! the search fires a timer.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::Input;
@@ -11,7 +12,7 @@ use crate::state::{Calling, Node, State};
 use crate::wire::{Carried, Opener, Way, Wire};
 
 impl State {
-    /// Whether somebody waits for something, or is about to do something.
+    /// Returns whether a command or a failover is in progress.
     pub(crate) fn is_unfinished(&self) -> bool {
         let fails_over = |node: &Node| {
             node.up && node.process.get().server.failover_state() != FailoverState::NoFailover
@@ -24,7 +25,7 @@ impl State {
         self.callers.iter().any(open)
     }
 
-    /// The next timer of anybody.
+    /// Returns the earliest timer of any process.
     fn next_timer(&self) -> Time {
         let nodes = self.nodes.iter().filter(|node| node.up);
         let nodes = nodes.map(|node| node.process.get().server.next_wake());
@@ -38,7 +39,8 @@ impl State {
 }
 
 impl Moment<'_> {
-    /// Lets time pass until somebody has done something. Whether that was a choice.
+    /// Advances time until a timer has an effect. Returns whether a message was in flight, which
+    /// uses up one of the bounded waits.
     pub(crate) fn wait(&mut self) -> bool {
         let chosen = self.state.wires.iter().any(|wire| wire.is_busy());
         if chosen {
@@ -53,14 +55,15 @@ impl Moment<'_> {
             }
             self.timers(next);
         }
-        // What each of them remembers is as old for all.
+        // Marks all nodes as changed, so that their timestamps are canonicalised against the new
+        // time.
         for node in &mut self.state.nodes {
             node.process.change();
         }
         chosen
     }
 
-    /// The timers of a time come.
+    /// Fires the timers that are due at `at`.
     fn timers(&mut self, at: Time) {
         self.state.now = self.state.now.max(at);
         let now = self.state.now;
@@ -77,13 +80,13 @@ impl Moment<'_> {
                 self.call(client as u8, Input::Wake);
             }
         }
-        // What a replica repeats has been heard.
+        // Repeated acknowledgements were delivered directly, and still need a turn.
         while let Some(node) = self.ready() {
             self.turn(node);
         }
     }
 
-    /// Lets everything happen as fast as it can until a time.
+    /// Delivers messages without delay and fires timers, until `end`.
     pub(crate) fn calmly_until(&mut self, end: Time) {
         loop {
             self.settle();
@@ -106,9 +109,9 @@ impl Moment<'_> {
         self.state.now = end;
     }
 
-    /// What changes nothing for anybody but its receiver, and so arrives at once: that it comes
-    /// later is the same as that what follows it does. As long as something may come in between, such
-    /// as a timer or the end of the connection, that is not so.
+    /// Returns a delivery that affects only its receiver and so can happen at once: delaying it is
+    /// equivalent to delaying its consequences. This does not hold while a timer or a fault could
+    /// still intervene.
     pub(crate) fn hurried(&self) -> Option<(usize, Way)> {
         if !self.setting.reduced || !self.state.left.is_spent() {
             return None;
@@ -122,7 +125,7 @@ impl Moment<'_> {
         self.state.wires.iter().enumerate().find_map(find)
     }
 
-    /// Whether a client gets the one reply that it waits for.
+    /// Returns whether the next delivery is the only reply that a client is waiting for.
     fn is_awaited(&self, wire: &Wire, way: Way) -> bool {
         match wire.opener {
             Opener::Client(client, _) if way == Way::Backward => {
@@ -137,7 +140,7 @@ impl Moment<'_> {
         }
     }
 
-    /// Notes what the state shows.
+    /// Records the checks that the state violates.
     pub(crate) fn judge(&mut self) {
         let primaries = self.state.nodes.iter().filter(|node| node.leads()).count();
         let now = self.state.now;
@@ -164,7 +167,8 @@ impl Moment<'_> {
         }
     }
 
-    /// Whether no primary has a write that was acknowledged; if there is none, whether nobody has.
+    /// Returns whether an acknowledged write is missing from all primaries, or from all nodes if
+    /// there is no primary.
     fn loses_a_write(&self) -> bool {
         let nodes = &self.state.nodes;
         let has = |node: &Node, write| node.process.get().server.data().has(WriteId(write));

@@ -1,4 +1,4 @@
-//! Connections, on which everything arrives in order and whenever it likes.
+//! Untimed connections, which deliver in order after arbitrary delays.
 
 use std::ops::{Deref, DerefMut};
 
@@ -8,33 +8,33 @@ use rebound_sim::valkey::{Command, ConnSlot, LinkNo, Message, NodeId, Reply, Tag
 
 use crate::state::Kept;
 
-/// Who has opened a connection, and what it is to them.
+/// The end that opened a connection, with its own handle for it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Opener {
-    /// A replica, or who is about to be one.
+    /// A replica, or a node that is about to become one.
     Node(NodeId, LinkNo),
-    /// A client, by its place.
+    /// A client, by its index.
     Client(u8, client::ConnSlot),
 }
 
-/// One of a connection's directions.
+/// A direction of a connection.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Way {
-    /// From who has opened it.
+    /// From the opener.
     Forward,
-    /// To who has opened it.
+    /// To the opener.
     Backward,
 }
 
-/// Something on its way.
+/// A message or a close that is in flight.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Carried {
     Message(Message),
-    /// The connection is over.
+    /// The end of the connection.
     End(Closing),
 }
 
-/// Something on its way, and whether it travels with what is ahead of it.
+/// A queued payload. `joined` is set if it shares a segment with the previous one.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Item {
     pub what: Carried,
@@ -44,27 +44,27 @@ pub(crate) struct Item {
 /// A connection.
 #[derive(Clone, Debug)]
 pub(crate) struct Wire {
-    /// Which one it is of all that were ever made. It changes nothing.
+    /// A serial number for traces. It is not part of the state's identity.
     pub number: u32,
     pub state: Kept<WireState>,
 }
 
-/// All that makes a difference of a connection.
+/// The hashed state of a connection.
 #[derive(Clone, Debug, Hash)]
 pub(crate) struct WireState {
     pub opener: Opener,
     pub to: NodeId,
-    /// What it is to `to`.
+    /// The handle of the accepting node.
     pub slot: ConnSlot,
-    /// What is on its way, by direction.
+    /// The payloads in flight, by direction.
     pub ways: [Vec<Item>; 2],
-    /// Whether who has opened it, and who has accepted it, still have it.
+    /// Set while the opener's end and the acceptor's end, respectively, are open.
     pub has: [bool; 2],
-    /// Something in the middle has broken it: nothing gets through any more.
+    /// Set if the network has broken the connection.
     pub cut: bool,
-    /// Requests without a reply.
+    /// The number of requests without a reply.
     pub asked: u8,
-    /// The offset that was acknowledged last.
+    /// The latest acknowledged replication offset.
     pub acked: u64,
 }
 
@@ -102,28 +102,29 @@ impl Wire {
 }
 
 impl WireState {
-    /// Who sends in this direction has it no longer.
+    /// Closes the end that sends in direction `way`, and drops the data addressed to it.
     pub(crate) fn leave(&mut self, way: Way) {
         self.has[way as usize] = false;
         self.ways[1 - way as usize].clear();
     }
 
-    /// What is on its way in a direction.
+    /// Returns the queue of one direction.
     pub(crate) fn way(&mut self, way: Way) -> &mut Vec<Item> {
         &mut self.ways[way as usize]
     }
 
-    /// Whether something is on its way.
+    /// Returns whether anything is in flight.
     pub(crate) fn is_busy(&self) -> bool {
         self.ways.iter().any(|way| !way.is_empty())
     }
 
-    /// Whether nobody will learn anything by it any more.
+    /// Returns whether both ends are closed.
     pub(crate) fn is_over(&self) -> bool {
         self.has == [false, false]
     }
 
-    /// Whether what arrives next only says who is there: it changes nothing but the connection.
+    /// Returns whether the next delivery is part of a handshake, which affects only this
+    /// connection.
     pub(crate) fn introduces(&self, way: Way) -> bool {
         let first = self.ways[way as usize].first().map(|item| item.what);
         match (first, self.opener) {
@@ -140,8 +141,7 @@ impl WireState {
         }
     }
 
-    /// Puts something on its way, in a segment of its own if it is the first that its sender sends
-    /// at this moment.
+    /// Queues a payload, unless it cannot arrive. `first` starts a new segment.
     pub(crate) fn send(&mut self, way: Way, what: Carried, first: bool) {
         let there = self.has[1 - way as usize] && !self.cut;
         if there {
@@ -152,7 +152,7 @@ impl WireState {
         }
     }
 
-    /// Takes what arrives next: a segment.
+    /// Removes and returns the next segment.
     pub(crate) fn take(&mut self, way: Way) -> Vec<Carried> {
         let items = self.way(way);
         let more = items.iter().skip(1).take_while(|item| item.joined).count();
@@ -160,7 +160,7 @@ impl WireState {
     }
 }
 
-/// The mark on what a client says first on a connection.
+/// The tag of a client's handshake command.
 const GREETING: Tag = Tag::own(0);
 
 fn is_introduction(command: Command) -> bool {

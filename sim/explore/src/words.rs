@@ -1,4 +1,4 @@
-//! The steps of an order, in words.
+//! Descriptions of the steps of an interleaving.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::step::Step;
 use crate::wire::{Carried, Opener, Way, Wire};
 
 impl Exploration {
-    /// Steps in words, one line each, but for those by which two only get to know each other.
+    /// Describes each step in one line, skipping handshake messages.
     pub(crate) fn in_words(&self, steps: &[Step]) -> Vec<String> {
         let mut state = self.first();
         let mut words = Vec::new();
@@ -85,7 +85,7 @@ impl Setting {
         self.plan.client_name(self.client_id(client))
     }
 
-    /// The client of the scenario that one of the exploration stands for.
+    /// Returns the scenario's client that corresponds to a client of the exploration.
     fn client_id(&self, client: u8) -> ClientId {
         let group = self.callers[usize::from(client)].group;
         let before = self.plan.groups[..group].iter().map(|group| group.count);

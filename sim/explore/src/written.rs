@@ -1,4 +1,4 @@
-//! The scenario of an order that has times.
+//! The scenario for a timed interleaving.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::CheckId;
@@ -9,11 +9,11 @@ use crate::step::Step;
 use crate::timed::Timing;
 use crate::wire::Opener;
 
-/// What a segment takes if it is not to wait.
+/// The latency of a segment that is not delayed on purpose.
 const LATENCY: Duration = Duration::micros(50);
 
 impl Timing<'_> {
-    /// The scenario with the steps at their times.
+    /// Returns the scenario with the steps at their times.
     pub(crate) fn scenario(&self, check: CheckId) -> Value {
         let (plan, behaviour) = (&self.setting.plan, self.setting.behaviour);
         let written = &plan.written;
@@ -21,11 +21,10 @@ impl Timing<'_> {
         for left in ["faults", "tie_break", "choices"] {
             fields.remove(left);
         }
-        // 64 characters are allowed.
+        // A name may have 64 characters, including the suffix.
         let stem: String = plan.name.chars().take(44).collect();
         let name = format!("{stem}-{}", check.name());
-        // Everything has healed when the last step was taken: from then on time counts against who
-        // waits.
+        // The healing phase starts after the last step, so that `stuck-client` counts from there.
         let steps = self.path.steps.iter().zip(&self.times);
         let last = steps.filter(|(step, _)| !matches!(step, Step::Deliver(..) | Step::Wait));
         let end = last.map(|(_, at)| *at).max().unwrap_or(BEGINS) + Duration::millis(1);
@@ -35,7 +34,7 @@ impl Timing<'_> {
         fields.insert("clients".to_owned(), self.clients(written));
         fields.insert("timeline".to_owned(), self.timeline(written));
         let until = end.since(Time::ZERO);
-        // A run in which clients bounce for ever is as long as it has to be.
+        // The run ends as early as it can, because its clients may bounce forever.
         let last = self.times.last().copied().unwrap_or(BEGINS);
         let more = if check == CheckId::StuckClient {
             self.setting.patience

@@ -1,4 +1,4 @@
-//! What happens: operators' commands, Sentinel's orders and faults, at times and on occasions.
+//! Random timelines and faults.
 
 use serde_json::{Map, Value, json};
 
@@ -8,7 +8,8 @@ use crate::network::ends;
 use crate::servers::{Kind, Servers};
 use crate::times::Times;
 
-/// What surely happens: nearly always something that begins a failover, and what disturbs it.
+/// Returns a timeline: nearly always a command that starts a failover, and some items that disturb
+/// it.
 pub(crate) fn timeline(servers: &Servers, times: Times, draw: &mut Draw) -> Value {
     let mut items = Vec::new();
     let mut begins = None;
@@ -25,7 +26,7 @@ pub(crate) fn timeline(servers: &Servers, times: Times, draw: &mut Draw) -> Valu
     Value::Array(items)
 }
 
-/// What may happen, if anything does.
+/// Returns the optional faults, for half of all scenarios.
 pub(crate) fn faults(servers: &Servers, times: Times, draw: &mut Draw) -> Option<Value> {
     if draw.once_in(2) {
         return None;
@@ -61,8 +62,8 @@ pub(crate) fn faults(servers: &Servers, times: Times, draw: &mut Draw) -> Option
     Some(Value::Object(faults))
 }
 
-/// An item at a time or on an occasion. A failover `begins` at this time, if one does: half of
-/// what happens at a time does so in the second around that.
+/// Returns an item with a time or a trigger. If a failover `begins`, half of the timed items fall
+/// within the second around it.
 fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -> Value {
     let mut item = Map::new();
     let mut add = |name: &str, value: Value| {
@@ -91,11 +92,11 @@ fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -
     };
     let mut lasts = draw.between(1, 500);
     if (servers.whom, servers.kind) == (For::RealServers, Kind::Cluster) {
-        // Longer than a node's time-out: others take it for failed.
+        // Long enough to exceed the node timeout, so that other nodes consider it failed.
         lasts *= 8;
     }
     if draw.once_in(2) {
-        // What happens at a time ends before everything heals.
+        // A timed item must end before the healing phase.
         let most = times.faults_until - 1;
         let lasts = lasts.min(most / 2);
         length.give(&mut action, json!(format!("{lasts}ms")));
@@ -120,11 +121,11 @@ fn item(servers: &Servers, times: Times, begins: Option<u64>, draw: &mut Draw) -
     Value::Object(item)
 }
 
-/// Something that a scenario can wait for.
+/// Returns a trigger.
 fn occasion(servers: &Servers, draw: &mut Draw) -> Value {
     let node = servers.node(draw);
     let kinds = match servers.kind {
-        // A cluster has no FAILOVER whose steps could be waited for.
+        // A cluster has no `FAILOVER` command, whose states and messages are the other triggers.
         Kind::Cluster => 0,
         Kind::Standalone | Kind::Watched => 3,
     };
@@ -142,17 +143,17 @@ fn occasion(servers: &Servers, draw: &mut Draw) -> Value {
     }
 }
 
-/// Who says how long an action lasts.
+/// The field that holds an action's duration.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Length {
-    /// Nobody: it is over at once.
+    /// The action is instantaneous.
     None,
-    /// The field of this name, inside the field of the action's name.
+    /// The field with this name, inside the action's object.
     Field(&'static str),
 }
 
 impl Length {
-    /// Makes an action last so long.
+    /// Sets the duration of `action`.
     pub(crate) fn give(self, action: &mut Value, lasts: Value) {
         if let (Length::Field(field), Some(action)) = (self, action.as_object_mut()) {
             for fields in action.values_mut() {
@@ -162,7 +163,7 @@ impl Length {
     }
 }
 
-/// The kinds of faults.
+/// The kinds of fault, as scenarios name them.
 pub(crate) const FAULTS: [&str; 10] = [
     "cut",
     "clog",
@@ -176,7 +177,7 @@ pub(crate) const FAULTS: [&str; 10] = [
     "crash",
 ];
 
-/// A fault without its length.
+/// Returns a fault without its duration.
 fn fault(servers: &Servers, draw: &mut Draw) -> (Value, Length) {
     let node = servers.node(draw);
     let ends = ends(servers, draw);
@@ -187,7 +188,8 @@ fn fault(servers: &Servers, draw: &mut Draw) -> (Value, Length) {
     fault_of(draw.one_of(kinds), node, ends, draw)
 }
 
-/// A fault of this kind without its length: of a node, or of the paths between two ends.
+/// Returns a fault of this kind without its duration. It affects either `node` or the paths from
+/// `from` to `to`.
 pub(crate) fn fault_of(
     kind: &str,
     node: &str,
@@ -197,7 +199,7 @@ pub(crate) fn fault_of(
     const LASTS: Length = Length::Field("lasts");
     match kind {
         kind @ ("cut" | "clog") => {
-            // Without a direction both are hit.
+            // Without a direction, both are affected.
             let direction = draw.one_of(&["forward", "backward"]);
             let mut action = json!({kind: {"from": from, "to": to}});
             if draw.once_in(2) {
@@ -228,7 +230,7 @@ pub(crate) fn fault_of(
     }
 }
 
-/// A command that begins a failover, and where it is run.
+/// Returns a node and a command that starts a failover there.
 fn failover(servers: &Servers, draw: &mut Draw) -> (String, String) {
     let target = servers.replica(draw).unwrap_or("nowhere").to_owned();
     match servers.kind {
@@ -255,7 +257,7 @@ fn failover(servers: &Servers, draw: &mut Draw) -> (String, String) {
     }
 }
 
-/// What an operator runs, and where.
+/// Returns a node and the commands that an operator runs there.
 fn commands(servers: &Servers, draw: &mut Draw) -> (String, Vec<String>) {
     if draw.once_in(4) {
         let (node, command) = failover(servers, draw);
@@ -272,7 +274,7 @@ fn commands(servers: &Servers, draw: &mut Draw) -> (String, Vec<String>) {
     (node, run)
 }
 
-/// A change of what decides a failover, or who may write meanwhile.
+/// Returns a `CONFIG SET` that affects failovers, or writes during one.
 fn config_set(draw: &mut Draw) -> String {
     let changed = match draw.between(0, 5) {
         0 => format!("min-replicas-to-write {}", draw.between(0, 2)),
@@ -288,7 +290,7 @@ fn config_set(draw: &mut Draw) -> String {
     format!("CONFIG SET {changed}")
 }
 
-/// A command about which node has which part, to be run at any of them.
+/// Returns a command about the topology that any node of this deployment accepts.
 fn of_the_kind(servers: &Servers, node: &str, draw: &mut Draw) -> String {
     match servers.kind {
         Kind::Cluster => match draw.between(0, 5) {

@@ -1,4 +1,4 @@
-//! The clients: which libraries, and what they ask for.
+//! Random client groups and workloads.
 
 use rebound_sim::client::PRESETS;
 use serde_json::{Map, Value, json};
@@ -6,7 +6,7 @@ use serde_json::{Map, Value, json};
 use crate::draw::Draw;
 use crate::servers::{Kind, Servers};
 
-/// One to three groups of one to four clients.
+/// Returns one to three groups of one to four clients.
 pub(crate) fn groups(servers: &Servers, draw: &mut Draw) -> Value {
     let groups = (0..draw.between(1, 3)).map(|place| group(place, servers, draw));
     groups.collect()
@@ -91,7 +91,8 @@ fn workload(servers: &Servers, draw: &mut Draw) -> Value {
 }
 
 fn command(kind: Kind, draw: &mut Draw) -> &'static str {
-    // Messages of pub/sub travel over a cluster's bus, which the model does not have.
+    // In a cluster, pub/sub messages travel over the bus, which the model does not simulate for
+    // them.
     let known = [
         "get",
         "set",

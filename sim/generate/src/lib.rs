@@ -1,16 +1,14 @@
-//! Random scenarios: a seed in, a valid scenario out.
+//! Random scenarios, generated from a seed.
 //!
-//! Scenarios that people write hold what people think of. These hold everything that the format
-//! has, in combinations that nobody thought of, aimed at the moments of a failover: standalone
-//! servers, chains of replicas, clusters and Sentinel; every remedy, client library, command,
-//! action and occasion. The lists of behaviours, remedies, policies and checks are the model's own,
-//! so a new one is drawn as soon as it exists.
+//! They cover the whole scenario format in combinations that nobody would write by hand, aimed at
+//! failovers: standalone servers, replica chains, clusters and Sentinel, with every remedy, client
+//! library, command, action and trigger. Behaviours, remedies, policies and checks come from the
+//! model's own lists, so a new one is covered as soon as it exists.
 //!
-//! [`drivable`] scenarios can also be given to real servers, and [`smallest`] makes small ones of
-//! large ones.
+//! [`drivable`] scenarios can also run on real servers, and [`smallest`] minimises a scenario.
 //!
-//! The same seed gives the same scenario. Each part of a scenario is drawn on a stream of its own,
-//! so that a new kind of client leaves the servers and faults of a seed as they were.
+//! The same seed always gives the same scenario. Each part has its own random stream, so that adding
+//! a kind of client leaves a seed's servers and faults unchanged.
 //!
 //! ```
 //! let scenario = rebound_generate::scenario(7);
@@ -37,22 +35,22 @@ pub use smallest::smallest;
 use servers::Servers;
 use times::Times;
 
-/// The scenario of a seed. It is valid, and small: a run of it takes some ten thousand events.
+/// Returns the scenario of `seed`. It is valid and small: a run takes tens of thousands of events.
 pub fn scenario(seed: u64) -> Value {
     drawn(seed, For::TheModel)
 }
 
-/// The scenario of a seed that real servers can be given as a whole. It lasts a few seconds, since
-/// they do not run faster than the clock.
+/// Returns a scenario that real servers support in full. It lasts only a few seconds, because they
+/// run in real time.
 pub fn drivable(seed: u64) -> Value {
     drawn(seed, For::RealServers)
 }
 
-/// Who is to run a scenario.
+/// The backend that a scenario is generated for.
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum For {
     TheModel,
-    /// Nothing is drawn that real servers cannot be given.
+    /// Only features that real servers support.
     RealServers,
 }
 
@@ -71,7 +69,7 @@ fn drawn(seed: u64, whom: For) -> Value {
     scenario.insert("clients".to_owned(), clients);
     let timeline = actions::timeline(&servers, times, &mut draw("timeline"));
     scenario.insert("timeline".to_owned(), timeline);
-    // A run of real servers is compared with many of the model's, which must do the same.
+    // A live run is compared with many model runs, so its faults must not depend on the seed.
     if whom == For::TheModel
         && let Some(faults) = actions::faults(&servers, times, &mut draw("faults"))
     {
@@ -81,7 +79,7 @@ fn drawn(seed: u64, whom: For) -> Value {
     Value::Object(scenario)
 }
 
-/// How ties are broken, and the checks that are not as they usually are.
+/// Returns the tie-breaking rule and the overrides of checks.
 fn the_rest(draw: &mut Draw) -> Map<String, Value> {
     let mut rest = Map::new();
     if draw.once_in(3) {

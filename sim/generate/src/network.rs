@@ -1,4 +1,4 @@
-//! The network between the hosts.
+//! Random network settings.
 
 use serde_json::{Map, Value, json};
 
@@ -6,7 +6,7 @@ use crate::For;
 use crate::draw::Draw;
 use crate::servers::{Kind, Servers};
 
-/// Delays and losses, if they are not the usual ones.
+/// Returns latencies and loss rates, for half of all scenarios.
 pub(crate) fn network(servers: &Servers, draw: &mut Draw) -> Option<Value> {
     if draw.once_in(2) {
         return None;
@@ -40,7 +40,7 @@ pub(crate) fn network(servers: &Servers, draw: &mut Draw) -> Option<Value> {
     Some(Value::Object(network))
 }
 
-/// Equal delays make events fall on one instant; others make them overtake each other.
+/// Returns a latency. Constant ones make events coincide, and distributions reorder them.
 fn latency(whom: For, draw: &mut Draw) -> Value {
     let low = draw.between(1, 3_000);
     let high = low + draw.between(0, 9_000);
@@ -73,7 +73,7 @@ fn path(servers: &Servers, draw: &mut Draw) -> Value {
     Value::Object(path)
 }
 
-/// Two sets of hosts between which there are paths.
+/// Returns two host selectors that have paths between them.
 pub(crate) fn ends(servers: &Servers, draw: &mut Draw) -> (String, String) {
     let from = match draw.between(0, 7) {
         0 => "all",

@@ -1,20 +1,20 @@
-//! The parts of a scenario as JSON: where they stand, and the scenario with one of them changed.
+//! Paths into a scenario's JSON, and edits by path.
 
 use serde_json::Value;
 
-/// Where a part of a scenario stands: names and numbers from the outside in.
+/// A path into a JSON value, from the root.
 pub type Place = Vec<Step>;
 
-/// A step of a [`Place`].
+/// One component of a [`Place`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Into an object's member.
+    /// The name of an object's member.
     Member(String),
-    /// Into an array's element.
+    /// The index of an array's element.
     Element(usize),
 }
 
-/// Every part of a scenario, those that have others before those others.
+/// Returns the paths of all nested values, in breadth-first order.
 pub fn places(scenario: &Value) -> Vec<Place> {
     let mut places: Vec<Place> = vec![Vec::new()];
     let mut next = 0;
@@ -34,12 +34,12 @@ pub fn places(scenario: &Value) -> Vec<Place> {
         places.extend(inner);
         next += 1;
     }
-    // The whole is no part.
+    // The root is not a part.
     places.remove(0);
     places
 }
 
-/// The part at a place.
+/// Returns the value at `place`.
 pub fn at<'v>(value: &'v Value, place: &[Step]) -> Option<&'v Value> {
     place.iter().try_fold(value, |value, step| match step {
         Step::Member(name) => value.get(name),
@@ -54,7 +54,7 @@ fn at_mut<'v>(value: &'v mut Value, place: &[Step]) -> Option<&'v mut Value> {
     })
 }
 
-/// The scenario without the part at a place.
+/// Returns a copy of the scenario without the value at `place`.
 pub fn without(scenario: &Value, place: &[Step]) -> Value {
     let mut smaller = scenario.clone();
     if let Some((last, outside)) = place.split_last() {
@@ -71,7 +71,7 @@ pub fn without(scenario: &Value, place: &[Step]) -> Value {
     smaller
 }
 
-/// The scenario with another part at a place that it has.
+/// Returns a copy of the scenario with `part` at `place`, if that exists.
 pub fn with(scenario: &Value, place: &[Step], part: Value) -> Value {
     let mut other = scenario.clone();
     if let Some(old) = at_mut(&mut other, place) {

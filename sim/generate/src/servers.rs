@@ -1,4 +1,4 @@
-//! The servers: who replicates whom, under which behaviours and configurations, and who watches.
+//! Random deployments: topology, server versions, configuration and Sentinel.
 
 use rebound_sim::valkey::{BEHAVIOURS, Behaviour, ClientGuard};
 use serde_json::{Map, Value, json};
@@ -6,16 +6,16 @@ use serde_json::{Map, Value, json};
 use crate::For;
 use crate::draw::Draw;
 
-/// What the servers are.
+/// The kind of deployment.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(crate) enum Kind {
     Standalone,
     Cluster,
-    /// Standalone, with Sentinel.
+    /// Standalone servers with Sentinel.
     Watched,
 }
 
-/// A node, and the place of the node that it replicates.
+/// A node. `replica_of` is the index of its primary.
 pub(crate) struct Node {
     pub(crate) name: String,
     pub(crate) replica_of: Option<usize>,
@@ -23,13 +23,13 @@ pub(crate) struct Node {
     config: Option<Value>,
 }
 
-/// The servers.
+/// The servers of a scenario.
 pub(crate) struct Servers {
     pub(crate) whom: For,
     pub(crate) kind: Kind,
     pub(crate) nodes: Vec<Node>,
     pub(crate) keys_per_tag: u64,
-    /// None for real servers, which have their own.
+    /// `None` for real servers, whose binary determines it.
     behaviour: Option<String>,
     config: Option<Value>,
     sentinel: Option<Value>,
@@ -63,25 +63,25 @@ impl Servers {
         }
     }
 
-    /// The name of one of the nodes.
+    /// Returns the name of a random node.
     pub(crate) fn node(&self, draw: &mut Draw) -> &str {
         &draw.entry(&self.nodes).name
     }
 
-    /// The first primary's name.
+    /// Returns the first primary's name.
     pub(crate) fn primary(&self) -> &str {
         let first = self.nodes.iter().find(|node| node.replica_of.is_none());
         first.map_or("", |node| &node.name)
     }
 
-    /// The name of a node that replicates another, if there is one.
+    /// Returns the name of a random replica, if there is one.
     pub(crate) fn replica(&self, draw: &mut Draw) -> Option<&str> {
         let replicas = self.nodes.iter().filter(|node| node.replica_of.is_some());
         let names: Vec<&str> = replicas.map(|node| node.name.as_str()).collect();
         (!names.is_empty()).then(|| draw.one_of(&names))
     }
 
-    /// The fields of the scenario that are about servers.
+    /// Returns the scenario's fields about servers.
     pub(crate) fn fields(&self) -> Map<String, Value> {
         let mut fields = Map::new();
         let mut add = |name: &str, value: Value| {
@@ -129,7 +129,8 @@ impl Servers {
     }
 }
 
-/// One to four nodes: usually a primary and its replica, chains too, seldom a second primary.
+/// Returns one to four nodes: usually a primary and its replica, sometimes a chain, rarely a second
+/// primary.
 fn standalone(whom: For, draw: &mut Draw) -> Vec<Node> {
     let count = [1, 2, 2, 2, 2, 3, 3, 4][draw.between(0, 7) as usize];
     let above = |place: usize, draw: &mut Draw| match place {
@@ -153,7 +154,7 @@ fn standalone(whom: For, draw: &mut Draw) -> Vec<Node> {
     nodes.collect()
 }
 
-/// One to four shards with up to two replicas each. Of real servers there are no more than eight.
+/// Returns one to four shards with up to two replicas each, but at most eight real servers.
 fn cluster(whom: For, draw: &mut Draw) -> Vec<Node> {
     let one = |place, replica_of, draw: &mut Draw| match whom {
         For::TheModel => node(place, replica_of, Kind::Cluster, draw),
@@ -184,7 +185,7 @@ fn node(place: usize, replica_of: Option<usize>, kind: Kind, draw: &mut Draw) ->
     Node {
         name: format!("n{place}"),
         replica_of,
-        // A rule of clients cannot be bound to a node.
+        // A client-side remedy cannot be set for one node.
         behaviour: own
             .filter(|own| own.client_guard == ClientGuard::AsLibrary)
             .map(|own| own.name.to_owned()),
@@ -196,7 +197,7 @@ fn node(place: usize, replica_of: Option<usize>, kind: Kind, draw: &mut Draw) ->
     }
 }
 
-/// A version, or a version with up to three remedies.
+/// Returns a server version with up to three remedies.
 fn behaviour(draw: &mut Draw) -> &'static Behaviour {
     let mut behaviour = draw.entry(BEHAVIOURS);
     for _ in 0..draw.between(0, 6).saturating_sub(3) {

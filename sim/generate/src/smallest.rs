@@ -1,4 +1,4 @@
-//! From a scenario to the smallest one that still shows something.
+//! A simple scenario minimiser for slow or flaky oracles.
 
 use std::collections::BTreeSet;
 
@@ -6,14 +6,13 @@ use serde_json::Value;
 
 use super::parts::{places, without};
 
-/// Leaves out one part of a scenario after the other, large ones first, for as long as what is left
-/// is a valid scenario for which `shows` is true. It is asked `tries` times at most.
+/// Removes parts of a scenario, large ones first, while it stays valid and `shows` returns `true`.
+/// Calls `shows` at most `tries` times.
 ///
-/// What is left out has its usual value then; so a part that stays is one that matters, or one
-/// that every scenario must have.
+/// A removed part takes its default, so each remaining part either matters or is required.
 ///
 /// # Errors
-/// The first of `shows`.
+/// The first error of `shows`.
 pub fn smallest<E>(
     scenario: Value,
     mut tries: u32,
@@ -22,7 +21,7 @@ pub fn smallest<E>(
     let mut smallest = scenario;
     let mut needed = BTreeSet::new();
     let mut next = 0;
-    // A node can go once nothing names it, so all parts are tried again until none can.
+    // A node can be removed only once nothing refers to it, so passes repeat until none succeeds.
     let mut changed = false;
     loop {
         let places = places(&smallest);
@@ -44,7 +43,7 @@ pub fn smallest<E>(
         }
         tries -= 1;
         if shows(&smaller)? {
-            // What stood behind the part has its place now.
+            // The next part has moved up to this index.
             smallest = smaller;
             changed = true;
         } else {

@@ -1,4 +1,4 @@
-//! When a scenario's phases are.
+//! Random phase boundaries.
 
 use serde_json::{Value, json};
 
@@ -6,7 +6,7 @@ use crate::For;
 use crate::draw::Draw;
 use crate::servers::{Kind, Servers};
 
-/// The phases, in milliseconds since the run's start.
+/// The phases of a run, in milliseconds.
 #[derive(Copy, Clone)]
 pub(crate) struct Times {
     pub(crate) faults_until: u64,
@@ -15,10 +15,10 @@ pub(crate) struct Times {
 }
 
 impl Times {
-    /// Long enough for what these servers do about a failure, and short otherwise.
+    /// Draws phases that are just long enough for this kind of deployment to fail over.
     pub(crate) fn draw(servers: &Servers, draw: &mut Draw) -> Times {
         let faults_until = match (servers.whom, servers.kind) {
-            // Whoever is late by a poll is so by a small part of this.
+            // Long enough that the harness's polling delay is small in comparison.
             (For::RealServers, Kind::Cluster) => draw.between(4_000, 7_000),
             (For::RealServers, _) => draw.between(2_000, 3_500),
             (For::TheModel, Kind::Standalone) => draw.between(600, 2_000),

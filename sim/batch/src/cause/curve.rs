@@ -1,4 +1,5 @@
-//! The share of futures that show the same, over the run's time.
+//! The reproduction curve: the share of random continuations that reproduce the finding, as a
+//! function of the instant at which they branch off.
 
 use std::collections::BTreeMap;
 
@@ -8,27 +9,26 @@ use super::report::{Point, differ};
 use super::variations::{Variation, Variations};
 use crate::error::Error;
 
-/// What all futures may cost, in events: about three seconds on two cores.
+/// The event budget for all continuations: about three seconds on two cores.
 const MOST_EVENTS: u64 = 15_000_000;
-/// Instants at which futures are tried: some evenly over the run, and then those between which the
-/// share changes most.
+/// The number of evenly spaced branch points. Up to `INSTANTS` are added by bisecting the steepest
+/// parts of the curve.
 const EVENLY: usize = 8;
 const INSTANTS: usize = 40;
 
-/// The curve.
 #[derive(Default)]
 pub(super) struct Curve {
-    /// Futures tried at each instant.
+    /// The number of continuations per branch point.
     pub futures: u64,
-    /// How many of as many other seeds show the same.
+    /// The number of other seeds, out of `futures`, that reproduce the finding.
     seeds: u64,
-    /// The instants at which chance decided something, and at last that of the finding.
+    /// The candidate branch points: the instants of random choices, then that of the finding.
     times: Vec<Time>,
-    /// How many futures from an instant on show the same, by its place.
+    /// The number of reproducing continuations, by index into `times`.
     alike: BTreeMap<usize, u64>,
 }
 
-/// A part of the run in which the share changes much.
+/// An interval in which the share changes significantly.
 pub(super) struct Turned<'d> {
     pub from: Time,
     pub until: Time,
@@ -38,7 +38,7 @@ pub(super) struct Turned<'d> {
 }
 
 impl Curve {
-    /// Of a run of `events` events that shows it at `found_at`.
+    /// Samples the curve of a run that has `events` events and its finding at `found_at`.
     pub fn of(
         variations: &Variations,
         decided: &[Decided],
@@ -91,21 +91,21 @@ impl Curve {
         Ok(())
     }
 
-    /// Neighbouring points between which the share changes much.
+    /// Returns the adjacent points, as `(index, count)`, whose shares differ significantly.
     fn jumps(&self) -> impl Iterator<Item = ((usize, u64), (usize, u64))> {
         let points = self.alike.iter().map(|(place, alike)| (*place, *alike));
         let pairs = points.clone().zip(points.skip(1));
         pairs.filter(|(one, other)| differ(one.1, other.1, self.futures))
     }
 
-    /// The middle of the steepest part that has one.
+    /// Returns the midpoint of the steepest jump that can still be bisected.
     fn steepest(&self) -> Option<usize> {
         let open = self.jumps().filter(|(one, other)| other.0 - one.0 > 1);
         let steepest = open.max_by_key(|(one, other)| (one.1.abs_diff(other.1), other.0 - one.0));
         steepest.map(|(one, other)| one.0.midpoint(other.0))
     }
 
-    /// The parts in which it was decided, in order of time.
+    /// Returns the jumps in order of time, each with the random choices made during it.
     pub fn turns<'d>(&self, decided: &'d [Decided]) -> Vec<Turned<'d>> {
         let between = |from: Time, until: Time| {
             let choices = decided.iter();
@@ -122,7 +122,8 @@ impl Curve {
             }
         });
         let at_start = self.alike.get(&0).copied().unwrap_or(self.seeds);
-        // What was decided before the run began, of which faults matter most.
+        // Other seeds differ from continuations at time zero only in the choices made before the
+        // run starts. Those about faults are the likeliest causes, so they go first.
         let begins = (self.futures > 0 && differ(at_start, self.seeds, self.futures)).then(|| {
             let mut choices: Vec<&Decided> = between(Time::ZERO, Time(1)).collect();
             choices.sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
@@ -137,7 +138,7 @@ impl Curve {
         begins.into_iter().chain(turns).collect()
     }
 
-    /// The points, that of other seeds first.
+    /// Returns the points, starting with the one for other seeds.
     pub fn points(&self) -> Vec<Point> {
         let seeds = (self.futures > 0).then_some(Point {
             from_ns: None,
@@ -151,5 +152,5 @@ impl Curve {
     }
 }
 
-/// What is decided of faults.
+/// The kinds of random choice that schedule a fault.
 const FAULTS: [&str; 3] = ["happens", "begins", "lasts"];

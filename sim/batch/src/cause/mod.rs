@@ -1,9 +1,10 @@
-//! Why a run shows something: when it became inevitable, and which choices and steps mattered.
+//! Root-cause analysis: the instant at which a finding became inevitable, and the random choices
+//! and timeline steps that it depends on.
 //!
-//! The run is made up to an instant and then with other futures. The share of them that shows the
-//! same is a curve over the run's time; where it jumps, chance decided something just then. What was
-//! decided is made calm, one choice at a time, and what the scenario does is left out, one step at a
-//! time: what matters is what the finding does not survive.
+//! The run is replayed up to an instant, then continued several times with fresh random choices.
+//! The share of continuations that reproduce the finding is a curve over virtual time, and a jump
+//! in it marks a decisive choice. Each choice in a jump is then reset to its default, and each
+//! timeline step removed, one at a time, to see whether the finding survives.
 
 mod curve;
 mod report;
@@ -26,11 +27,11 @@ use crate::verify::Case;
 use curve::{Curve, Turned};
 use variations::{Variation, Variations};
 
-/// Most choices of one part of the run that are tried one by one.
+/// The maximum number of choices to ablate in one interval.
 const CHOICES: usize = 12;
 
-/// Says why a run shows what it shows: the finding of `check`, or the first. The number of threads
-/// decides nothing.
+/// Finds the root cause of the finding of `check`, or of the run's first finding. The result does
+/// not depend on the number of threads.
 ///
 /// # Errors
 /// If the run has no such finding, or the model panics.
@@ -74,7 +75,7 @@ pub fn cause(case: &Case, check: Option<CheckId>, threads: usize) -> Result<Caus
     })
 }
 
-/// An instant that matters: what was decided then, and what had happened last.
+/// Ablates the choices of a jump, and attaches the story lines that lead up to it.
 fn turn(variations: &Variations, turned: &Turned<'_>, story: &[StoryLine]) -> Result<Turn, Error> {
     let choices = turned.choices.iter().copied().take(CHOICES);
     Ok(Turn {
@@ -87,7 +88,7 @@ fn turn(variations: &Variations, turned: &Turned<'_>, story: &[StoryLine]) -> Re
     })
 }
 
-/// Makes each of these choices calm, alone.
+/// Resets each of `choices` to its default, one at a time.
 fn each_calm<'d>(
     variations: &Variations,
     choices: impl Iterator<Item = &'d Decided> + Clone,
@@ -103,7 +104,7 @@ fn each_calm<'d>(
     Ok(tried.collect())
 }
 
-/// Leaves out each step of the timeline, and each fault that the seed has drawn.
+/// Removes each timeline step and each randomly scheduled fault, one at a time.
 fn each_step(variations: &Variations, decided: &[Decided]) -> Result<Vec<StepTried>, Error> {
     let written = variations
         .plan
@@ -129,7 +130,7 @@ fn each_step(variations: &Variations, decided: &[Decided]) -> Result<Vec<StepTri
         .collect())
 }
 
-/// The run, and what chance decided in it.
+/// Executes the run and returns its non-default choices. Those of a `given` schedule have no time.
 fn made(case: &Case, given: Option<&Schedule>) -> Result<(RunReport, Vec<Decided>), Error> {
     let Some(given) = given else {
         return case.decided(&mut NoTrace);
@@ -144,7 +145,7 @@ fn made(case: &Case, given: Option<&Schedule>) -> Result<(RunReport, Vec<Decided
     Ok((case.run(&mut NoTrace)?, decided))
 }
 
-/// What was told last before an instant.
+/// Returns the last story lines before `until`.
 fn last_lines(story: &[StoryLine], until: Time) -> Vec<StoryLine> {
     const LINES: usize = 3;
     let before = story.partition_point(|line| line.at_ns < until.nanos());

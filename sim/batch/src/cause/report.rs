@@ -1,4 +1,4 @@
-//! What is said of a run's cause.
+//! The report of a root-cause analysis.
 
 use rebound_engine::Answer;
 use rebound_sim::results::Same;
@@ -6,7 +6,7 @@ use rebound_view::{StoryKind, StoryLine};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Why a run shows something: `rebound cause --format json`.
+/// The root cause of a finding: `rebound cause --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CauseReport {
@@ -18,77 +18,79 @@ pub struct CauseReport {
     pub behaviour: String,
     /// The seed, as a decimal string.
     pub seed: String,
-    /// What is explained.
+    /// The signature of the finding.
     pub same: Same,
-    /// When the run shows it, in nanoseconds of virtual time.
+    /// The time of the finding, in nanoseconds of virtual time.
     pub found_ns: u64,
-    /// How many other futures were tried at each instant; none if the run leaves nothing to chance.
+    /// The number of random continuations tried from each instant. Zero if a schedule fixes every
+    /// choice of the run.
     pub futures: u64,
-    /// How many of them show the same, in order of time. The first point is that of other seeds.
+    /// The number of continuations that reproduce the finding, in order of time. The first point is
+    /// for other seeds.
     pub curve: Vec<Point>,
-    /// Where that changes most: what chance decided then mattered.
+    /// The intervals in which the curve jumps, because a decisive choice was made.
     pub turns: Vec<Turn>,
-    /// The choices of a run that leaves nothing to chance, each tried.
+    /// For a run that follows a schedule: the effect of resetting each choice to its default.
     pub choices: Vec<ChoiceTried>,
-    /// The steps of the timeline and the faults that the seed has drawn, each left out once.
+    /// The effect of removing each timeline step and each randomly scheduled fault.
     pub steps: Vec<StepTried>,
 }
 
-/// A point of the curve.
+/// A point of the reproduction curve.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Point {
-    /// From when on chance decided anew, in nanoseconds of virtual time; none for other seeds, in
-    /// which it did so from before the beginning.
+    /// The instant from which choices were drawn afresh, in nanoseconds of virtual time. Null for
+    /// other seeds, which also differ in the choices made before the run starts.
     pub from_ns: Option<u64>,
-    /// How many futures show the same.
+    /// The number of continuations that reproduce the finding.
     pub alike: u64,
 }
 
-/// A part of the run in which it was decided.
+/// An interval of the run that contains a decisive choice.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Turn {
-    /// Its beginning, in nanoseconds of virtual time.
+    /// The start, in nanoseconds of virtual time.
     pub from_ns: u64,
-    /// Its end, which does not belong to it.
+    /// The exclusive end, in nanoseconds of virtual time.
     pub until_ns: u64,
-    /// How many futures showed the same before.
+    /// The number of continuations from the start that reproduce the finding.
     pub before: u64,
-    /// How many do afterwards.
+    /// The number of continuations from the end that reproduce the finding.
     pub after: u64,
-    /// What chance decided in it, as far as it was tried.
+    /// The choices in the interval that were tested.
     pub choices: Vec<ChoiceTried>,
-    /// What happened last before its end.
+    /// The last story lines before the end.
     pub story: Vec<StoryLine>,
 }
 
-/// A choice, and whether it matters by itself.
+/// The effect of resetting one random choice to its default.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChoiceTried {
-    /// Its name.
+    /// The choice's name.
     pub choice: String,
-    /// What was chosen.
+    /// The value that was chosen.
     pub answer: Answer,
-    /// The same in words.
+    /// A description of the choice.
     pub words: String,
-    /// Whether the run shows the same when this alone is calm.
+    /// True if the finding remains when only this choice is reset.
     pub survives: bool,
 }
 
-/// Something that happens, and whether it matters.
+/// The effect of removing one timeline step or fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StepTried {
-    /// What.
+    /// A description of the step.
     pub words: String,
-    /// Whether the run shows the same without it.
+    /// True if the finding remains without the step.
     pub survives: bool,
 }
 
-/// Whether two shares of so many futures differ by a third or more: with a few futures, less means
-/// nothing.
+/// Returns whether two counts out of `futures` continuations differ by at least a third. With so
+/// few samples, a smaller difference is noise.
 pub fn differ(one: u64, other: u64, futures: u64) -> bool {
     one.abs_diff(other) * 3 >= futures
 }
@@ -97,7 +99,7 @@ impl CauseReport {
     /// The value of [`CauseReport::schema`].
     pub const SCHEMA: &str = "rebound.cause/1";
 
-    /// The instants at which it was decided, as lines of the run's story.
+    /// Returns a story line for each decisive interval.
     pub fn marks(&self) -> Vec<StoryLine> {
         let mark = |turn: &Turn| {
             let decisive = turn.choices.iter().filter(|choice| !choice.survives);

@@ -1,4 +1,4 @@
-//! The run with something else in it, and whether it still shows the same.
+//! Variations of a run, each tested for whether it reproduces the finding.
 
 use std::sync::Arc;
 
@@ -12,32 +12,32 @@ use rebound_sim::world::Runner;
 use crate::error::Error;
 use crate::pool::{Order, Pool};
 
-/// What is different.
+/// One change to the run.
 #[derive(Clone, Debug)]
 pub(super) enum Variation {
     /// Another seed.
     Seed(u64),
-    /// From an instant on, the future of this number.
+    /// The random continuation with this number, from this instant.
     Future(Time, u64),
-    /// One choice is calm.
+    /// One choice is reset to its default.
     Calm(Decided),
-    /// A step of the timeline is left out.
+    /// The timeline step with this index is removed.
     WithoutStep(usize),
 }
 
-/// The run that is varied.
+/// The run to vary.
 pub(super) struct Variations {
     pub plan: Arc<Plan>,
     pub behaviour: &'static Behaviour,
     pub seed: u64,
-    /// What decides in place of the seed.
+    /// The schedule that replaces the seed, if there is one.
     pub given: Option<Schedule>,
     pub wanted: Same,
     pub threads: usize,
 }
 
 impl Variations {
-    /// Makes a run for each, and says whether it shows the same.
+    /// Runs each variation and returns whether it reproduces the finding.
     pub(super) fn try_all(&self, variations: Vec<Variation>) -> Result<Vec<bool>, Error> {
         let runner = || Runner::new(Arc::clone(&self.plan), self.behaviour);
         let shows = |runner: &mut Runner, variation| {

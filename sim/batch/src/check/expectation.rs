@@ -1,11 +1,11 @@
-//! Whether a sweep gave what its scenario expects.
+//! Evaluation of a scenario's `expect` entry over a series of runs.
 
 use super::CheckOptions;
 use rebound_sim::results::{CheckId, CheckOutcome, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict};
 
-/// The part of an expectation that this number of seeds can judge. If it is smaller than the default of
-/// `check`, chance alone may miss a share of flagged runs or the run with a long chain.
+/// Relaxes an expectation to what `seeds` seeds can decide. A sample smaller than the default of
+/// `check` may miss a share of flagged runs, or the run with a long chain, by chance.
 pub(crate) fn judged_by(mut expectation: Expectation, seeds: u64) -> Expectation {
     if seeds < CheckOptions::SEEDS_PER_SCENARIO {
         expectation.min_max_chain = None;
@@ -16,7 +16,7 @@ pub(crate) fn judged_by(mut expectation: Expectation, seeds: u64) -> Expectation
     expectation
 }
 
-/// Watches the runs of one expectation.
+/// The runs so far, summarised for one expectation.
 pub(crate) struct ExpectationTally<'a> {
     expectation: &'a Expectation,
     runs: u64,
@@ -24,7 +24,7 @@ pub(crate) struct ExpectationTally<'a> {
     inconclusive: u64,
     max_chain: u64,
     problems: Vec<String>,
-    /// The first seed that alone is not as expected.
+    /// The first seed that violates the expectation on its own.
     culprit: Option<u64>,
     first: Option<u64>,
     first_flagged: Option<u64>,
@@ -35,10 +35,9 @@ pub(crate) struct ExpectationTally<'a> {
 }
 
 impl<'a> ExpectationTally<'a> {
-    /// Problems that are named one by one; more are only counted by the verdict's shares.
+    /// The maximum number of violations to describe individually.
     const NAMED: usize = 3;
 
-    /// Has seen nothing yet.
     pub fn new(expectation: &'a Expectation) -> ExpectationTally<'a> {
         ExpectationTally {
             expectation,
@@ -56,7 +55,7 @@ impl<'a> ExpectationTally<'a> {
         }
     }
 
-    /// Takes in the report of the run with `seed`.
+    /// Adds the report of the run with `seed`.
     pub fn add(&mut self, seed: u64, run: &RunReport) {
         self.runs += 1;
         self.first.get_or_insert(seed);
@@ -106,7 +105,7 @@ impl<'a> ExpectationTally<'a> {
         }
     }
 
-    /// Whether everything is as expected.
+    /// Returns whether the runs so far meet the expectation.
     pub fn passed(&self) -> bool {
         self.problems.is_empty() && self.verdict_holds() && self.chain_reached()
     }
@@ -136,7 +135,7 @@ impl<'a> ExpectationTally<'a> {
         }
     }
 
-    /// Whether no further run can change that it has not passed.
+    /// Returns whether the expectation fails regardless of further runs.
     pub(crate) fn is_lost(&self) -> bool {
         let by_verdict = match self.expectation.verdict {
             ExpectedVerdict::Clean | ExpectedVerdict::Flagged => !self.verdict_holds(),
@@ -163,7 +162,7 @@ impl<'a> ExpectationTally<'a> {
         self.max_chain >= least
     }
 
-    /// What is expected, in words.
+    /// Describes the expectation.
     pub fn expected(&self) -> String {
         let mut parts = vec![match self.expectation.verdict {
             ExpectedVerdict::Clean => "every run clean".to_owned(),
@@ -194,7 +193,7 @@ impl<'a> ExpectationTally<'a> {
         parts.join(", ")
     }
 
-    /// What was found, in words.
+    /// Describes the results.
     pub fn found(&self) -> String {
         let mut text = format!("{} of {} runs flagged", self.flagged, self.runs);
         if self.inconclusive > 0 {
@@ -210,7 +209,7 @@ impl<'a> ExpectationTally<'a> {
         text
     }
 
-    /// The seed that shows best why it has not passed.
+    /// Returns the seed that best demonstrates the failure, if there is one.
     pub(crate) fn culprit(&self) -> Option<u64> {
         if self.passed() {
             return None;
@@ -287,7 +286,7 @@ mod tests {
         }
     }
 
-    /// Whether it passes, and the culprit, for runs of seeds from 5 upwards.
+    /// Returns whether the runs pass, and the culprit. Seeds count from 5.
     fn judged(expectation: &Expectation, runs: &[RunReport]) -> (bool, Option<u64>) {
         let mut tally = ExpectationTally::new(expectation);
         for (seed, run) in (5..).zip(runs) {
@@ -315,7 +314,8 @@ mod tests {
         let all_flagged = expectation(ExpectedVerdict::Flagged);
         assert_eq!(judged(&all_flagged, &[flagged]), (true, None));
         assert_eq!(judged(&all_flagged, &both), (false, Some(5)));
-        // Of too many the first that is flagged shows it, of too few the first that is not.
+        // With too many flagged runs the culprit is the first flagged one; with too few, the first
+        // unflagged one.
         for (least, most, culprit) in [(500, 500, None), (0, 499, Some(6)), (501, 1_000, Some(5))] {
             let share = expectation(ExpectedVerdict::Share { least, most });
             let expected = (culprit.is_none(), culprit);

@@ -1,4 +1,4 @@
-//! What there is to check: the entries of the regression file, then what scenarios expect.
+//! Discovery of check tasks: the entries of the regression file, then the scenarios' expectations.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -12,16 +12,16 @@ use super::CheckError;
 use super::location::Location;
 use crate::error::Error;
 
-/// One thing to check.
+/// One regression entry, or one expectation under one behaviour.
 #[derive(Clone, Debug)]
 pub struct Item {
     /// The scenario.
     pub plan: Arc<Plan>,
     /// The behaviour of the nodes.
     pub behaviour: &'static Behaviour,
-    /// What is checked.
+    /// The entry or expectation to check.
     pub what: What,
-    /// Where it is written down.
+    /// The place that declares it.
     pub location: Location,
 }
 
@@ -38,25 +38,25 @@ impl Item {
     }
 }
 
-/// What is checked.
+/// The subject of a check task.
 #[derive(Clone, Debug)]
 pub enum What {
     /// A seed of the regression file.
     Seed(u64, Regression),
-    /// An expectation, by its place in the plan, over the seeds below a number.
+    /// The index of an expectation in the plan, and the number of seeds to run, counting from 0.
     Expectation(usize, u64),
 }
 
-/// Something that is wrong with a file.
+/// An error in a scenario or in the regression file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mistake {
-    /// Where.
+    /// The place of the error.
     pub location: Location,
-    /// What.
+    /// The error message.
     pub message: String,
 }
 
-/// The mistakes that were met so far.
+/// The problems found so far.
 #[derive(Default)]
 struct Met {
     first: Option<Error>,
@@ -64,7 +64,7 @@ struct Met {
 }
 
 impl Met {
-    /// Notes a mistake; a scenario that is read twice has it once.
+    /// Records a problem once, even if its scenario is read twice.
     fn note(&mut self, location: Location, error: Error) {
         let mistake = Mistake {
             location,
@@ -76,26 +76,25 @@ impl Met {
         self.first.get_or_insert(error);
     }
 
-    /// What a reader gave, if it gave something.
+    /// Returns the value of `read`, or records its error.
     fn take<T>(&mut self, read: Result<T, (Location, Error)>) -> Option<T> {
         read.map_err(|(location, error)| self.note(location, error))
             .ok()
     }
 }
 
-/// The scenario at `path`.
 fn scenario(path: &Path) -> Result<Arc<Plan>, (Location, Error)> {
     load(path)
         .map(Arc::new)
         .map_err(|error| (Location::of_error(&error), error.into()))
 }
 
-/// The file of regression seeds in a folder of scenarios.
+/// Returns the path of the regression file in a folder of scenarios.
 pub fn regression_file(folder: &Path) -> PathBuf {
     folder.join("regressions.json")
 }
 
-/// The scenario files of a folder, by name.
+/// Returns the scenario files of a folder, sorted by name.
 ///
 /// # Errors
 /// If the folder cannot be read.
@@ -121,10 +120,10 @@ pub fn scenario_files(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     Ok(found)
 }
 
-/// Everything in a folder, each expectation with the seeds below a number.
+/// Returns all tasks of a folder. Each expectation runs the seeds `0..seeds`.
 ///
 /// # Errors
-/// Everything that is wrong with the files.
+/// With every problem in the files.
 pub fn all(folder: &Path, seeds: u64, regressions: &[Regression]) -> Result<Vec<Item>, CheckError> {
     let mut met = Met::default();
     let files = scenario_files(folder).unwrap_or_else(|failure| {
@@ -145,11 +144,10 @@ pub fn all(folder: &Path, seeds: u64, regressions: &[Regression]) -> Result<Vec<
     }
 }
 
-/// An entry of the regression file.
+/// The position of an entry in the regression file.
 struct Entry<'a> {
     file: &'a Path,
     json: Option<&'a str>,
-    /// Its place in the list.
     number: usize,
 }
 
@@ -162,8 +160,8 @@ impl Entry<'_> {
         format!("regressions[{}]", self.number)
     }
 
-    /// What is wrong with a field. That names this file, whatever else `why` is about: it is the
-    /// one to be mended.
+    /// Returns an error for `field`. It points at the regression file even if `why` concerns
+    /// another file, because the entry is what needs fixing.
     fn mistake(&self, field: &str, why: impl fmt::Display) -> (Location, Error) {
         let path = format!("{}.{field}", self.path());
         let location = Location::inside(self.file, self.json, &path);
@@ -172,7 +170,8 @@ impl Entry<'_> {
     }
 }
 
-/// The regression seeds. What is wrong with a scenario of the folder itself is that file's fault.
+/// Returns a task for each regression entry. An error in one of the folder's own scenarios is
+/// attributed to that scenario.
 fn kept(folder: &Path, regressions: &[Regression], files: &[PathBuf], met: &mut Met) -> Vec<Item> {
     let file = regression_file(folder);
     let json = std::fs::read_to_string(&file).ok();
@@ -211,7 +210,7 @@ fn kept(folder: &Path, regressions: &[Regression], files: &[PathBuf], met: &mut 
     items
 }
 
-/// What the scenario at `path` expects.
+/// Returns a task for each expectation and behaviour of the scenario at `path`.
 fn expected(path: &Path, seeds: u64, met: &mut Met) -> Vec<Item> {
     let Some(plan) = met.take(scenario(path)) else {
         return Vec::new();

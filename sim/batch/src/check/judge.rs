@@ -1,4 +1,4 @@
-//! Whether a thing is as expected: by running it.
+//! Execution of a check task.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,14 +16,14 @@ use crate::error::Error;
 use crate::guard::guard_seed;
 use crate::verify::mismatch;
 
-/// What became of an item.
+/// The result of a check task.
 #[derive(Clone, Debug)]
 pub struct Judged {
-    /// For the report.
+    /// The entry for the report.
     pub item: CheckItem,
-    /// The seed that shows it, where something differs.
+    /// The seed to replay if the result is not as expected.
     pub seed: Option<u64>,
-    /// A regression's run.
+    /// The report of the run, for a regression entry.
     pub run: Option<RunReport>,
 }
 
@@ -102,13 +102,13 @@ impl Item {
         };
         Ok(Judged {
             item,
-            // The seed alone would show another run.
+            // The seed without the schedule would replay a different run.
             seed: (!by_schedule).then_some(seed),
             run: Some(run),
         })
     }
 
-    /// Judges an expectation by the seeds below `seeds`.
+    /// Judges an expectation by the seeds `0..seeds`.
     ///
     /// # Errors
     /// If the model panics.

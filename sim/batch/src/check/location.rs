@@ -1,21 +1,21 @@
-//! Where in a file something is written down.
+//! Source locations for error messages and CI annotations.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
 
 use rebound_sim::scenario::{ScenarioError, position_of};
 
-/// A place in a file.
+/// A file, and optionally a position in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Location {
     /// The file.
     pub file: PathBuf,
-    /// Line and column from one, where they are known.
+    /// The line and column, counted from 1, if known.
     pub position: Option<(usize, usize)>,
 }
 
 impl Location {
-    /// A file as a whole.
+    /// Returns the location of a whole file.
     pub fn of(file: impl Into<PathBuf>) -> Location {
         Location {
             file: file.into(),
@@ -23,7 +23,7 @@ impl Location {
         }
     }
 
-    /// Where a scenario is wrong.
+    /// Returns the location of a scenario error.
     pub fn of_error(error: &ScenarioError) -> Location {
         Location {
             position: error.position,
@@ -31,8 +31,8 @@ impl Location {
         }
     }
 
-    /// In a file with this JSON, the value at a path such as `expect[2]`; the file as a whole if
-    /// there is no such value.
+    /// Returns the location of the value at `path`, such as `expect[2]`, in a file whose text is
+    /// `json`. Falls back to the whole file if there is no such value.
     pub fn inside(file: &Path, json: Option<&str>, path: &str) -> Location {
         let json = json.map(|json| json.strip_prefix('\u{feff}').unwrap_or(json));
         Location {

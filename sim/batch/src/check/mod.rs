@@ -1,4 +1,4 @@
-//! Checks: the seeds of a regression file, and what scenarios expect of each behaviour.
+//! `rebound check`: regression seeds and scenario expectations.
 
 mod bless;
 mod expectation;
@@ -27,24 +27,24 @@ pub use items::{Item, Mistake, What, regression_file, scenario_files};
 pub use judge::Judged;
 pub use location::Location;
 
-/// What to check, and how.
+/// The options of [`check`].
 #[derive(Clone, Debug)]
 pub struct CheckOptions {
     /// The folder with the scenarios and `regressions.json`.
     pub folder: PathBuf,
-    /// How many seeds each expectation is tried with.
+    /// The number of seeds to run for each expectation.
     pub seeds_per_scenario: u64,
-    /// How many threads run seeds.
+    /// The number of worker threads.
     pub threads: usize,
-    /// Whether `regressions.json` is rewritten by what is found.
+    /// Rewrites `regressions.json` to expect the current results.
     pub bless: bool,
 }
 
 impl CheckOptions {
-    /// Number of seeds to test each expectation with if nothing else is said.
+    /// The default number of seeds for each expectation.
     pub const SEEDS_PER_SCENARIO: u64 = 20;
 
-    /// Checks a folder on all of the machine's threads.
+    /// Returns the default options, with all available threads.
     pub fn new(folder: impl Into<PathBuf>) -> CheckOptions {
         CheckOptions {
             folder: folder.into(),
@@ -55,36 +55,36 @@ impl CheckOptions {
     }
 }
 
-/// How far a check is.
+/// The progress of [`check`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct CheckProgress {
-    /// Items that were judged.
+    /// The number of finished tasks.
     pub judged: usize,
-    /// All items.
+    /// The total number of tasks.
     pub of: usize,
-    /// Those that have failed since this was last said.
+    /// The failures since the previous progress report.
     pub failed: Vec<CheckItem>,
 }
 
-/// What was checked.
+/// The result of [`check`].
 #[derive(Debug)]
 pub struct Checks {
     /// The report.
     pub report: CheckReport,
-    /// Each item of the report, with where it is written down.
+    /// Each task with its result, in the order of the report.
     pub items: Vec<(Item, Judged)>,
     /// Items whose entries in `regressions.json` were rewritten, as they were judged before.
     pub blessed: Vec<CheckItem>,
 }
 
-/// Why there is no report.
+/// An error that prevented a report.
 #[derive(Debug)]
 pub struct CheckError {
-    /// The first thing that is wrong.
+    /// The first error.
     pub error: Error,
-    /// Everything that is wrong with the files, with its place, if something is.
+    /// Every problem in the files, with its location.
     pub mistakes: Vec<Mistake>,
-    /// If an item could not be judged: what became of each.
+    /// The result of every task, if one of them could not be run.
     pub items: Vec<(Item, Result<Judged, Error>)>,
 }
 
@@ -106,11 +106,11 @@ impl<E: Into<Error>> From<E> for CheckError {
     }
 }
 
-/// Checks everything in the folder.
+/// Checks the regression file and all expectations in the folder.
 ///
 /// # Errors
-/// If a file is wrong, a seed gave two different results, the model panicked or the observer
-/// stopped the check.
+/// If a file is invalid, a seed is not deterministic, the model panics, or the observer stops the
+/// check.
 pub fn check(
     options: &CheckOptions,
     observer: &mut impl Observer<CheckProgress>,
@@ -190,7 +190,7 @@ fn judge_all(
         failed: Vec::new(),
         observer,
     };
-    // An item that cannot be judged keeps no other from being judged.
+    // Errors are wrapped in `Done`, so that one broken task does not stop the others.
     Pool::new(threads, Order::OfJobs).run(
         items.iter().enumerate(),
         || (),
@@ -210,11 +210,11 @@ fn judge_all(
     Ok(judging.judged)
 }
 
-/// A check under way.
+/// The collector of a running check.
 struct Judging<'a, O> {
     judged: Vec<Result<Judged, Error>>,
     of: usize,
-    /// The failures that the observer does not know yet.
+    /// The failures that have not been reported to the observer yet.
     failed: Vec<CheckItem>,
     observer: &'a mut O,
 }

@@ -1,22 +1,23 @@
-//! Confidence intervals of a mean difference, by resampling the pairs (percentile bootstrap).
+//! Confidence intervals of a mean difference, by paired percentile bootstrap.
 //!
-//! Most of what is compared is far from normal: a chain of redirects is zero in one run and
-//! thousands in the next. Resampling assumes nothing about shapes, and in whole numbers it gives
+//! Most metrics are far from normally distributed: a redirect chain is zero in one run and
+//! thousands in the next. The bootstrap assumes no distribution, and in integer arithmetic it gives
 //! the same digits on every machine.
 
 use super::report::Difference;
 use rebound_engine::Chooser;
 
-/// How many times the pairs are resampled.
+/// The number of bootstrap resamples.
 pub(crate) const RESAMPLES: usize = 1_000;
 
-/// Places of the sorted sums at which the interval ends: 95 % of them lie between.
+/// The indices of the 2.5th and 97.5th percentiles among the sorted sums.
 const ENDS: (usize, usize) = (RESAMPLES / 40, RESAMPLES - 1 - RESAMPLES / 40);
 
-/// The mean and its interval of each column of `differences`, of which all have a value for each seed.
+/// Returns the mean and its 95% interval for each column of `differences`. A column has one value
+/// per seed.
 ///
 /// # Panics
-/// If columns differ in length.
+/// If the columns differ in length.
 pub(super) fn intervals(differences: &[Vec<i64>]) -> Vec<Difference> {
     let count = differences.first().map_or(0, Vec::len);
     assert!(differences.iter().all(|column| column.len() == count));

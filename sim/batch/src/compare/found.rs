@@ -1,4 +1,4 @@
-//! What each check found under one behaviour: in how many runs, and in which of them the most.
+//! Finding counts per check under one behaviour.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use rebound_sim::results::RunReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Runs with findings, by the name of the check.
+/// Finding counts, by the name of the check.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct FoundTally(BTreeMap<String, Tally>);
 
@@ -15,27 +15,27 @@ pub(super) struct FoundTally(BTreeMap<String, Tally>);
 struct Tally {
     runs: u64,
     findings: u64,
-    /// The most findings of a run, and the first seed with as many.
+    /// The highest number of findings in one run, and the first seed that has it.
     most: (u64, u64),
 }
 
-/// What a check found under a behaviour.
+/// The findings of one check under one behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CheckFound {
-    /// Runs in which it found something.
+    /// The number of runs with at least one finding.
     pub runs: u64,
-    /// Its findings in all of them.
+    /// The total number of findings.
     pub findings: u64,
     /// The first seed with the most findings, as a decimal string.
     pub worst_seed: String,
-    /// The findings of that seed. Missing in reports of earlier releases.
+    /// The number of findings of that seed. Missing in reports of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub worst_seed_findings: Option<u64>,
 }
 
 impl FoundTally {
-    /// Adds a run. Seeds have to come in order.
+    /// Adds a run. Seeds must be added in ascending order.
     pub(super) fn add(&mut self, seed: u64, run: &RunReport) {
         for (check, findings) in &run.findings_total {
             if *findings > 0 {

@@ -1,5 +1,5 @@
-//! How long a failover by command was in progress: the old primary has demoted itself, and does not know
-//! yet whether the new one has taken over.
+//! The duration of hand-overs: the part of a `FAILOVER` in which the old primary has demoted itself
+//! and does not know yet whether the target has taken over.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::{FailoverState, NodeId};
@@ -7,13 +7,13 @@ use rebound_sim::valkey::{FailoverState, NodeId};
 /// The hand-overs of a run.
 #[derive(Debug, Default)]
 pub(super) struct HandOvers {
-    /// Those in progress, and since when.
+    /// The hand-overs in progress, with their start times.
     open: Vec<(NodeId, Time)>,
     longest: Duration,
 }
 
 impl HandOvers {
-    /// The failover of a node has another state.
+    /// Records a change of a node's failover state.
     pub(super) fn state(&mut self, node: NodeId, state: FailoverState, now: Time) {
         match state {
             FailoverState::InProgress => self.open.push((node, now)),
@@ -21,7 +21,7 @@ impl HandOvers {
         }
     }
 
-    /// A node's hand-over has ended, if there was one, or the node itself.
+    /// Ends the hand-over of `node`, if it has one.
     pub(super) fn over(&mut self, node: NodeId, now: Time) {
         let longest = &mut self.longest;
         self.open.retain(|(whose, since)| {
@@ -33,7 +33,7 @@ impl HandOvers {
         });
     }
 
-    /// The longest one; at the end of the run all are over.
+    /// Ends all hand-overs at `end` and returns the longest duration.
     pub(super) fn finish(mut self, end: Time) -> Duration {
         while let Some((node, _)) = self.open.first() {
             self.over(*node, end);

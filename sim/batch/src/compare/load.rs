@@ -1,25 +1,25 @@
-//! How busy servers were: requests in short intervals, and the rush when postponed commands are
+//! Server load: the peak request rate of a node, and the burst after postponed commands are
 //! released.
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
-/// The interval in which requests are counted.
+/// The window in which requests are counted.
 pub(super) const INTERVAL: Duration = Duration::millis(10);
 
-/// Requests that reached the servers.
+/// The peak request counts of a run.
 #[derive(Debug, Default)]
 pub(super) struct Load {
-    /// The interval of each node's last request, and the requests in it.
+    /// For each node, the window of its latest request and the number of requests in it.
     latest: Vec<(u64, u64)>,
     busiest: u64,
-    /// Until when requests belong to the last release, and how many there were.
+    /// The end of the window after the latest release, and the number of requests in it.
     release: Option<(Time, u64)>,
     rush: u64,
 }
 
 impl Load {
-    /// A client's request has reached a node.
+    /// Counts a client request that reached `node`.
     pub(super) fn request(&mut self, node: NodeId, now: Time) {
         let index = usize::from(node.0);
         if index >= self.latest.len() {
@@ -40,17 +40,17 @@ impl Load {
         }
     }
 
-    /// Postponed commands are run again.
+    /// Opens a window after postponed commands were released.
     pub(super) fn released(&mut self, now: Time) {
         self.release = Some((now + INTERVAL, 0));
     }
 
-    /// Most requests that one node met within an interval.
+    /// Returns the most requests that one node received in one window.
     pub(super) fn busiest(&self) -> u64 {
         self.busiest
     }
 
-    /// Most requests that all nodes together met within an interval after a release.
+    /// Returns the most requests that all nodes together received in the window after a release.
     pub(super) fn rush(&self) -> u64 {
         self.rush
     }

@@ -1,4 +1,4 @@
-//! What is measured of a run: a sink that looks at its records, and the figures that come of it.
+//! The metrics of a run, and the trace sink that computes them.
 
 use super::hand_over::HandOvers;
 use super::load::Load;
@@ -16,29 +16,29 @@ use rebound_sim::world::Runner;
 use std::sync::Arc;
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
-/// A figure of a run.
+/// A quantity that is measured once per run.
 #[derive(
     Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray, IntoStaticStr,
 )]
 #[strum(serialize_all = "kebab-case")]
 pub enum Metric {
-    /// Whether the run was flagged.
+    /// 1 if the run was flagged, otherwise 0.
     Flagged,
-    /// Clients that met more redirects in a row than the `bounce` check allows.
+    /// Clients that followed more consecutive redirects than the `bounce` check allows.
     FlaggedClients,
     /// Redirects that were followed.
     Hops,
-    /// Redirects that led back.
+    /// Redirects that led back to a node that the command had already visited.
     Bounces,
     /// The longest chain of redirects.
     LongestChain,
     /// Commands that ended with an error.
     #[strum(serialize = "failed-commands")]
     Failed,
-    /// Commands without an end.
+    /// Commands that had not ended when the run did.
     #[strum(serialize = "unfinished-commands")]
     Unfinished,
-    /// The longest time that a failover by command was in progress.
+    /// The longest time that a `FAILOVER` spent in `failover-in-progress`.
     #[strum(serialize = "longest-hand-over")]
     HandOver,
     /// The longest time that a client's reads went unserved.
@@ -48,61 +48,61 @@ pub enum Metric {
     /// Commands that were postponed.
     #[strum(serialize = "postponed-commands")]
     Postponed,
-    /// The longest time that one was.
+    /// The longest time that a command was postponed.
     LongestPostponement,
     /// Commands whose acknowledged writes were gone at the end (findings of `lost-write`).
     LostWrites,
-    /// Whether there was one.
+    /// 1 if a write was lost, otherwise 0.
     #[strum(serialize = "runs-with-lost-writes")]
     LostWriteRuns,
-    /// Times at which two primaries took writes (findings of `two-primaries`).
+    /// Findings of `two-primaries`.
     TwoPrimaries,
-    /// Whether there was one.
+    /// 1 if there was a finding of `two-primaries`, otherwise 0.
     #[strum(serialize = "runs-with-two-primaries")]
     TwoPrimariesRuns,
     /// Reads that returned an already overwritten value, whether or not the `stale-read` check is
     /// on.
     StaleReads,
-    /// Whether there was one.
+    /// 1 if a read was stale, otherwise 0.
     #[strum(serialize = "runs-with-stale-reads")]
     StaleReadRuns,
-    /// Writes that were carried out twice.
+    /// Writes that were executed twice.
     DuplicateWrites,
-    /// Times that a replica needed everything.
+    /// Full resyncs.
     FullResyncs,
-    /// Times that a replica could go on from where it was.
+    /// Partial resyncs.
     PartialResyncs,
     /// Connections that were opened.
     #[strum(serialize = "connections-opened")]
     Connections,
-    /// Most requests that one node met within 10 ms.
+    /// The most requests that one node received within 10 ms.
     BusiestNode,
-    /// Most requests within 10 ms after postponed commands were released.
+    /// The most requests within 10 ms after postponed commands were released.
     #[strum(serialize = "rush-after-release")]
     Rush,
 }
 
-/// What a figure counts.
+/// The unit of a metric.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Unit {
-    /// Zero or one.
+    /// Zero or one per run, so the mean is a share of runs.
     Runs,
-    /// Things.
+    /// A plain count.
     Count,
     /// Nanoseconds.
     Nanos,
 }
 
 impl Metric {
-    /// All of them, in the order of reports.
+    /// All metrics, in the order of reports.
     pub const ALL: [Metric; Metric::COUNT] = *Metric::VARIANTS.first_chunk().unwrap();
 
-    /// The name by which reports call it.
+    /// Returns the key in JSON reports.
     pub fn name(self) -> &'static str {
         self.into()
     }
 
-    /// What it is, in a few words.
+    /// Returns the label in text reports.
     pub const fn words(self) -> &'static str {
         match self {
             Metric::Flagged => "runs flagged",
@@ -132,7 +132,7 @@ impl Metric {
         }
     }
 
-    /// Its unit.
+    /// Returns the metric's unit.
     pub const fn unit(self) -> Unit {
         match self {
             Metric::Flagged
@@ -163,7 +163,7 @@ impl Metric {
     }
 }
 
-/// Looks at a run as it happens.
+/// A trace sink that computes the metrics of one run.
 #[derive(Debug)]
 pub struct Measures {
     plan: Arc<Plan>,
@@ -176,7 +176,7 @@ pub struct Measures {
 }
 
 impl Measures {
-    /// For a run of this plan.
+    /// Creates a sink for a run of `plan`.
     pub fn new(plan: &Arc<Plan>) -> Measures {
         Measures {
             plan: Arc::clone(plan),
@@ -189,7 +189,7 @@ impl Measures {
         }
     }
 
-    /// The figures of the run that has ended with `report`, the last of its runner.
+    /// Returns the metrics. `report` must be that of the latest run of `runner`.
     pub fn finish(mut self, report: &RunReport, runner: &Runner) -> RunMeasures {
         let end = Time(report.virtual_ns);
         let outages = ServiceKind::ALL.map(|kind| runner.outages(kind).collect::<Vec<u64>>());
@@ -316,7 +316,7 @@ impl Sink for Measures {
     }
 }
 
-/// The figures of a run.
+/// The metrics of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunMeasures {
     values: [u64; Metric::ALL.len()],
@@ -326,22 +326,22 @@ pub struct RunMeasures {
 }
 
 impl RunMeasures {
-    /// A figure.
+    /// Returns the value of `metric`.
     pub fn value(&self, metric: Metric) -> u64 {
         self.values[metric as usize]
     }
 
-    /// What the applications of each group felt.
+    /// Returns the application-level results of each client group.
     pub fn groups(&self) -> &[GroupTally] {
         &self.groups
     }
 
-    /// The run's course.
+    /// Returns the run's time series.
     pub fn series(&self) -> &Series {
         &self.series
     }
 
-    /// Each client's longest time without a read served.
+    /// Returns each client's longest time without a served read.
     pub(crate) fn read_outages(&self) -> impl Iterator<Item = Duration> {
         self.outages[ServiceKind::Read as usize]
             .iter()
@@ -349,7 +349,7 @@ impl RunMeasures {
             .map(Duration)
     }
 
-    /// Each client's longest time without a write served.
+    /// Returns each client's longest time without a served write.
     pub(crate) fn write_outages(&self) -> impl Iterator<Item = Duration> {
         self.outages[ServiceKind::Write as usize]
             .iter()

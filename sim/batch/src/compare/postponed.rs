@@ -1,11 +1,11 @@
-//! Commands that servers postponed, and for how long.
+//! The number and duration of postponed commands.
 
 use super::series::Series;
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::NodeId;
 
-/// A command that is postponed.
+/// A command that is currently postponed.
 #[derive(Copy, Clone, Debug)]
 struct Held {
     node: NodeId,
@@ -13,7 +13,7 @@ struct Held {
     since: Time,
 }
 
-/// Commands that were postponed.
+/// The postponed commands of a run.
 #[derive(Debug, Default)]
 pub(super) struct Postponed {
     held: Vec<Held>,
@@ -22,20 +22,20 @@ pub(super) struct Postponed {
 }
 
 impl Postponed {
-    /// A node postpones a client's command.
+    /// Records that `node` postponed a command of `peer`.
     pub(super) fn postponed(&mut self, node: NodeId, peer: HostId, now: Time) {
         self.count += 1;
         let since = now;
         self.held.push(Held { node, peer, since });
     }
 
-    /// A node holds nothing any more: it runs all that it has postponed again, or its process has
-    /// ended. What it postpones again is counted again.
+    /// Ends all postponements at `node`, because it re-executes the commands or its process ended.
+    /// A command that is postponed again counts again.
     pub(super) fn released(&mut self, node: NodeId, now: Time, series: &mut Series) {
         self.drop_held(now, series, |held| held.node == node);
     }
 
-    /// A client's connection to a node is gone, and with it what was postponed on it.
+    /// Ends the postponements on a connection that closed.
     pub(super) fn peer_gone(&mut self, node: NodeId, peer: HostId, now: Time, series: &mut Series) {
         self.drop_held(now, series, |held| held.node == node && held.peer == peer);
     }
@@ -52,8 +52,8 @@ impl Postponed {
         });
     }
 
-    /// How many commands were postponed, and the longest time that one was; what is still held
-    /// has been until `end`.
+    /// Ends the remaining postponements at `end`. Returns their total number and the longest
+    /// duration.
     pub(super) fn finish(mut self, end: Time, series: &mut Series) -> (u64, Duration) {
         self.drop_held(end, series, |_| true);
         (self.count, self.longest)

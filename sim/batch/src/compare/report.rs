@@ -19,9 +19,9 @@ pub struct CompareReport {
     pub model: String,
     /// The seeds, the same for every behaviour.
     pub seeds: SeedSpan,
-    /// How intervals were found.
+    /// The method behind the confidence intervals.
     pub intervals: IntervalMethod,
-    /// Each scenario separately.
+    /// The results for each scenario.
     pub scenarios: Vec<ScenarioComparison>,
 }
 
@@ -30,16 +30,16 @@ impl CompareReport {
     pub const SCHEMA: &str = "rebound.compare/1";
 }
 
-/// How confidence intervals were found.
+/// The method behind the confidence intervals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct IntervalMethod {
     /// `paired percentile bootstrap`: seeds are resampled, and the mean of their differences is
     /// taken each time.
     pub method: String,
-    /// Share of the means that lie within, in percent.
+    /// The confidence level, in percent.
     pub level_percent: u32,
-    /// How many times the seeds are resampled.
+    /// The number of resamples.
     pub resamples: u64,
 }
 
@@ -59,71 +59,71 @@ impl Default for IntervalMethod {
 pub struct ScenarioComparison {
     /// The scenario's name.
     pub scenario: String,
-    /// The scenario's file, as the command line named it; empty in reports of earlier builds.
+    /// The scenario's path as given on the command line. Empty in reports of earlier releases.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub scenario_path: String,
     /// Hash of the scenario file, 32 hexadecimal digits.
     pub scenario_hash: String,
-    /// The behaviours, in the order asked for.
+    /// The behaviours, in the requested order.
     pub behaviours: Vec<BehaviourColumn>,
 }
 
-/// What runs under one behaviour gave.
+/// The results under one behaviour.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BehaviourColumn {
-    /// The behaviour.
+    /// The behaviour's name.
     pub behaviour: String,
-    /// What of its rules was read in the source and never compared with a real server, such as
-    /// `clusters of 9.2`; missing if all were.
+    /// The rules that were read from Valkey's source but never compared with a real server, such as
+    /// `clusters of 9.2`. Missing if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
     /// Runs by verdict.
     pub verdicts: Verdicts,
-    /// In how many runs each timeline step took effect.
+    /// The number of runs in which each timeline step took effect.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<StepSummary>,
-    /// What each check found, by its name; without those that found nothing. Missing in reports of
-    /// earlier builds.
+    /// The findings of each check that has any, by the check's name. Missing in reports of earlier
+    /// releases.
     #[serde(default)]
     pub findings: BTreeMap<String, CheckFound>,
-    /// Figures of a run, by name: how they are spread over the seeds. Times are in nanoseconds.
+    /// The distribution of each metric over the seeds, by name. Times are in nanoseconds.
     pub figures: BTreeMap<String, Spread>,
     /// Each client's longest time without a read served, in nanoseconds, over all clients of all
     /// runs.
     pub client_read_outages: Spread,
     /// Each client's longest time without a write served, in nanoseconds.
     pub client_write_outages: Spread,
-    /// What the applications of each group of clients felt in all runs, in the scenario's order.
-    /// None in reports of earlier builds.
+    /// The application-level results of each client group over all runs, in the scenario's order.
+    /// Missing in reports of earlier releases.
     #[serde(default)]
     pub groups: Vec<GroupReport>,
     /// Errors that reached applications in all runs, by code.
     pub errors: BTreeMap<String, u64>,
     /// The flagged seeds.
     pub flagged_seeds: SeedList,
-    /// Of the flagged seeds, the first one with the longest chain, as a decimal string.
+    /// The first flagged seed with the longest redirect chain, as a decimal string.
     pub worst_seed: Option<String>,
-    /// The mean difference from the first behaviour in each figure, seed by seed; none for the
-    /// first itself.
+    /// The mean paired difference from the first behaviour, for each metric. Null for the first
+    /// behaviour.
     pub against_first: Option<BTreeMap<String, Difference>>,
-    /// What happened when, over all runs; stretches are equally long for all behaviours of a
-    /// scenario. None in reports of earlier builds.
+    /// The time series, summed over all runs. All behaviours of a scenario have the same bin width.
+    /// Missing in reports of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub course: Option<Course>,
 }
 
-/// How values are spread.
+/// Summary statistics of a distribution.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Spread {
     /// The mean.
     pub mean: f64,
-    /// The median: the least value that at least half of them do not exceed.
+    /// The median, by nearest rank.
     pub p50: u64,
-    /// The least value that at least 99 % of them do not exceed.
+    /// The 99th percentile, by nearest rank.
     pub p99: u64,
-    /// The greatest.
+    /// The maximum.
     pub max: u64,
 }
 
@@ -136,7 +136,7 @@ impl Spread {
         Spread::of_counts(&counts)
     }
 
-    /// Of values and how often each occurs.
+    /// Summarises a histogram that maps each value to its count.
     pub(super) fn of_counts(counts: &BTreeMap<u64, u64>) -> Spread {
         let total: u64 = counts.values().sum();
         let Some((max, _)) = counts.last_key_value() else {
@@ -165,15 +165,15 @@ impl Spread {
     }
 }
 
-/// How far a behaviour's mean is from the first one's.
+/// The difference between a behaviour's mean and that of the first behaviour.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Difference {
     /// The mean difference.
     pub mean: f64,
-    /// The lower end of its interval.
+    /// The lower end of the confidence interval.
     pub low: f64,
-    /// The upper end.
+    /// The upper end of the confidence interval.
     pub high: f64,
 }
 

@@ -1,4 +1,4 @@
-//! A run's course: what happened in each stretch of virtual time, summed over runs.
+//! Time series of redirects and commands, binned by virtual time and summed over runs.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -6,19 +6,18 @@ use serde::{Deserialize, Serialize};
 use rebound_engine::Time;
 use rebound_sim::results::Bins;
 
-/// Bins at most.
 const MOST: usize = 128;
 
-/// The course of some runs under one behaviour.
+/// The accumulator for the time series of one or more runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Series {
-    /// How long runs went on, in nanoseconds.
+    /// The time that runs were in progress, in nanoseconds.
     covered: Bins<MOST>,
     redirects: Bins<MOST>,
     served: Bins<MOST>,
     failed: Bins<MOST>,
-    /// How long commands were postponed, in nanoseconds.
+    /// The time that commands were postponed, in nanoseconds.
     postponed: Bins<MOST>,
 }
 
@@ -40,12 +39,11 @@ impl Series {
         self.postponed.spread(from, until);
     }
 
-    /// The run has ended.
+    /// Records that the run lasted until `end`.
     pub(super) fn finish(&mut self, end: Time) {
         self.covered.spread(Time::ZERO, end);
     }
 
-    /// Adds another run's, or runs'.
     pub(super) fn merge(&mut self, other: &Series) {
         self.covered.merge(&other.covered);
         self.redirects.merge(&other.redirects);
@@ -54,7 +52,7 @@ impl Series {
         self.postponed.merge(&other.postponed);
     }
 
-    /// As a report has it, with bins at least so wide; see [`Series::exponent`].
+    /// Returns the series with bins no narrower than `exponent` says; see [`Series::exponent`].
     pub(super) fn report(&self, exponent: u32) -> Course {
         let mut covered = self.covered.clone();
         covered.coarsen(exponent);
@@ -76,29 +74,29 @@ impl Series {
         }
     }
 
-    /// How wide its bins are.
+    /// Returns the scale of the bin width, which doubles with each increment.
     pub(super) fn exponent(&self) -> u32 {
         self.covered.exponent()
     }
 }
 
-/// What happened in each stretch of virtual time, summed over all runs. All lists are of one
-/// length. Divided by `covered_ns`, counts are rates per run, and `postponed_ns` is how many
-/// commands were postponed at a time.
+/// Activity per bin of virtual time, summed over all runs. All lists have the same length. Divide a
+/// count by `covered_ns` for a rate per run, and `postponed_ns` by `covered_ns` for the mean number
+/// of postponed commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Course {
-    /// The length of a stretch, in nanoseconds: a power of two.
+    /// The width of a bin, in nanoseconds. It is a power of two.
     pub bin_ns: u64,
-    /// How long runs were in progress in each interval, in nanoseconds.
+    /// The time that runs were in progress in each bin, in nanoseconds.
     pub covered_ns: Vec<u64>,
     /// Redirects that were followed.
     pub redirects: Vec<u64>,
     /// Commands that were served.
     pub served: Vec<u64>,
-    /// Commands that ended otherwise.
+    /// Commands that ended without being served.
     pub failed: Vec<u64>,
-    /// How long commands were postponed, in nanoseconds.
+    /// The time that commands were postponed, in nanoseconds.
     pub postponed_ns: Vec<u64>,
 }
 

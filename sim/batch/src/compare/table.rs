@@ -1,4 +1,4 @@
-//! The figures of a comparison as they come in, seed by seed, and the report that they make.
+//! The accumulated metrics of one scenario under several behaviours.
 
 use std::collections::BTreeMap;
 
@@ -14,20 +14,20 @@ use rebound_sim::results::{GroupTally, RunReport, SeedList, StepSummary, Verdict
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-/// What runs under one behaviour gave.
+/// The results under one behaviour.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Column {
     /// For each metric, the values in the order of seeds.
     values: Vec<Vec<u64>>,
-    /// How many clients had a longest outage of this many nanoseconds.
+    /// A histogram of each client's longest outage, from nanoseconds to the number of clients.
     read_outages: BTreeMap<u64, u64>,
     write_outages: BTreeMap<u64, u64>,
     verdicts: Verdicts,
     /// Empty in format version 1, as is `groups`.
     #[serde(default)]
     found: FoundTally,
-    /// What each group felt.
+    /// The application-level results of each client group.
     #[serde(default)]
     groups: Vec<GroupTally>,
     /// Errors by code in format version 1. Later versions count them in `groups`.
@@ -74,7 +74,7 @@ impl Column {
         for (code, count) in later.errors {
             *errors.entry(code).or_default() += count;
         }
-        // Of equally long chains the first one's seed is named.
+        // On a tie, the lower seed wins.
         *worst = match (*worst, later.worst) {
             (Some(ours), Some(theirs)) if theirs.0 > ours.0 => Some(theirs),
             (ours, theirs) => ours.or(theirs),
@@ -86,14 +86,14 @@ impl Column {
     }
 }
 
-/// Flagged seeds that a report names at most.
+/// The maximum number of flagged seeds in a report.
 const SEEDS_NAMED: usize = 10;
 
-/// The figures of a comparison, as they are kept to go on with it later.
+/// The serializable part of a [`Comparison`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SavedComparison {
-    /// The names of the figures, in the order of their values.
+    /// The names of the metrics, in the order of their values.
     figures: Vec<String>,
     columns: Vec<Column>,
 }
@@ -105,7 +105,7 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Of these behaviours; the others are compared with the first.
+    /// Creates an empty comparison. The first behaviour is the baseline.
     pub fn new(behaviours: &[&'static Behaviour]) -> Comparison {
         let column = || Column {
             values: vec![Vec::new(); Metric::ALL.len()],
@@ -120,10 +120,10 @@ impl Comparison {
         }
     }
 
-    /// Goes on with what was kept of a comparison of these behaviours.
+    /// Continues a saved comparison of `behaviours`.
     ///
     /// # Errors
-    /// If that is not a whole number of seeds under as many behaviours: what is wrong with it.
+    /// If `saved` has other metrics, or lacks a value for some seed and behaviour.
     pub fn resumed(
         behaviours: &[&'static Behaviour],
         saved: SavedComparison,
@@ -139,20 +139,21 @@ impl Comparison {
         })
     }
 
-    /// What has to be kept to go on later.
+    /// Returns the state to pass to [`Comparison::resumed`].
     pub fn saved(&self) -> SavedComparison {
         self.saved.clone()
     }
 
-    /// How many seeds were added.
+    /// Returns the number of seeds added.
     pub fn seeds(&self) -> u64 {
         self.saved.seeds()
     }
 
-    /// Adds the runs of one seed, in the order of the behaviours. Seeds have to come in order.
+    /// Adds the runs of one seed, in the order of the behaviours. Seeds must be added in ascending
+    /// order.
     ///
     /// # Panics
-    /// If there is not one run for each behaviour.
+    /// If there is not exactly one run for each behaviour.
     pub fn add(&mut self, seed: u64, runs: &[(RunReport, RunMeasures)]) {
         let columns = &mut self.saved.columns;
         assert_eq!(runs.len(), columns.len(), "one run for each behaviour");

@@ -1,4 +1,4 @@
-//! Whether a scenario notices a broken model: its runs, held against those of the sound one.
+//! Comparison of a mutant's runs with those of the unmodified model.
 
 use std::sync::Arc;
 
@@ -14,28 +14,27 @@ use crate::error::Error;
 use crate::guard::{guard, guard_seed};
 use crate::seeds::Seeds;
 
-/// A scenario under a sound behaviour.
+/// The runs of a scenario under the unmodified model.
 pub(super) struct Sound<'a> {
-    /// With the budget of broken models.
+    /// The scenario, with the event budget for mutants.
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
     seeds: &'a Seeds,
-    /// What broken models are held against.
+    /// The expectation that a mutant must violate to count as detected.
     expectation: Expectation,
     /// The runs, in the order of seeds.
     runs: Vec<Seen>,
-    /// The report so far.
+    /// The report, without any mutants yet.
     pub(super) report: Mutated,
 }
 
-/// What is kept of a run.
 struct Seen {
     trace_hash: String,
     found: Vec<String>,
 }
 
 impl<'a> Sound<'a> {
-    /// Runs the sound model.
+    /// Runs the unmodified model.
     ///
     /// # Errors
     /// If it panics.
@@ -76,8 +75,8 @@ impl<'a> Sound<'a> {
         })
     }
 
-    /// Breaks the model and runs the same seeds, up to the one after which it can no longer be as
-    /// expected.
+    /// Injects `defect` and runs the same seeds, stopping as soon as the expectation is certain to
+    /// fail.
     pub(super) fn broken_by(&self, defect: Defect) -> Tried {
         let Some(broken) = self.behaviour.broken_by(defect) else {
             return Tried::plain(defect, Outcome::NotBroken);
@@ -93,7 +92,7 @@ impl<'a> Sound<'a> {
         for (seed, sound) in self.seeds.0.clone().zip(&self.runs) {
             let run = match guard(|| runner.run(seed, &mut NoTrace)) {
                 Ok(run) => run,
-                // The model holds what its invariants say against any run: `check` would end here.
+                // A violated invariant counts as detection, because it would also fail `check`.
                 Err(panic) => return noticed(Some(seed), format!("internal error: {panic}")),
             };
             reached |= run.trace_hash != sound.trace_hash;
@@ -110,8 +109,8 @@ impl<'a> Sound<'a> {
     }
 }
 
-/// The scenario, in which a broken model may have ten times as many events as the sound one, and some
-/// more: a client that is redirected without an end was found by then.
+/// Limits mutants to ten times the events of the unmodified model, plus a margin. That is enough to
+/// detect a client that is redirected forever.
 fn bounded(plan: &Plan, runs: &[RunReport]) -> Plan {
     const MORE: u64 = 100_000;
     let most = runs.iter().map(|run| run.events).max().unwrap_or(0);
@@ -121,7 +120,7 @@ fn bounded(plan: &Plan, runs: &[RunReport]) -> Plan {
     plan
 }
 
-/// For a scenario that expects nothing: no check finds anything that it does not find in these runs.
+/// Returns the expectation for a scenario that has none: no check fires that is silent in `runs`.
 fn nothing_else(runs: &[RunReport]) -> Expectation {
     let found = |check: &CheckId| {
         runs.iter()
@@ -143,7 +142,7 @@ fn nothing_else(runs: &[RunReport]) -> Expectation {
     }
 }
 
-/// What gives a run away, beside that of the sound model with the same seed.
+/// Describes how a mutant's run differs from the unmodified run with the same seed.
 fn difference(run: &RunReport, sound: &Seen) -> String {
     let found: Vec<&str> = run.found().collect();
     let new = found

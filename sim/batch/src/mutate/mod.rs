@@ -1,4 +1,5 @@
-//! Which deliberately broken models scenarios notice. One that notices none cannot fail.
+//! Mutation testing: injects defects into the model and reports the ones that each scenario
+//! detects. A scenario that detects none cannot fail.
 
 mod judge;
 mod report;
@@ -20,34 +21,34 @@ use judge::Sound;
 
 pub use report::{MutateReport, Mutated, Outcome, Tried};
 
-/// What to break, and how.
+/// The options of [`mutate`].
 #[derive(Clone, Debug)]
 pub struct MutateOptions {
     /// The scenarios.
     pub plans: Vec<Arc<Plan>>,
-    /// The behaviour that is broken, instead of each scenario's own.
+    /// The behaviour to mutate, instead of each scenario's own.
     pub behaviour: Option<&'static Behaviour>,
-    /// The seeds, which every broken model runs with.
+    /// The seeds, the same for every mutant.
     pub seeds: Seeds,
-    /// The defects, one at a time.
+    /// The defects, injected one at a time.
     pub defects: Vec<Defect>,
-    /// How many threads run seeds.
+    /// The number of worker threads.
     pub threads: usize,
 }
 
-/// How far it is.
+/// The progress of [`mutate`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct MutateProgress {
-    /// Models that were tried, the sound ones included.
+    /// The number of models tried, including the unmodified ones.
     pub tried: u64,
-    /// All of them.
+    /// The total number of models.
     pub of: u64,
 }
 
-/// Breaks the model in each way under each scenario.
+/// Runs every scenario with every defect.
 ///
 /// # Errors
-/// If the sound model panics or the observer stops it.
+/// If the unmodified model panics, or the observer stops the job.
 pub fn mutate(
     options: &MutateOptions,
     observer: &mut impl Observer<MutateProgress>,
@@ -86,7 +87,7 @@ pub fn mutate(
     })
 }
 
-/// Models that are tried on the threads of a pool.
+/// A thread pool that reports progress across several batches of jobs.
 struct Work<'a, O> {
     pool: Pool,
     tried: u64,
@@ -95,7 +96,7 @@ struct Work<'a, O> {
 }
 
 impl<O: Observer<MutateProgress>> Work<'_, O> {
-    /// The results of all jobs, in their order.
+    /// Runs `jobs` and returns their results in order.
     fn all<J: Send, T: Send>(
         &mut self,
         jobs: Vec<J>,
@@ -117,7 +118,6 @@ impl<O: Observer<MutateProgress>> Work<'_, O> {
     }
 }
 
-/// Results so far.
 struct Results<'w, 'a, T, O> {
     done: Vec<T>,
     work: &'w mut Work<'a, O>,

@@ -1,11 +1,11 @@
-//! What `rebound mutate --format json` prints.
+//! The report of mutation testing.
 
 use rebound_sim::valkey::Defect;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-/// Which broken models scenarios notice: `rebound mutate --format json`.
+/// The injected defects that each scenario detects: `rebound mutate --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MutateReport {
@@ -15,47 +15,48 @@ pub struct MutateReport {
     pub model: String,
     /// The seeds of each scenario, `A..B`.
     pub seeds: String,
-    /// The scenarios, in the order in which they were named.
+    /// The scenarios, in the requested order.
     pub scenarios: Vec<Mutated>,
 }
 
-/// A scenario, and what it makes of each broken model.
+/// The results of one scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Mutated {
     /// The scenario's name.
     pub scenario: String,
-    /// The behaviour that was broken.
+    /// The behaviour that was mutated.
     pub behaviour: String,
-    /// What the scenario expects of it, in words; missing if it expects nothing: then a check notices
-    /// a broken model if it finds something in it, and nothing in the sound one.
+    /// A description of the scenario's expectation. If it is missing, the scenario has none, and a
+    /// defect counts as detected when a check fires that is silent in the unmodified model.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<String>,
-    /// What was found in the sound model, if that is not as expected: then none is broken.
+    /// The results of the unmodified model, if they violate the expectation. No defect is injected
+    /// in that case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unexpected: Option<String>,
-    /// What became of each broken model, in the catalogue's order.
+    /// The result for each defect, in the catalogue's order.
     pub broken: Vec<Tried>,
 }
 
-/// What became of a broken model.
+/// The result of running a scenario with one injected defect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Tried {
-    /// Its defect.
+    /// The defect's name.
     pub defect: String,
-    /// What became of it.
+    /// The verdict on the defect.
     pub outcome: Outcome,
-    /// By what it was noticed, in words: a check, such as `lost-write`, or what is missing, such as `no
-    /// bounce`.
+    /// The evidence that detected it: a check such as `lost-write`, or a missing finding such as
+    /// `no bounce`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
-    /// The first seed that shows it.
+    /// The first seed that detects it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<String>,
 }
 
-/// Whether a broken model was noticed.
+/// The verdict on an injected defect.
 #[derive(
     Copy,
     Clone,
@@ -71,13 +72,13 @@ pub struct Tried {
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// Something is not as expected, or the model itself breaks down.
+    /// The expectation fails, or the model violates one of its own invariants.
     Noticed,
-    /// Runs differ from those of the sound model, and all is as expected.
+    /// The traces differ from those of the unmodified model, but the expectation holds.
     Unseen,
-    /// All runs are those of the sound model: none comes to the rule.
+    /// The traces are unchanged: no run reaches the mutated rule.
     NotReached,
-    /// The behaviour is like that without the defect.
+    /// The defect does not change this behaviour.
     NotBroken,
 }
 
@@ -87,20 +88,20 @@ impl MutateReport {
 }
 
 impl Mutated {
-    /// The broken models with this outcome.
+    /// Returns the mutants with this outcome.
     pub fn with(&self, outcome: Outcome) -> impl Iterator<Item = &Tried> {
         let with = move |tried: &&Tried| tried.outcome == outcome;
         self.broken.iter().filter(with)
     }
 
-    /// Whether the scenario notices any broken model.
+    /// Returns whether the scenario detects any defect.
     pub fn can_fail(&self) -> bool {
         self.with(Outcome::Noticed).next().is_some()
     }
 }
 
 impl Tried {
-    /// One of which there is no more to say.
+    /// Returns a result without evidence.
     pub(super) fn plain(defect: Defect, outcome: Outcome) -> Tried {
         Tried {
             defect: defect.name().to_owned(),

@@ -1,4 +1,4 @@
-//! Whether a run tells a broken model from the sound one.
+//! A test of whether a run distinguishes a mutant from the unmodified model.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,14 +12,14 @@ use rebound_sim::world::Runner;
 use crate::guard::guard;
 use crate::swarm::hunt::Tried;
 
-/// In how many other futures a difference must come again. A finding that is as likely under both
-/// models differs the same way in each with a chance of a quarter at most.
+/// The number of random continuations in which a difference must recur. A finding that is equally
+/// likely under both models differs the same way in each with probability at most 1/4.
 const FUTURES: u64 = 6;
 
-/// Whether one model has a finding in this run that the other has not, because of what is broken.
+/// Returns whether the defect causes one model to have a finding in this run that the other lacks.
 ///
-/// Two models that part anywhere have other luck from there on. So the difference must stay when all
-/// chance is drawn anew from that instant. A model that contradicts itself gives itself away, too.
+/// Once two models diverge, they also get different random choices. So the difference must persist
+/// when all choices are drawn afresh from that instant. A panic of the mutant also counts.
 pub(super) fn is_told_apart(
     tried: &Tried,
     sound: &'static Behaviour,
@@ -45,7 +45,7 @@ pub(super) fn is_told_apart(
     differs.unwrap_or(true)
 }
 
-/// When the traces of a seed first differ.
+/// Returns the time at which the two traces of `seed` first differ.
 fn parting(worlds: &mut [Runner; 2], seed: u64) -> Time {
     let [one, other] = worlds.each_mut().map(|world| {
         let mut trace: Vec<Record> = Vec::new();
@@ -56,7 +56,7 @@ fn parting(worlds: &mut [Runner; 2], seed: u64) -> Time {
     first.map_or(Time::ZERO, |(one, other)| one.at.min(other.at))
 }
 
-/// The checks and causes that only one of two runs has, and whether that is the first.
+/// Returns the checks and causes that only one run has, each with `true` if that run is `one`.
 fn between(one: &RunReport, other: &RunReport) -> BTreeSet<(String, bool)> {
     let [one, other] = [one, other].map(|report| -> BTreeSet<String> {
         let checks = report.causes.iter();

@@ -1,4 +1,4 @@
-//! What the scenarios of the library know, and when a search has found it.
+//! Known hazards from the scenario library, and the test of whether a search has found one.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,24 +14,24 @@ use crate::error::Error;
 use crate::guard::guard_seed;
 use crate::swarm::hunt::Tried;
 
-/// A finding's check and cause, and the means by which a scenario comes to it.
+/// A finding's check and cause, with the kinds of action by which a scenario triggers it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Hazard {
     /// The check's name.
     pub check: String,
     /// The cause's name.
     pub cause: String,
-    /// Kinds of faults and of operators' commands.
+    /// The kinds of fault and operator command.
     pub by: BTreeSet<&'static str>,
 }
 
 impl Hazard {
-    /// A finding of this scenario.
+    /// Returns the hazard that `plan` demonstrates with this finding.
     pub fn of(plan: &Plan, check: &str, cause: &str) -> Hazard {
         let timeline = plan.timeline.iter().map(|item| &item.action);
         let faults = plan.faults.specs.iter().map(|fault| &fault.action);
         let mut by: BTreeSet<_> = timeline.chain(faults).flat_map(of_action).collect();
-        // What a file says from the start, a search brings about later.
+        // A search can only reach a scenario's initial settings by injecting them later.
         let written = &plan.written;
         let mut nodes = written["nodes"].as_array().into_iter().flatten();
         if written["config"].is_object() || nodes.any(|node| node["config"].is_object()) {
@@ -50,7 +50,8 @@ impl Hazard {
 
     fn is_in(&self, report: &RunReport) -> bool {
         let causes = report.causes.get(&self.check);
-        // Of two primaries, the cause only says which ones clients wrote to. More is no less.
+        // The cause of `two-primaries` only says how many primaries were written to, so a more
+        // severe cause also counts.
         let written = ["none-written", "one-written", "several-written"];
         let worse = written.into_iter().skip_while(|cause| *cause != self.cause);
         let mut counting = worse.chain([self.cause.as_str()]);
@@ -93,11 +94,11 @@ fn of_command(command: &Command) -> &'static str {
     }
 }
 
-/// A run of a search, and the same with less of what was added, by the items that are left.
+/// A run of a search, with a cache of its reruns on subsets of the timeline.
 pub(super) struct Reduced<'t> {
     tried: &'t Tried,
     behaviour: &'static Behaviour,
-    /// How many items of the timeline are the scenario's own.
+    /// The number of timeline items that belong to the base scenario.
     own: usize,
     reports: BTreeMap<Vec<usize>, RunReport>,
 }
@@ -112,7 +113,8 @@ impl<'t> Reduced<'t> {
         }
     }
 
-    /// Whether the run has a hazard, and still has it without all that was added by other means.
+    /// Returns whether the run has `hazard`, and still has it without the injections of other
+    /// kinds.
     pub(super) fn shows(&mut self, hazard: &Hazard) -> Result<bool, Error> {
         let Tried { plan, trial, .. } = self.tried;
         if !hazard.is_in(&self.tried.report) {

@@ -1,5 +1,5 @@
-//! How many seeds a search needs until it finds what is known: the hazards of the library's
-//! scenarios, and models that are broken on purpose.
+//! A benchmark of the fault search: the number of seeds that it needs to find the library's known
+//! hazards and injected defects.
 
 mod different;
 mod hazard;
@@ -18,38 +18,37 @@ use crate::swarm::{Guide, SwarmOptions};
 use different::is_told_apart;
 use hazard::Reduced;
 
-/// Something that a search is to find. The search is not told about it.
+/// A target that the search must find without being told about it.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Known {
     /// A run with this hazard.
     Hazard(Hazard),
-    /// A run whose findings are others under this model.
+    /// A run whose findings differ under this mutant.
     Broken(&'static Behaviour),
 }
 
-/// Where searches look, and for what.
+/// A scenario to search, with its targets.
 #[derive(Clone, Debug)]
 pub struct Quarry {
     /// The scenario.
     pub plan: Arc<Plan>,
-    /// The sound behaviour that is searched.
+    /// The unmodified behaviour.
     pub behaviour: &'static Behaviour,
-    /// What is to be found.
+    /// The targets.
     pub known: Vec<Known>,
-    /// After how many seeds a search gives up.
+    /// The number of seeds after which a search gives up.
     pub most: u64,
 }
 
-/// The first seeds of searches are so far apart that no two have one in common.
+/// The distance between the first seeds of two starts, so that they share no seed.
 const APART: u64 = 1_000_000;
 
-/// For each of these searches and each thing that it is to find: after how many seeds each start
-/// found it, or 0 if it did not.
+/// Returns the number of seeds needed, indexed by search, target and start. Zero means not found.
 ///
-/// Once half of all starts have missed a thing its median is known, and later starts are left out.
+/// Once half of the starts have missed a target, its median is known and later starts are skipped.
 ///
 /// # Errors
-/// If a sound model panics.
+/// If an unmodified model panics.
 pub fn rediscover(
     searches: &[(&Quarry, Guide)],
     starts: usize,
@@ -69,7 +68,7 @@ pub fn rediscover(
     Pool::new(threads, Order::OfJobs).results(searches, || (), work)
 }
 
-/// The median of this many starts, the upper one of two; nothing if half of them found nothing.
+/// Returns the upper median over `starts` starts, or `None` if half of them found nothing.
 pub fn median(seeds: &[u64], starts: usize) -> Option<u64> {
     let mut found: Vec<u64> = seeds.iter().copied().filter(|seeds| *seeds > 0).collect();
     found.sort_unstable();
@@ -77,7 +76,8 @@ pub fn median(seeds: &[u64], starts: usize) -> Option<u64> {
 }
 
 impl Quarry {
-    /// Searches from the seed `first` on, and notes for each thing how many seeds it took.
+    /// Searches from the seed `first`, and appends the number of seeds needed to each target's
+    /// list.
     fn search(
         &self,
         guide: Guide,

@@ -1,4 +1,4 @@
-//! Which choices matter, and how simple they can be.
+//! Edits of a schedule: resetting random choices to their defaults, and simplifying their values.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -10,19 +10,19 @@ use rebound_engine::{Answer, ChoiceName, Schedule};
 use super::edits::{Edit, simpler};
 use super::trial::Candidate;
 
-/// Choices that are to be calm.
+/// A set of choices to reset to their defaults.
 #[derive(Clone, Debug)]
 pub(super) enum Calm {
-    /// All that decide this.
+    /// All choices of this kind.
     What(String),
-    /// All of this subject.
+    /// All choices about this subject.
     Subject(String),
-    /// Those at these places.
+    /// The choices at these indices.
     Places(Range<usize>),
 }
 
 impl Calm {
-    /// The schedule without them.
+    /// Returns `schedule` without these choices.
     pub fn without(&self, schedule: &Schedule) -> Schedule {
         let stays = |place: usize, name: &ChoiceName| match self {
             Calm::What(what) => name.what != *what,
@@ -36,7 +36,7 @@ impl Calm {
     }
 }
 
-/// All choices of one kind are calm, and all of one subject: first those that there are most of.
+/// Resets all choices of one kind, or about one subject. The largest sets come first.
 pub(super) fn kinds(best: &Candidate) -> Vec<Edit> {
     let names = || best.choices.choices.keys();
     let whats = by_count(names().map(|name| &name.what));
@@ -56,7 +56,7 @@ fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
     names.into_iter().map(|(name, _)| name.clone()).collect()
 }
 
-/// So many choices in a row are calm.
+/// Resets each block of `length` consecutive choices.
 pub(super) fn in_a_row(best: &Candidate, length: usize) -> Vec<Edit> {
     let all = best.choices.choices.len();
     let starts = (0..all).step_by(length.max(1));
@@ -65,7 +65,7 @@ pub(super) fn in_a_row(best: &Candidate, length: usize) -> Vec<Edit> {
         .collect()
 }
 
-/// Each choice has a simpler answer.
+/// Replaces each choice's value with simpler ones.
 pub(super) fn answers(best: &Candidate) -> Vec<Edit> {
     let schedule = &*best.choices;
     let simpler = |answer: &Answer| -> Vec<Answer> {

@@ -1,5 +1,5 @@
-//! What can be made simpler in a scenario: parts that go, numbers and times that get smaller or
-//! rounder, distributions that become one value.
+//! Edits of a scenario: removing parts, making numbers and times smaller or rounder, and replacing
+//! distributions with constants.
 
 use std::sync::Arc;
 
@@ -10,20 +10,20 @@ use serde_json::{Map, Value, json};
 use super::choices::Calm;
 use super::trial::Candidate;
 
-/// A change of a candidate.
+/// A change to a candidate.
 #[derive(Clone, Debug)]
 pub(super) enum Edit {
-    /// Without a part of the scenario.
+    /// Removes the value at a path.
     Without(Place),
-    /// With another part in its place.
+    /// Replaces the value at a path.
     With(Place, Value),
-    /// Another scenario.
+    /// Replaces the scenario.
     Scenario(Value),
-    /// Other choices.
+    /// Replaces the schedule.
     Choices(Arc<Schedule>),
-    /// With calm answers to some choices.
+    /// Resets some choices to their defaults.
     Calm(Calm),
-    /// Another run.
+    /// Replaces the whole candidate.
     Run(Candidate),
 }
 
@@ -47,7 +47,7 @@ impl Edit {
     }
 }
 
-/// The fields that say what a run is about: they stay.
+/// The top-level fields that are never edited.
 const STAY: [&str; 2] = ["name", "behaviour"];
 
 fn stays(place: &Place) -> bool {
@@ -55,7 +55,7 @@ fn stays(place: &Place) -> bool {
         || matches!(place.last(), Some(Step::Member(field)) if field == "name")
 }
 
-/// Each part goes, those that have others first.
+/// Removes each part of the scenario, containers before their contents.
 pub(super) fn parts(best: &Candidate) -> Vec<Edit> {
     let places = places(&best.scenario).into_iter();
     places
@@ -64,7 +64,7 @@ pub(super) fn parts(best: &Candidate) -> Vec<Edit> {
         .collect()
 }
 
-/// Each word of an operator's command goes, with its argument or alone.
+/// Removes one to three consecutive arguments of each operator command.
 pub(super) fn words(best: &Candidate) -> Vec<Edit> {
     let mut edits = Vec::new();
     for place in places(&best.scenario) {
@@ -85,7 +85,7 @@ pub(super) fn words(best: &Candidate) -> Vec<Edit> {
     edits
 }
 
-/// The fields that count something of which fewer are simpler.
+/// The fields in which a smaller number is simpler.
 const COUNTS: [&str; 11] = [
     "count",
     "commands",
@@ -100,7 +100,7 @@ const COUNTS: [&str; 11] = [
     "quorum",
 ];
 
-/// Each number gets smaller, the smallest first.
+/// Lowers each count, trying the smallest value first.
 pub(super) fn counts(best: &Candidate) -> Vec<Edit> {
     let mut edits = Vec::new();
     for place in places(&best.scenario) {
@@ -116,7 +116,7 @@ pub(super) fn counts(best: &Candidate) -> Vec<Edit> {
     edits
 }
 
-/// Where the scenario does not say it: the run ends earlier, and groups issue only so many commands.
+/// Adds the limits that the scenario lacks: an earlier end, and a number of commands per client.
 pub(super) fn limits(best: &Candidate) -> Vec<Edit> {
     let mut edits = phases(&best.scenario);
     let groups = best.scenario.get("clients").and_then(Value::as_array);
@@ -135,7 +135,7 @@ pub(super) fn limits(best: &Candidate) -> Vec<Edit> {
     edits
 }
 
-/// A group whose clients issue only so many commands.
+/// Returns `group` with a limit of `commands` commands per client.
 pub(super) fn limited(group: &Value, commands: u64) -> Value {
     let mut group = group.clone();
     if let Some(group) = group.as_object_mut() {
@@ -149,7 +149,7 @@ pub(super) fn limited(group: &Value, commands: u64) -> Value {
     group
 }
 
-/// Smaller numbers, the smallest first.
+/// Returns some numbers below `number`, in ascending order.
 fn fewer(number: u64) -> impl Iterator<Item = u64> {
     let steps = [
         1,
@@ -179,7 +179,7 @@ impl IntoStep for &str {
     }
 }
 
-/// Each time and duration gets shorter or rounder, and each distribution becomes one value.
+/// Makes each time shorter or rounder, and replaces each distribution with a constant.
 pub(super) fn times(best: &Candidate) -> Vec<Edit> {
     let mut edits = together(&best.scenario);
     for place in places(&best.scenario) {
@@ -211,7 +211,7 @@ pub(super) fn times(best: &Candidate) -> Vec<Edit> {
     edits
 }
 
-/// The one value that stands for a distribution or a span of times.
+/// Returns a constant to replace a distribution or a time range.
 fn one_value(shape: &Map<String, Value>) -> Option<Value> {
     let value = shape
         .get("from")
@@ -225,7 +225,7 @@ fn one_value(shape: &Map<String, Value>) -> Option<Value> {
     is_time.then(|| value.clone())
 }
 
-/// How many digits say a duration, the zeros behind them aside.
+/// Returns the number of significant digits.
 fn digits(time: Duration) -> u32 {
     let mut left = time.as_nanos();
     while left > 0 && left.is_multiple_of(10) {
@@ -234,7 +234,7 @@ fn digits(time: Duration) -> u32 {
     left.checked_ilog10().map_or(0, |log| log + 1)
 }
 
-/// The duration with so many digits, cut off or rounded up.
+/// Rounds `time` up or down to `digits` significant digits.
 fn rounded(time: Duration, digits: u32, up: bool) -> Duration {
     let nanos = time.as_nanos();
     let all = nanos.checked_ilog10().map_or(0, |log| log + 1);
@@ -243,11 +243,11 @@ fn rounded(time: Duration, digits: u32, up: bool) -> Duration {
     Duration::nanos(if up && cut < nanos { cut + unit } else { cut })
 }
 
-/// Shorter times are not easier to imagine: less than a message takes from host to host.
+/// Times below a network latency do not make a scenario easier to understand.
 const SHORTEST: Duration = Duration::micros(100);
 
-/// Simpler durations, the simplest first: each has fewer digits, or as many and is shorter, so that
-/// there is an end to it.
+/// Returns simpler durations, the simplest first. Each has fewer digits, or as many and is shorter,
+/// which guarantees termination.
 pub(super) fn simpler(time: Duration) -> Vec<Duration> {
     let own = digits(time);
     let parts = [10_000, 1_000, 100, 10, 4, 2];
@@ -261,15 +261,15 @@ pub(super) fn simpler(time: Duration) -> Vec<Duration> {
     simpler
 }
 
-/// The fields that hold times since the run's start.
+/// The fields that hold a time since the start of the run.
 const INSTANTS: [&str; 5] = ["at", "arrive", "not_before", "faults_until", "load_until"];
 
-/// The fields that hold how long something lasts.
+/// The fields that hold a duration.
 const SPANS: [&str; 4] = ["after", "lasts", "extra", "restart_after"];
 
 type Times = Vec<(Place, Duration)>;
 
-/// The times in fields of these names.
+/// Returns the non-zero times in these fields.
 fn times_in(scenario: &Value, fields: &[&str]) -> Times {
     let in_fields = |place: &Place| matches!(place.last(), Some(Step::Member(field)) if fields.contains(&field.as_str()));
     let places = places(scenario).into_iter().filter(in_fields);
@@ -282,7 +282,7 @@ fn times_in(scenario: &Value, fields: &[&str]) -> Times {
         .collect()
 }
 
-/// The scenario with other times, if these are not harder to read.
+/// Maps the `old` times through `new`, unless that adds significant digits.
 fn timed(scenario: &Value, old: &Times, new: impl Fn(Duration) -> Duration) -> Option<Edit> {
     let all_digits = |new: &dyn Fn(Duration) -> Duration| -> u32 {
         old.iter().map(|(_, time)| digits(new(*time))).sum()
@@ -295,8 +295,8 @@ fn timed(scenario: &Value, old: &Times, new: impl Fn(Duration) -> Duration) -> O
     Some(Edit::Scenario(old.iter().fold(scenario.clone(), change)))
 }
 
-/// What belongs together: all that happens is earlier by the same time, everything is faster, or two
-/// times are shorter by the same.
+/// Changes several times at once: shifts all instants earlier, scales all times down, or shortens a
+/// pair by the same amount.
 fn together(scenario: &Value) -> Vec<Edit> {
     const LEADS: [Duration; 4] = [
         Duration::millis(1),
@@ -335,7 +335,7 @@ fn together(scenario: &Value) -> Vec<Edit> {
     edits
 }
 
-/// The run ends earlier, where the scenario does not say when.
+/// Ends the run earlier, if the scenario has no `phases`.
 fn phases(scenario: &Value) -> Vec<Edit> {
     if scenario.get("phases").is_some() {
         return Vec::new();

@@ -1,5 +1,5 @@
-//! From a run to the smallest one that shows the same: fewer clients, commands, nodes and steps,
-//! shorter and rounder times, and chance only where it matters.
+//! Minimisation of a run while preserving its finding: fewer clients, commands, nodes and steps,
+//! shorter and rounder times, and only the random choices that matter.
 
 mod choices;
 mod edits;
@@ -33,29 +33,29 @@ use crate::verify::Case;
 use search::{Ended, Search};
 use trial::{Candidate, Most, Wanted};
 
-/// What to shrink, and how.
+/// The options of [`shrink`].
 pub struct ShrinkOptions {
-    /// The run.
+    /// The run to minimise.
     pub case: Case,
 
-    /// Which check's finding is to stay; the first finding's if none is named.
+    /// The check whose finding to preserve. The default is the run's first finding.
     pub check: Option<CheckId>,
-    /// Threads.
+    /// The number of worker threads.
     pub threads: usize,
-    /// How long it may take.
+    /// The wall-clock time limit.
     pub max_time: Option<Duration>,
 }
 
-/// How far the search is.
+/// The progress of [`shrink`].
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct ShrinkProgress {
-    /// Runs that were tried.
+    /// The number of candidates run.
     pub trials: u64,
-    /// The smallest run so far.
+    /// The size of the smallest run so far.
     pub size: Size,
 }
 
-/// What became of a run that was shrunk: `rebound shrink --format json`.
+/// The result of minimising a run: `rebound shrink --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ShrinkReport {
@@ -67,19 +67,19 @@ pub struct ShrinkReport {
     pub behaviour: String,
     /// The seed, as a decimal string.
     pub seed: String,
-    /// What the smallest run has in common with the first.
+    /// The signature of the preserved finding.
     pub same: Same,
-    /// The run as it was.
+    /// The size of the original run.
     pub before: Size,
-    /// The smallest run.
+    /// The size of the minimised run.
     pub after: Size,
-    /// How many runs were tried.
+    /// The number of candidates run.
     pub trials: u64,
-    /// Whether nothing more can go; otherwise the search was stopped.
+    /// True if no further reduction was possible, false if the search was stopped early.
     pub complete: bool,
-    /// The smallest run as a scenario, in which nothing is left to a seed.
+    /// The minimised run, as a scenario that does not depend on a seed.
     pub shrunk: Value,
-    /// Its story, in at most ten lines.
+    /// The story of the minimised run, in at most ten lines.
     pub story: Vec<StoryLine>,
 }
 
@@ -87,14 +87,14 @@ impl ShrinkReport {
     /// The value of [`ShrinkReport::schema`].
     pub const SCHEMA: &str = "rebound.shrink/1";
 
-    /// The scenario as a file's text.
+    /// Returns the minimised scenario as the text of a file.
     pub fn text(&self) -> String {
         written::text(&self.shrunk)
     }
 }
 
-/// Shrinks a run. The result does not depend on the number of threads; on the clock it does only if
-/// that, or the observer, ends the search.
+/// Minimises a run. The result does not depend on the number of threads. It depends on the wall
+/// clock only if the time limit or the observer stops the search.
 ///
 /// # Errors
 /// If the run has no such finding, or the model panics.
@@ -150,7 +150,7 @@ pub fn shrink(
     })
 }
 
-/// The story of the smallest run.
+/// Reruns the minimised scenario from its text, and returns its brief story.
 fn story(
     shrunk: &Value,
     behaviour: &'static Behaviour,
@@ -172,7 +172,7 @@ fn story(
     }
 }
 
-/// The finding that is to stay.
+/// Returns the first finding of `check`, or else the first that is not an exceeded budget.
 pub(crate) fn chosen(report: &RunReport, check: Option<CheckId>) -> Result<&Finding, Error> {
     let is_meant = |finding: &&Finding| match check {
         Some(check) => finding.check == check,
@@ -198,7 +198,7 @@ pub(crate) fn chosen(report: &RunReport, check: Option<CheckId>) -> Result<&Find
     })
 }
 
-/// The scenario without what is for readers only, under the run's behaviour.
+/// Returns the scenario without its descriptive fields and its schedule, under the run's behaviour.
 fn bare(case: &Case) -> Value {
     let mut fields = case.plan.written_for_runs();
     fields.remove("choices");
@@ -206,14 +206,14 @@ fn bare(case: &Case) -> Value {
     Value::Object(fields)
 }
 
-/// Makes everything simpler until nothing can be, beginning with `scenarios`.
+/// Applies all passes until none makes progress, starting from `scenarios`.
 fn reduce(search: &mut Search<'_>, scenarios: &[&Value]) -> Result<(), Ended> {
     begin(search, scenarios)?;
     while fewer_commands(search)? | less_chance(search)? | simpler(search)? {}
     Ok(())
 }
 
-/// One client instead of all, or all of them without chance.
+/// Tries the largest reductions: a single client, or all clients with default choices.
 fn begin(search: &mut Search<'_>, scenarios: &[&Value]) -> Result<(), Ended> {
     let mut bold = start::only_client(search, scenarios);
     for scenario in scenarios {
@@ -222,7 +222,7 @@ fn begin(search: &mut Search<'_>, scenarios: &[&Value]) -> Result<(), Ended> {
     for scenario in scenarios {
         bold.extend(start::calm(scenario, &search.best.choices));
     }
-    // Without chance, clients may have more to do at first.
+    // With default choices, clients may issue more commands at first.
     let Most { events, commands } = search.most();
     let twice = Most {
         events: 2 * events,
@@ -233,7 +233,7 @@ fn begin(search: &mut Search<'_>, scenarios: &[&Value]) -> Result<(), Ended> {
     Ok(())
 }
 
-/// Fewer commands, or the only one without chance.
+/// Tries to reduce the number of commands, or to keep a single one without random choices.
 fn fewer_commands(search: &mut Search<'_>) -> Result<bool, Ended> {
     let Most { events, commands } = search.most();
     if commands <= 1 && search.best.choices.choices.is_empty() {
@@ -258,7 +258,7 @@ fn fewer_commands(search: &mut Search<'_>) -> Result<bool, Ended> {
     Ok(kept)
 }
 
-/// Calm answers, at first to many questions at once.
+/// Resets choices to their defaults, in ever smaller sets.
 fn less_chance(search: &mut Search<'_>) -> Result<bool, Ended> {
     if search.best.choices.choices.is_empty() {
         return Ok(false);
@@ -274,7 +274,7 @@ fn less_chance(search: &mut Search<'_>) -> Result<bool, Ended> {
     Ok(kept)
 }
 
-/// Less of everything else.
+/// Removes and simplifies the rest of the scenario.
 fn simpler(search: &mut Search<'_>) -> Result<bool, Ended> {
     let kept = search.pass(edits::parts)?
         | search.pass(edits::words)?

@@ -1,5 +1,5 @@
-//! The search for a smaller run: edits are tried in order, several at a time, and the first that
-//! still shows the same is kept.
+//! The greedy search: edits are tried in parallel, and the first in order that reproduces the
+//! finding is kept.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -15,15 +15,15 @@ use crate::error::Error;
 use crate::observer::Observer;
 use crate::pool::{Collector, Order, Outcome, Pool};
 
-/// What all trials may cost, in events: some seconds on two cores.
+/// The event budget for all trials: a few seconds on two cores.
 const MOST_EVENTS: u64 = 25_000_000;
 
-/// What ends the search before nothing can go any more.
+/// The reason that the search ended before reaching a minimum.
 #[derive(Debug)]
 pub(super) enum Ended {
-    /// The observer, the clock, or too many trials.
+    /// The observer, the time limit or the event budget stopped it.
     Early,
-    /// A defect.
+    /// A run failed.
     Failed(Error),
 }
 
@@ -33,16 +33,16 @@ impl From<Error> for Ended {
     }
 }
 
-/// The smallest run so far, and what has been tried.
+/// The state of the search.
 pub(super) struct Search<'o> {
     pub wanted: Wanted,
     pub best: Candidate,
-    /// Its run.
+    /// The report of `best`.
     pub report: RunReport,
     threads: usize,
     until: Option<Instant>,
     observer: &'o mut dyn Observer<ShrinkProgress>,
-    /// What does not show the same, so that nothing is tried twice.
+    /// The hashes of rejected candidates, so that none is run twice.
     futile: Mutex<BTreeSet<u128>>,
     pub trials: u64,
     cost: u64,
@@ -68,8 +68,7 @@ impl<'o> Search<'o> {
         }
     }
 
-    /// Tries what `edits` says of the best so far, until no edit is left. Returns whether one was
-    /// kept.
+    /// Applies `edits` to the best candidate until none is left. Returns whether any was kept.
     pub fn pass(&mut self, edits: impl Fn(&Candidate) -> Vec<Edit>) -> Result<bool, Ended> {
         let mut next = 0;
         let mut kept = false;
@@ -79,20 +78,20 @@ impl<'o> Search<'o> {
                 return Ok(kept);
             };
             match self.first(left)? {
-                // What stood behind the part has its place now.
+                // The kept edit drops out of the list, so its successor has this index.
                 Some(place) => (next, kept) = (next + place, true),
                 None => return Ok(kept),
             }
         }
     }
 
-    /// Tries edits in order and keeps the first that shows the same. Returns its place.
+    /// Keeps the first of `edits` that reproduces the finding, and returns its index.
     pub fn first(&mut self, edits: &[Edit]) -> Result<Option<usize>, Ended> {
         self.first_within(edits, self.most())
     }
 
-    /// How large a run may be to be no larger than the best: without a part, a few things more can
-    /// happen.
+    /// Returns the size limit for a candidate. It allows some extra events, because removing a part
+    /// can let more happen.
     pub fn most(&self) -> Most {
         Most {
             events: self.report.events.saturating_mul(5) / 4 + 500,
@@ -100,7 +99,7 @@ impl<'o> Search<'o> {
         }
     }
 
-    /// The same, if it is no larger than `most`.
+    /// Like [`Search::first`], with an explicit size limit.
     pub(super) fn first_within(
         &mut self,
         edits: &[Edit],
@@ -166,7 +165,8 @@ impl<'o> Search<'o> {
     }
 }
 
-/// Takes what trials gave, in the order of the edits, so that the number of threads decides nothing.
+/// Collects trials in the order of their edits, so that the result is independent of the number of
+/// threads.
 struct Results<'a> {
     found: Option<(usize, Candidate, Box<RunReport>)>,
     futile: Vec<u128>,

@@ -1,4 +1,4 @@
-//! How large a run is.
+//! The size of a run.
 
 use rebound_sim::results::RunReport;
 use schemars::JsonSchema;
@@ -7,25 +7,25 @@ use serde_json::Value;
 
 use super::trial::Candidate;
 
-/// How large a run is.
+/// The size of a run.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Size {
-    /// Clients.
+    /// The number of clients.
     pub clients: u64,
-    /// Servers.
+    /// The number of servers.
     pub nodes: u64,
-    /// Steps of the timeline, and faults that may happen.
+    /// The number of timeline steps and possible faults.
     pub steps: u64,
-    /// What chance decides otherwise than in the calmest way.
+    /// The number of random choices that differ from their default.
     pub choices: u64,
-    /// Commands that clients issue.
+    /// The number of commands that clients issue.
     pub commands: u64,
-    /// Events.
+    /// The number of simulation events.
     pub events: u64,
 }
 
-/// Of a run and what it gave.
+/// Returns the size of a candidate, given its report.
 pub(super) fn of(run: &Candidate, report: &RunReport) -> Size {
     let length = |list: Option<&Value>| list.and_then(Value::as_array).map_or(0, Vec::len) as u64;
     let scenario = &run.scenario;

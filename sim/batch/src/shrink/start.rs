@@ -1,5 +1,5 @@
-//! Large steps to begin with: one client instead of a thousand, no chance where it does not matter,
-//! and faults that a seed has drawn as steps of the timeline.
+//! Coarse reductions: one client instead of a thousand, default choices, and randomly scheduled
+//! faults turned into timeline steps.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,19 +19,19 @@ use super::edits::{Edit, limited};
 use super::search::Search;
 use super::trial::Candidate;
 
-/// The client that a finding is about, and its command.
+/// The client that a finding concerns, and its command.
 struct Whose {
     name: String,
     group: usize,
     place: usize,
-    /// Its command: number and kind.
+    /// The command's number and kind.
     command: Option<(u32, String)>,
-    /// When that was issued.
+    /// The time at which the command was issued.
     issued: Option<Time>,
 }
 
 impl Whose {
-    /// Of a finding; nothing if it is about nodes or keys.
+    /// Returns `None` if the finding concerns nodes or keys.
     fn of(finding: &Finding, plan: &Plan) -> Option<Whose> {
         let data = finding.data.as_ref()?;
         let client = data.client?;
@@ -49,7 +49,7 @@ impl Whose {
     }
 }
 
-/// Notes when the command is issued.
+/// A sink that records when the command is issued.
 struct Watch<'w> {
     whose: &'w mut Whose,
     plan: &'w Plan,
@@ -71,14 +71,14 @@ impl Sink for Watch<'_> {
     }
 }
 
-/// Whose command the finding of the best run is about, and that run's plan.
+/// Returns the client of the best candidate's finding, and that candidate's plan.
 fn found(search: &Search<'_>) -> Option<(Whose, Arc<Plan>)> {
     let finding = search.wanted.same.find(&search.report)?;
     let plan = Arc::new(search.best.plan()?);
     Some((Whose::of(finding, &plan)?, plan))
 }
 
-/// Only the client that matters, the boldest edits first. Each of `scenarios` is tried.
+/// Keeps only the affected client in each of `scenarios`. The largest reductions come first.
 pub(super) fn only_client(search: &Search<'_>, scenarios: &[&Value]) -> Vec<Edit> {
     let best = &search.best;
     let Some((mut whose, plan)) = found(search) else {
@@ -108,7 +108,7 @@ pub(super) fn only_client(search: &Search<'_>, scenarios: &[&Value]) -> Vec<Edit
     edits
 }
 
-/// Notes when a node's role or a failover changes, and when a fault begins or ends.
+/// A sink that records when a role or failover state changes, or a fault begins or ends.
 #[derive(Default)]
 struct Changes(BTreeSet<Time>);
 
@@ -122,7 +122,8 @@ impl Sink for Changes {
     }
 }
 
-/// When something changes in a run, but for its beginning, which is the same without clients.
+/// Returns the first instants at which a run changes state. It skips the start-up, which is the
+/// same without clients.
 fn changes(run: &Candidate) -> BTreeSet<Time> {
     const MOST: usize = 8;
     let Some(plan) = run.plan() else {
@@ -138,8 +139,8 @@ fn changes(run: &Candidate) -> BTreeSet<Time> {
     later.take(MOST).collect()
 }
 
-/// A client that issues the command once, just when something changes in the calm run: some windows
-/// are shorter than a command takes.
+/// Issues the command once, timed to arrive just as the state changes in the default run. Some race
+/// windows are shorter than a command's round trip.
 pub(super) fn just_then(search: &Search<'_>) -> Vec<Edit> {
     let scenario = &search.best.scenario;
     let Some((mut whose, _)) = found(search) else {
@@ -156,7 +157,7 @@ pub(super) fn just_then(search: &Search<'_>) -> Vec<Edit> {
     };
     let mut edits = Vec::new();
     for at in changes(&candidate) {
-        // It connects and says hello first.
+        // The client needs time to connect and complete its handshake.
         for before in (0..25).map(|steps| Duration::micros(steps * 100)) {
             one["arrive"] = json!(at.since(Time::ZERO) - before);
             candidate.scenario = whose.alone(scenario, one.clone(), false);
@@ -166,7 +167,7 @@ pub(super) fn just_then(search: &Search<'_>) -> Vec<Edit> {
     edits
 }
 
-/// One client of a group instead of several: one about which chance has decided something.
+/// Replaces a group with one of its clients that has a non-default choice.
 pub(super) fn one_of_group(best: &Candidate) -> Vec<Edit> {
     const TRIED: usize = 8;
     let groups = best.scenario.get("clients").and_then(Value::as_array);
@@ -196,8 +197,9 @@ pub(super) fn one_of_group(best: &Candidate) -> Vec<Edit> {
     edits
 }
 
-/// Calm runs with all clients. Calmly each command is the first of its mix, which mostly reads, and
-/// all clients do everything at once; so the next ones only write, and begin when they did.
+/// Keeps all clients, with default choices. By default every command is the first of its mix,
+/// usually a read, and all clients act at once. So further variants only write, or keep the
+/// recorded arrival times.
 pub(super) fn calm(scenario: &Value, recorded: &Schedule) -> Vec<Edit> {
     let mut writing = scenario.clone();
     let groups = writing.get_mut("clients").and_then(Value::as_array_mut);
@@ -224,8 +226,8 @@ pub(super) fn calm(scenario: &Value, recorded: &Schedule) -> Vec<Edit> {
     each.collect()
 }
 
-/// Instead of the clients, one at each node, which writes once soon after something changes: what is
-/// found of nodes can depend on who had a write acknowledged.
+/// Replaces the clients with one per node, each writing once shortly after a state change. A
+/// finding about nodes can depend on which of them acknowledged a write.
 pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
     let Some(group) = scenario.get("clients").and_then(|clients| clients.get(0)) else {
         return Vec::new();
@@ -265,7 +267,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<Edit> {
     instants.map(at).collect()
 }
 
-/// Each group begins later, the latest first: just before or after something changes.
+/// Delays each group's arrival to just before or after a state change, the latest first.
 pub(super) fn late(search: &Search<'_>) -> Vec<Edit> {
     let best = &search.best;
     let mut instants = changes(best);
@@ -292,7 +294,7 @@ pub(super) fn late(search: &Search<'_>) -> Vec<Edit> {
     each.collect()
 }
 
-/// Clients that issue one kind of command, instead of one that chance picks each time.
+/// Makes a group issue one kind of command instead of a random mix.
 pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
     if !best.choices.choices.keys().any(|name| name.what == "kind") {
         return Vec::new();
@@ -318,7 +320,7 @@ pub(super) fn one_kind(best: &Candidate) -> Vec<Edit> {
 }
 
 impl Whose {
-    /// Its group as if it were the only client there.
+    /// Returns the client's group, reduced to this client.
     fn group(&self, scenario: &Value) -> Value {
         let mut group = scenario["clients"][self.group].clone();
         if let Some(group) = group.as_object_mut() {
@@ -332,8 +334,9 @@ impl Whose {
         group
     }
 
-    /// The same, and simpler ones first: a client that only issues the command, at the time at which
-    /// it did, or begins then. With each goes how many commands it issues.
+    /// Returns variants of [`Whose::group`], the simplest first: a client that issues only the
+    /// command at its original time, or that arrives then. Each comes with its number of commands,
+    /// or 0 if that is unchanged.
     fn groups(&self, scenario: &Value) -> Vec<(Value, u32)> {
         let group = self.group(scenario);
         let mut groups = Vec::new();
@@ -346,8 +349,8 @@ impl Whose {
                 let mut one = limited(&then, 1);
                 one["workload"]["mix"] = json!({kind: 1});
                 groups.push((one.clone(), 1));
-                // Without chance, the instant that matters is another one: somebody has to be there
-                // all the time.
+                // Default choices move the critical instant, so the client must be active
+                // throughout.
                 for (before, think, commands) in [(5, "100us", 200), (1_000, "1ms", 2_000)] {
                     one["arrive"] = json!(issued - Duration::millis(before));
                     one["workload"]["pace"] = json!({"closed": {"think": think}});
@@ -361,7 +364,7 @@ impl Whose {
         groups
     }
 
-    /// Calm choices, but for the key of the command: in a cluster it says who is asked.
+    /// Returns a schedule that fixes only the command's key, which in a cluster selects the node.
     fn same_key(&self, choices: &Schedule, commands: u32) -> Arc<Schedule> {
         let key = |client: &str, number| ChoiceName {
             subject: client.to_owned(),
@@ -382,7 +385,7 @@ impl Whose {
         )
     }
 
-    /// The scenario with this group in place of its own, and with the other groups or without.
+    /// Replaces the client's group with `group`, and keeps the other groups if `others` is set.
     fn alone(&self, scenario: &Value, group: Value, others: bool) -> Value {
         let mut scenario = scenario.clone();
         if others {
@@ -394,14 +397,15 @@ impl Whose {
     }
 }
 
-/// The client of a subject: of `app/0>old` it is `app/0`.
+/// Returns the client in a choice's subject: `app/0` for `app/0>old`.
 fn client_of(subject: &str) -> &str {
     subject
         .split_once('>')
         .map_or(subject, |(client, _)| client)
 }
 
-/// Choices as they are called when a client is the first and only one of its group.
+/// Renames the choices of `client` as if it were the only member of its group, and drops those of
+/// the other members.
 fn renamed(choices: &Schedule, client: &str) -> Schedule {
     let group = client.rsplit_once('/').map_or(client, |(group, _)| group);
     let (of_group, first) = (format!("{group}/"), format!("{group}/0"));
@@ -422,7 +426,7 @@ fn renamed(choices: &Schedule, client: &str) -> Schedule {
         .collect()
 }
 
-/// The scenario with the faults that the seed has drawn as steps that surely happen.
+/// Returns the scenario with the faults that `seed` schedules as fixed timeline steps.
 pub(super) fn sure_faults(scenario: &Value, plan: &Plan, seed: u64) -> Option<Value> {
     let may = scenario.get("faults")?.get("may")?.as_array()?;
     let mut sure = scenario.clone();
@@ -444,7 +448,7 @@ pub(super) fn sure_faults(scenario: &Value, plan: &Plan, seed: u64) -> Option<Va
             } else {
                 "lasts"
             };
-            // What happens at a fixed time must end before everything heals.
+            // A fault at a fixed time must end before the healing phase.
             let left = plan.limits.heal_at.since(drawn.begins);
             fields[field] = json!(drawn.lasts.min(left));
         }

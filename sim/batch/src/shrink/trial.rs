@@ -1,4 +1,4 @@
-//! A smaller run, and whether it still shows the same.
+//! Candidates for a smaller run, and the test of whether they reproduce the finding.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,42 +13,43 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::guard::guard;
 
-/// A run without a seed: a scenario as it is written, and what chance decides.
+/// A run without a seed: a scenario as JSON, and its non-default choices.
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub scenario: Value,
     pub choices: Arc<Schedule>,
 }
 
-/// What became of a candidate.
+/// The result of running a candidate.
 #[derive(Debug)]
 pub(super) struct Trial {
-    /// Its run, if it shows the same.
+    /// The report, if the candidate reproduces the finding.
     pub shown: Option<Box<RunReport>>,
-    /// What the trial cost, in events.
+    /// The cost of the trial, in events.
     pub cost: u64,
 }
 
-/// What a smaller run must show.
+/// The condition that a candidate must meet.
 #[derive(Clone, Debug)]
 pub(super) struct Wanted {
     pub same: Same,
-    /// Whether it takes something to happen: then no run will do that shows it without any step.
+    /// Set if the original finding depends on a step or fault. A candidate that also has the
+    /// finding without any is then rejected.
     pub by_steps: bool,
 }
 
-/// How large a run may be.
+/// The size limit for a candidate.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Most {
     pub events: u64,
     pub commands: u64,
 }
 
-/// What building a world costs, in events that could have happened meanwhile.
+/// The cost of building a world, in events of equal duration.
 const WORLD: u64 = 1_000;
 
 impl Candidate {
-    /// By which it is known again; none if it would take longer to say than to run it.
+    /// Returns a hash for deduplication, or `None` if hashing would take longer than running.
     pub fn key(&self) -> Option<u128> {
         if self.choices.choices.len() > 1_000 {
             return None;
@@ -60,12 +61,12 @@ impl Candidate {
         Some(xxh3_128(text.as_bytes()))
     }
 
-    /// The plan, if the scenario is valid.
+    /// Returns the plan, if the scenario is valid.
     pub fn plan(&self) -> Option<Plan> {
         parse(&self.scenario.to_string(), "shrunk.json").ok()
     }
 
-    /// The same without the choices that nothing asked for in its run.
+    /// Drops the choices that the run never used.
     pub(super) fn without_unmet(self, report: &RunReport) -> Candidate {
         if report.unmet_choices.is_empty() {
             return self;
@@ -79,7 +80,7 @@ impl Candidate {
         }
     }
 
-    /// The same, in which nothing happens but what clients do.
+    /// Returns the candidate without its timeline and faults.
     pub(super) fn without_steps(&self) -> Candidate {
         let mut scenario = self.scenario.clone();
         if let Some(fields) = scenario.as_object_mut() {
@@ -92,7 +93,7 @@ impl Candidate {
         }
     }
 
-    /// Runs it; a run that takes more than `most` is no smaller one.
+    /// Tests the candidate against `wanted`. A run that exceeds `most` is rejected.
     pub fn tried(&self, wanted: &Wanted, most: Most) -> Trial {
         let mut trial = self.shows(&wanted.same, most);
         if trial.shown.is_some() && wanted.by_steps {
@@ -105,7 +106,7 @@ impl Candidate {
         trial
     }
 
-    /// Runs it.
+    /// Runs the candidate once and looks for the finding.
     pub fn shows(&self, wanted: &Same, most: Most) -> Trial {
         let Some(mut plan) = self.plan() else {
             return Trial {
@@ -115,19 +116,19 @@ impl Candidate {
         };
         plan.limits.max_events = plan.limits.max_events.min(most.events);
         let behaviour = plan.behaviour;
-        // Each node of a cluster knows who has each of 16,384 slots.
+        // Each cluster node has a table of 16,384 slots.
         let slots = plan.cluster.as_ref().map_or(0, |_| plan.nodes.len() as u64);
         let world = WORLD * (1 + slots);
         let run =
             guard(|| Runner::new(Arc::new(plan), behaviour).follow(0, &self.choices, &mut NoTrace));
-        // A panic is a defect that a run of the candidate would show; the finding is another one.
+        // A panic is a different defect from the finding that is being preserved.
         let Ok(report) = run else {
             return Trial {
                 shown: None,
                 cost: WORLD,
             };
         };
-        // To copy and look up a choice takes as long as some events.
+        // Copying and looking up a choice costs about four events.
         let choices = 4 * self.choices.choices.len() as u64;
         let cost = world + choices + report.events;
         let small = report.commands.issued <= most.commands;

@@ -1,4 +1,4 @@
-//! The smallest run as a scenario file: in words, in a usual order, and with what it must show.
+//! The scenario file of a minimised run: its description, expectation and formatting.
 
 use rebound_sim::results::Same;
 use rebound_view::choice_in_words;
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::trial::Candidate;
 use crate::verify::Case;
 
-/// The order of a scenario's fields; others follow.
+/// The order of a scenario's fields. Unlisted fields follow.
 const ORDER: [&str; 14] = [
     "name",
     "description",
@@ -25,11 +25,11 @@ const ORDER: [&str; 14] = [
     "choices",
 ];
 
-/// The scenario file of a run that `case` was shrunk to.
+/// Returns the scenario for `run`, the minimised form of `case`.
 pub(super) fn scenario(run: &Candidate, same: &Same, case: &Case) -> Value {
     let (origin, behaviour, seed) = (&case.plan.name, case.behaviour.name, case.seed);
     let mut scenario = run.scenario.clone();
-    // 64 characters are allowed.
+    // A name may have 64 characters, and the suffix takes up to 26.
     let stem: String = origin.chars().take(38).collect();
     scenario["name"] = json!(format!("{stem}-seed-{}", seed));
     scenario["description"] = json!(description(run, same));
@@ -79,7 +79,7 @@ fn sentence(clause: &str) -> String {
     format!("{}{}.", first.unwrap_or_default(), letters.as_str())
 }
 
-/// A step of the timeline as a clause.
+/// Describes a timeline step as a clause.
 pub(crate) fn step_in_words(item: &Value) -> String {
     let text = |value: &Value| {
         value
@@ -134,7 +134,7 @@ pub(crate) fn step_in_words(item: &Value) -> String {
     format!("{when}{after}, {what}")
 }
 
-/// The file's text: a line for each field, and for each element of a list of objects.
+/// Formats a scenario with one line per field, and per element of a list of objects.
 pub fn text(scenario: &Value) -> String {
     let Some(fields) = scenario.as_object() else {
         return scenario.to_string();
@@ -166,7 +166,7 @@ pub fn text(scenario: &Value) -> String {
     format!("{{\n{}\n}}\n", lines.collect::<Vec<_>>().join(",\n"))
 }
 
-/// A value on one line, with spaces where people put them, and names first.
+/// Formats a value on one line, with identifying members first.
 fn line(value: &Value) -> String {
     match value {
         Value::Object(members) => {
@@ -187,5 +187,5 @@ fn line(value: &Value) -> String {
     }
 }
 
-/// What is read first in an object.
+/// The members that come first in an object.
 const FIRST: [&str; 5] = ["name", "at", "when", "node", "from"];

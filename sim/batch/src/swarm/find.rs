@@ -1,7 +1,7 @@
-//! What a search finds: each kind of finding, and each way to it, with a scenario that shows it.
+//! The findings of a fault search, each with its minimal trigger sets.
 //!
-//! Ways are kept apart because the obvious one would hide the others: an operator who promotes a
-//! replica makes two primaries, but so does one broken connection.
+//! Trigger sets are kept separate because an obvious one would hide the others: an operator who
+//! promotes a replica causes two primaries, but so does one broken connection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -18,42 +18,42 @@ use crate::pool::Stop;
 use crate::shrink;
 use crate::verify::mismatch;
 
-/// A kind of finding.
+/// A kind of finding, with the ways to trigger it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Find {
-    /// What it is.
+    /// The finding's signature.
     pub same: Same,
-    /// How many runs had it.
+    /// The number of runs that had it.
     pub runs: u64,
     /// The first seed of the search that had it, as a decimal string.
     pub first_seed: String,
-    /// The ways to it, at least one; those that need least come first. None needs all that another
-    /// does.
+    /// Its trigger sets, at least one, smallest first. None is a superset of another.
     pub ways: Vec<Way>,
 }
 
-/// A way to a finding.
+/// A minimal set of injected faults and commands that triggers a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Way {
-    /// The kinds of things that were added, such as `reset`. Without any one of the things, this
-    /// seed does not show the finding, unless the search was stopped while it tried that. Empty if
-    /// the scenario shows it by itself.
+    /// The kinds of injection, such as `reset`. Removing any one injection makes the finding
+    /// disappear for this seed, unless the search was stopped during minimisation. Empty if the
+    /// base scenario has the finding.
     pub needs: Vec<String>,
-    /// The seed with which `scenario` shows it, as a decimal string.
+    /// The seed with which `scenario` reproduces the finding, as a decimal string.
     pub run_seed: String,
-    /// The scenario with those things.
+    /// The scenario with the injections.
     pub scenario: Value,
 }
 
 impl Find {
-    /// Where one of its ways is kept, such as `two-primaries-one-written/reset.json`.
+    /// Returns the relative path for one of its trigger sets, such as
+    /// `two-primaries-one-written/reset.json`.
     pub fn path(&self, way: &Way) -> PathBuf {
         self.folder().join(way.name() + ".json")
     }
 
-    /// The folder of its ways.
+    /// Returns the folder for its trigger sets.
     pub fn folder(&self) -> PathBuf {
         let mut name = format!("{}-{}", self.same.check.name(), self.same.cause);
         if let Some(hops) = &self.same.hops {
@@ -65,7 +65,7 @@ impl Find {
 }
 
 impl Way {
-    /// What it needs, as one word: `clog+force`, or `nothing`.
+    /// Returns the kinds of injection as one word, such as `clog+force`, or `nothing`.
     pub fn name(&self) -> String {
         if self.needs.is_empty() {
             "nothing".to_owned()
@@ -74,17 +74,17 @@ impl Way {
         }
     }
 
-    /// Its scenario as a file's text.
+    /// Returns the scenario as the text of a file.
     pub fn text(&self) -> String {
         shrink::text(&self.scenario)
     }
 }
 
-/// Looking for a way costs several runs. So of the runs with a common finding, this many are all
-/// looked into, of the next as many every second, then every third, and so on.
+/// Minimising costs several runs, so a common finding is sampled: each of its first `COMMON` runs,
+/// every second of the next `COMMON`, then every third, and so on.
 const COMMON: u64 = 100;
 
-/// Until a finding has this many ways, every run is looked into that none of them explains.
+/// Until a finding has this many trigger sets, every run that none of them explains is minimised.
 const FEW_WAYS: usize = 12;
 
 type Needs = BTreeSet<&'static str>;
@@ -93,7 +93,7 @@ fn needs(trial: &Trial) -> Needs {
     (trial.added.iter().map(|thing| thing.feature.name())).collect()
 }
 
-/// The finds of a search so far.
+/// The findings of a search so far.
 #[derive(Default)]
 pub(super) struct Finds(BTreeMap<Same, Known>);
 
@@ -104,12 +104,13 @@ struct Known {
 }
 
 impl Known {
-    /// Whether a run that added these things may have come another way than the known ones.
+    /// Returns whether no known trigger set is a subset of `needs`.
     fn lacks(&self, needs: &Needs) -> bool {
         !self.ways.keys().any(|way| way.is_subset(needs))
     }
 
-    /// A seed's trial with every known way closed, if that is worth a look.
+    /// Returns `trial` with every known trigger set broken up, or `None` if this seed is not
+    /// sampled.
     fn otherwise(&self, seed: u64, trial: &Trial) -> Option<Trial> {
         let is_unexplained = self.ways.len() < FEW_WAYS && self.lacks(&needs(trial));
         if !is_unexplained && !seed.is_multiple_of(1 + self.runs / COMMON) {
@@ -118,7 +119,7 @@ impl Known {
         let mut rest = trial.clone();
         for way in self.ways.keys() {
             if way.is_subset(&needs(&rest)) {
-                // The first things of a trial are those that it aims with.
+                // The first injections of a trial are the targeted ones, so the last one goes.
                 let mut names = rest.added.iter().map(|thing| thing.feature.name());
                 let last = names.rfind(|name| way.contains(name))?;
                 rest.added.retain(|thing| thing.feature.name() != last);
@@ -128,15 +129,15 @@ impl Known {
     }
 }
 
-/// The kinds of a run's findings, each with the least of its trial that is a new way to it.
+/// The signatures of a run's findings, each with a minimal trial if that may be a new trigger set.
 pub(super) struct Examined(Vec<(Same, Option<Trial>)>);
 
 impl Finds {
-    /// Looks into the run of a seed, until `stop` is set. One with a new kind of finding is made
-    /// again first, in a world of its own.
+    /// Minimises the findings of a run, until `stop` is set. A run with a new kind of finding is
+    /// first repeated in a fresh world.
     ///
     /// # Errors
-    /// If it has another trace then.
+    /// If the repeated run has a different trace.
     pub(super) fn examine(
         &self,
         hunt: &Hunt,
@@ -152,7 +153,7 @@ impl Finds {
                 return Err(Error::Nondeterminism(text));
             }
         }
-        // The findings of one run mostly ask about the same smaller runs.
+        // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(tried.trial.clone(), found.clone())];
         let mut shows = |trial: &Trial, same: &Same| {
             let known = smaller.iter().position(|(one, _)| one.added == trial.added);
@@ -178,7 +179,7 @@ impl Finds {
         Ok(Examined(examined.collect()))
     }
 
-    /// Takes in the run of a seed. In order of seeds.
+    /// Adds the run of a seed. Seeds must be added in ascending order.
     pub(super) fn add(&mut self, seed: u64, examined: Examined) {
         for (same, least) in examined.0 {
             let known = self.0.entry(same).or_insert_with(|| Known {
@@ -218,7 +219,7 @@ impl Finds {
     }
 }
 
-/// The scenario under the behaviour of the search, and where it comes from.
+/// Adds the search's behaviour, a description and the source to a scenario.
 fn described(mut scenario: Value, same: &Same, seed: u64, options: &SwarmOptions) -> Value {
     let (origin, behaviour) = (&options.plan.name, options.behaviour.name);
     scenario["description"] = json!(format!("With --seed {seed} it shows {same}."));

@@ -1,4 +1,4 @@
-//! What each run of a search adds to the scenario, and what later runs learn from it.
+//! The fuzzer: generates the injections of each run, executes it, and feeds the result back.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -18,30 +18,30 @@ use super::leads::Leads;
 use crate::error::Error;
 use crate::guard::guard_seed;
 
-/// How a search chooses when and where its runs add something.
+/// The strategy by which a search times and places its injections.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Guide {
-    /// At any time and anywhere: what the others are measured against.
+    /// Uniformly at random. This is the baseline for the other strategies.
     Nothing,
-    /// On occasions of a failover, of a few kinds in each run.
+    /// On failover triggers, with a few kinds of injection per run.
     Moments,
-    /// In the situations that earlier runs reached, more often where that led to something new.
+    /// In the abstract states that earlier runs reached, favouring those that led to new coverage.
     Coverage,
 }
 
-/// A run of a search.
+/// The input of one run of a search.
 #[derive(Clone, Debug)]
 pub(crate) struct Trial {
-    /// What it adds to the scenario.
+    /// The injections.
     pub added: Vec<Disturbance>,
-    /// The seed of the run: that of an earlier one, if it returns to where that was.
+    /// The seed. A trial that returns to a corpus entry reuses that entry's seed.
     pub seed: u64,
-    /// The situation to which it returns, by its place among the leads.
+    /// The index of the corpus entry to which the trial returns.
     pub lead: Option<usize>,
 }
 
 impl Trial {
-    /// What is left of it without the things that it `is_same` without.
+    /// Removes injections while `is_same` holds, until no single one can be removed.
     pub(super) fn least(mut self, mut is_same: impl FnMut(&Trial) -> bool) -> Trial {
         let mut left = self.added.len();
         while let Some(index) = left.checked_sub(1) {
@@ -49,7 +49,8 @@ impl Trial {
             fewer.added.remove(index);
             left = index;
             if is_same(&fewer) {
-                // What was needed beside that thing may not be without it.
+                // An injection that was needed together with the removed one may be unnecessary
+                // without it.
                 self = fewer;
                 left = self.added.len();
             }
@@ -58,32 +59,31 @@ impl Trial {
     }
 }
 
-/// What became of a trial.
+/// An executed trial.
 pub(crate) struct Tried {
     pub trial: Trial,
-    /// The scenario with what it adds.
+    /// The scenario with the injections.
     pub plan: Arc<Plan>,
     pub report: RunReport,
-    /// The run, counted as those of a sweep are.
+    /// The run's client groups, tallied as in a sweep.
     pub tally: SweepTally,
-    /// Where it came.
     pub visited: Visited,
 }
 
-/// The kinds of a run's findings.
+/// Returns the signatures of a run's findings, except exceeded budgets.
 pub(super) fn kinds(report: &RunReport) -> BTreeSet<Same> {
     let findings = report.findings.iter();
     let findings = findings.filter(|finding| finding.check != CheckId::BudgetExceeded);
     findings.map(Same::of).collect()
 }
 
-/// A search, as far as it has come.
+/// The state of a fault search.
 pub(crate) struct Hunt {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
     guide: Guide,
     swarm: Swarm,
-    /// The seeds that are left, and how many were tried.
+    /// The remaining seeds.
     seeds: Range<u64>,
     done: usize,
     coverage: Coverage,
@@ -112,8 +112,8 @@ impl Hunt {
         }
     }
 
-    /// The next seeds and their trials, which can run side by side; none when all are tried. Rounds
-    /// are short while there is much to learn.
+    /// Returns the next seeds with their trials, which can run in parallel, or `None` at the end.
+    /// Early rounds are short, because each run still teaches a lot.
     pub(crate) fn round(&mut self) -> Option<Vec<(u64, Trial)>> {
         let size = (1 + self.done / 4).min(128);
         let seeds: Vec<u64> = self.seeds.by_ref().take(size).collect();
@@ -127,12 +127,12 @@ impl Hunt {
         let added = match self.guide {
             Guide::Nothing => self.swarm.blind(Aim::Anywhere, draw),
             Guide::Moments => self.swarm.blind(Aim::Moments, draw),
-            // Without new plain runs, all would begin as the first seed did.
+            // Without fresh plain runs, every trial would start like the first seed.
             Guide::Coverage if self.leads.is_empty() || draw.once_in(16) => Vec::new(),
-            // For what situations do not tell apart.
+            // Unguided runs cover the differences that abstract states ignore.
             Guide::Coverage if draw.once_in(8) => self.swarm.blind(Aim::Anywhere, draw),
             Guide::Coverage => match self.leads.follow(&self.swarm, draw) {
-                // What waits for an occasion also hits under another seed.
+                // An injection that waits for a trigger also hits under another seed.
                 Some(trial) if draw.once_in(5) => return Trial { seed, ..trial },
                 Some(trial) => return trial,
                 None => Vec::new(),
@@ -142,18 +142,17 @@ impl Hunt {
         Trial { added, seed, lead }
     }
 
-    /// The scenario of a trial.
     pub(super) fn scenario(&self, trial: &Trial) -> Value {
         self.swarm.scenario(&trial.added)
     }
 
-    /// If what was added does not fit, that is a mistake of this program.
+    /// An injection that makes the scenario invalid is a bug in the generator.
     fn plan(&self, trial: &Trial) -> Result<Arc<Plan>, Error> {
         let text = self.scenario(trial).to_string();
         Ok(Arc::new(parse(&text, &self.plan.path)?))
     }
 
-    /// Makes the run, and watches where it comes.
+    /// Executes a trial and records its coverage.
     ///
     /// # Errors
     /// If the model panics.
@@ -176,7 +175,7 @@ impl Hunt {
         tried.map_err(|error| self.with_added(error, trial))
     }
 
-    /// Makes the run only.
+    /// Executes a trial without recording coverage.
     ///
     /// # Errors
     /// If the model panics.
@@ -187,7 +186,8 @@ impl Hunt {
         })
     }
 
-    /// Says of a panic what of all that the search added it takes: nobody could repeat it otherwise.
+    /// Adds the minimised scenario to a panic's message, because the seed alone cannot reproduce
+    /// it.
     fn with_added(&self, error: Error, trial: &Trial) -> Error {
         let Error::Panicked { what, mut panic } = error else {
             return error;
@@ -203,8 +203,8 @@ impl Hunt {
         Error::Panicked { what, panic }
     }
 
-    /// Takes in a run, in the order of seeds. Returns whether it came to a point, or had a kind of
-    /// finding, that no other had.
+    /// Adds a run, in the order of seeds. Returns whether it had a new coverage point or a new kind
+    /// of finding.
     pub(crate) fn learn(&mut self, tried: &Tried) -> bool {
         let known = self.found.len();
         self.found.extend(kinds(&tried.report));
@@ -213,7 +213,6 @@ impl Hunt {
         is_new
     }
 
-    /// Where the trials have come.
     pub(super) fn coverage(&self) -> &Coverage {
         &self.coverage
     }

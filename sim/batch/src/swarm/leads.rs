@@ -1,9 +1,10 @@
-//! The situations that a search has reached, how to get back to each, and what was tried there.
+//! The corpus: the abstract states that a search has reached, a run that leads to each, and the
+//! injections tried there.
 //!
-//! A run returns to a situation by repeating the run that reached it, and then does something that
-//! was not yet done there (Ecoffet et al., "First return, then explore", Nature 590, 2021). So a
-//! situation that lasts 200 µs gets as many tries as one of ten seconds, and one that takes three
-//! things in a row has to be reached by luck only once.
+//! A trial returns to a state by repeating the run that reached it, then injects something not yet
+//! tried there (Ecoffet et al., "First return, then explore", Nature 590, 2021). So a state that
+//! lasts 200 µs gets as many tries as one that lasts ten seconds, and one that needs three
+//! injections in a row has to be reached by luck only once.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -16,31 +17,30 @@ use rebound_generate::swarm::{Disturbance, Feature, Scene, Side, Swarm};
 use super::coverage::{Route, Situation};
 use super::hunt::Trial;
 
-/// The most situations that are kept, which bounds the memory of a search.
+/// The maximum number of entries, which bounds the memory of a search.
 const MOST_LEADS: usize = 4_096;
 
-/// A run, and the situations that it went through, by their places among the leads.
+/// A trial with its scenes, each paired with the index of its corpus entry.
 struct Path {
     trial: Trial,
     scenes: Vec<(usize, Scene)>,
 }
 
-/// A situation.
+/// The record of one abstract state.
 struct Lead {
-    /// A run that reached it with the fewest things, and the scene in which it did.
+    /// A run that reached the state with the fewest injections. `scene` indexes its scenes.
     path: Arc<Path>,
     scene: usize,
-    /// How many things that took.
+    /// The number of injections needed to reach the state.
     depth: usize,
     is_delicate: bool,
-    /// What was not yet tried in it. When all was, all is tried again.
+    /// The injections not yet tried here. The list is refilled when it runs out.
     untried: Vec<(Feature, Side)>,
-    /// How many runs returned to it, and how many of these saw something new.
+    /// The number of trials that returned here. `gains` of them found something new.
     tries: u64,
     gains: u64,
 }
 
-/// The situations of a search.
 #[derive(Default)]
 pub(super) struct Leads {
     places: BTreeMap<Situation, usize>,
@@ -52,7 +52,7 @@ impl Leads {
         self.leads.is_empty()
     }
 
-    /// Takes in the route of a run, and whether it saw something new.
+    /// Adds the states of a run. `is_new` says whether the run found something new.
     pub(super) fn add(&mut self, trial: &Trial, route: &Route, is_new: bool) {
         if let Some(lead) = trial.lead {
             self.leads[lead].gains += u64::from(is_new);
@@ -75,7 +75,7 @@ impl Leads {
             let (depth, path) = (path.up_to(scene).count(), Arc::clone(&path));
             match self.leads.get_mut(*place) {
                 Some(lead) if lead.depth < depth => {}
-                // The scenes after it would be those of things that are not repeated.
+                // Its later scenes would depend on injections that are not repeated.
                 Some(lead) if lead.depth == depth && depth < path.trial.added.len() => {}
                 Some(lead) => (lead.path, lead.scene, lead.depth) = (path, scene, depth),
                 None => self.leads.push(Lead {
@@ -91,8 +91,8 @@ impl Leads {
         }
     }
 
-    /// A run that returns to a situation and tries something there; none if nothing can be tried.
-    /// What is left of its budget goes to the other situations on that path.
+    /// Returns a trial that goes back to a state and injects something there, or `None` if nothing
+    /// can be injected. The remaining budget goes to other states of the same run.
     pub(super) fn follow(&mut self, swarm: &Swarm, draw: &mut Draw) -> Option<Trial> {
         let place = self.choose(swarm.budget(), draw)?;
         let lead = &mut self.leads[place];
@@ -118,15 +118,15 @@ impl Leads {
         })
     }
 
-    /// Most runs return to where the scenario comes by itself, a fifth also to what takes one thing,
-    /// and so on: there are ever more situations, and each matters less.
+    /// Picks an entry. Most trials return to states that need no injection, a fifth also to those
+    /// that need one, and so on: deeper states are more numerous and each matters less.
     fn choose(&self, budget: usize, draw: &mut Draw) -> Option<usize> {
         let deepest = (1..budget).take_while(|_| draw.once_in(5)).count();
         let weight = |lead: &Lead| u64::from(lead.depth <= deepest) * lead.weight();
         weighted(&self.leads, weight, draw)
     }
 
-    /// A scene of a path: a delicate one, or any by its length.
+    /// Picks a scene of `path`: either one during a failover, or any, weighted by duration.
     fn elsewhere<'p>(&self, path: &'p Path, draw: &mut Draw) -> Option<&'p (usize, Scene)> {
         let aims = draw.once_in(2);
         let delicate = |(place, _): &(usize, _)| u64::from(aims && self.leads[*place].is_delicate);
@@ -137,7 +137,7 @@ impl Leads {
     }
 }
 
-/// The place of one of them, drawn by weight; none if nothing has any.
+/// Picks an index by weight. Returns `None` if all weights are zero.
 fn weighted<T>(all: &[T], weight: impl Fn(&T) -> u64, draw: &mut Draw) -> Option<usize> {
     let total: u64 = all.iter().map(&weight).sum();
     let drawn = draw.between(0, total.checked_sub(1)?);
@@ -149,7 +149,7 @@ fn weighted<T>(all: &[T], weight: impl Fn(&T) -> u64, draw: &mut Draw) -> Option
 }
 
 impl Path {
-    /// The things that lead to a scene.
+    /// Returns the injections that precede a scene.
     fn up_to(&self, scene: usize) -> impl Iterator<Item = &Disturbance> {
         let from = self.scenes[scene].1.from;
         (self.trial.added.iter()).filter(move |thing| thing.begins_by(from))
@@ -157,8 +157,8 @@ impl Path {
 }
 
 impl Lead {
-    /// How likely the next try is to see something new, by the rule of succession. A short situation
-    /// outside a failover, such as a replica that reconnects, counts a tenth.
+    /// Estimates the chance that the next try finds something new, by Laplace's rule of succession.
+    /// A short state outside a failover, such as a replica reconnecting, counts a tenth.
     fn weight(&self) -> u64 {
         let scene = &self.path.scenes[self.scene].1;
         let is_long = scene.until.since(scene.from) >= Duration::millis(500);
@@ -166,7 +166,7 @@ impl Lead {
         worth * (1 + 1_000_000 * (1 + self.gains) / (2 + self.tries))
     }
 
-    /// Something that was not yet tried here.
+    /// Picks an injection that has not been tried here.
     fn next(&mut self, swarm: &Swarm, draw: &mut Draw) -> Option<(Feature, Side)> {
         if self.untried.is_empty() {
             let at_both = |feature: &Feature| Side::BOTH.map(|side| (*feature, side));

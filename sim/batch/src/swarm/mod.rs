@@ -1,8 +1,8 @@
-//! A search that aims: each seed runs the scenario with a few things added, put where failovers are
-//! delicate and where no run has been.
+//! Coverage-guided fault search. Each seed runs the scenario with a few injected faults and
+//! commands, aimed at failovers and at states that no run has covered.
 //!
-//! Seeds are tried in rounds. What a round learns decides what the next one tries, so a search is
-//! the same for any number of threads.
+//! Seeds run in rounds, and feedback is applied only between rounds, so the result does not depend
+//! on the number of threads.
 
 mod coverage;
 mod find;
@@ -32,7 +32,7 @@ use coverage::Domain;
 use find::{Examined, Finds};
 use hunt::{Hunt, Tried};
 
-/// What to search, and how.
+/// The options of [`swarm`].
 #[derive(Clone, Debug)]
 pub struct SwarmOptions {
     /// The scenario.
@@ -41,38 +41,37 @@ pub struct SwarmOptions {
     pub behaviour: &'static Behaviour,
     /// The seeds.
     pub seeds: Seeds,
-    /// How many things a run adds at most.
+    /// The maximum number of injections per run.
     pub budget: u32,
-    /// How it is chosen what they are.
+    /// The strategy for choosing injections.
     pub guide: Guide,
-    /// After how many seeds in a row that come nowhere new the search ends; never if none is given.
+    /// Ends the search after this many consecutive seeds without anything new.
     pub until_covered: Option<u64>,
-    /// How many threads run seeds.
+    /// The number of worker threads.
     pub threads: usize,
-    /// After how much time the search stops, as if the observer had stopped it.
+    /// The wall-clock time after which the search stops, as if the observer had stopped it.
     pub max_time: Option<Duration>,
 }
 
 impl SwarmOptions {
-    /// How many things a run adds if nothing else is said. With more, runs take longer than they are
-    /// worth; what a finding does not take is left out of its scenario anyway.
+    /// The default number of injections per run. More would slow runs down for little gain.
+    /// Unnecessary injections are removed from a finding's scenario anyway.
     pub const BUDGET: u32 = 6;
 }
 
-/// What a search found: `rebound sweep --swarm --format json`.
+/// The result of a fault search: `rebound sweep --swarm --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SwarmReport {
     /// Always `rebound.swarm/2`.
     pub schema: String,
-    /// How many things a run added at most.
+    /// The maximum number of injections per run.
     pub budget: u32,
-    /// Its runs, as those of any sweep. Their scenarios differ: a seed does not give its run again
-    /// without what was added.
+    /// The runs, summarised as a sweep. A seed does not reproduce its run without the injections.
     pub sweep: SweepReport,
-    /// Where they came.
+    /// The coverage of the runs.
     pub coverage: CoverageReport,
-    /// What they found, each kind once, in the order in which they did.
+    /// Each kind of finding, in the order of discovery.
     pub finds: Vec<Find>,
 }
 
@@ -81,21 +80,21 @@ impl SwarmReport {
     pub const SCHEMA: &str = "rebound.swarm/2";
 }
 
-/// A search that is over, or was stopped.
+/// The result of [`swarm`].
 #[derive(Debug)]
 pub struct Swarmed {
-    /// What it found.
+    /// The report.
     pub report: SwarmReport,
-    /// How many seeds were run, and how long that took.
+    /// The final progress.
     pub progress: SweepProgress,
-    /// Whether it came to its end: that of the seeds, or that of what is new.
+    /// True if the search ran out of seeds or of new coverage, false if it was stopped.
     pub complete: bool,
 }
 
-/// Searches. The first run with each kind of finding is made again, in a world of its own.
+/// Runs a fault search. The first run with each kind of finding is repeated in a fresh world.
 ///
 /// # Errors
-/// If a run gave two different results, or the model panicked.
+/// If a run is not deterministic, or the model panics.
 pub fn swarm(
     options: &SwarmOptions,
     observer: &mut impl Observer<SweepProgress>,
@@ -139,12 +138,12 @@ pub fn swarm(
     })
 }
 
-/// A search under way.
+/// The collector of a running search.
 struct Course<'o, O> {
     tally: SweepTally,
-    /// The seeds since the last one that saw something new.
+    /// The number of seeds since the last one that found something new.
     without_new: u64,
-    /// What the seeds of this round have given, in their order.
+    /// The results of the current round, in the order of seeds.
     round: Vec<(Examined, Tried)>,
     progress: SweepProgress,
     began: Instant,
@@ -179,7 +178,7 @@ impl<'o, O: Observer<SweepProgress>> Course<'o, O> {
             .is_some_and(|most| self.without_new >= most)
     }
 
-    /// Takes in the run of a seed. In order of seeds.
+    /// Adds the run of a seed. Seeds must be added in ascending order.
     fn take(&mut self, seed: u64, tried: Tried, hunt: &mut Hunt) {
         self.without_new = if hunt.learn(&tried) {
             0

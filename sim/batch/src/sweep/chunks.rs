@@ -1,22 +1,22 @@
-//! The seeds of a sweep, a few at a time.
+//! Division of a sweep's seeds into jobs.
 
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// Seeds that a thread takes at a time, at most: few, so that an interrupted sweep has hardly any
-/// holes; more than one, so that threads do not wait for each other.
+/// The maximum number of seeds per job. It is small so that an interrupted sweep leaves few gaps,
+/// and more than one so that threads rarely contend for the queue.
 const MOST: u64 = 16;
 
-/// Deals out ranges of seeds in order, fewer toward the end: then all threads end together.
+/// An iterator over ranges of seeds. They get shorter toward the end, so that all threads finish
+/// together.
 pub(crate) struct Chunks {
     ranges: VecDeque<Range<u64>>,
-    /// Seeds in them.
+    /// The number of seeds in `ranges`.
     left: u64,
     threads: u64,
 }
 
 impl Chunks {
-    /// Of these ranges, for as many threads.
     pub fn new(ranges: Vec<Range<u64>>, threads: usize) -> Chunks {
         Chunks {
             left: ranges.iter().map(|range| range.end - range.start).sum(),

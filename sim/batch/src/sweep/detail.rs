@@ -1,4 +1,4 @@
-//! Looks at a run for what a sweep keeps of it with `--detail`.
+//! The trace sink that collects the distributions of `--detail`.
 
 use std::sync::Arc;
 
@@ -10,7 +10,6 @@ use rebound_sim::world::Runner;
 
 use crate::compare::{Measures, Metric};
 
-/// A sink for one run.
 #[derive(Debug)]
 pub(crate) struct DetailSink {
     measures: Measures,
@@ -20,7 +19,6 @@ pub(crate) struct DetailSink {
 }
 
 impl DetailSink {
-    /// For a run of this plan.
     pub fn new(plan: &Arc<Plan>) -> DetailSink {
         DetailSink {
             measures: Measures::new(plan),
@@ -30,7 +28,7 @@ impl DetailSink {
         }
     }
 
-    /// Adds the run that has ended with `report`, the last of its runner, to what is kept.
+    /// Adds the run to `detail`. `report` must be that of the latest run of `runner`.
     pub fn finish(self, seed: u64, report: &RunReport, runner: &Runner, detail: &mut Detail) {
         detail.chains.merge(&self.chains);
         detail.bounces.merge(&self.bounces);

@@ -1,4 +1,4 @@
-//! One thing that a run adds to a scenario.
+//! Injections and their conversion to timeline items and client groups.
 
 use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;
@@ -8,30 +8,30 @@ use super::Feature;
 use super::moment::{Moment, written};
 use crate::actions::Length;
 
-/// One thing that a run adds: a fault, some clients, or what an operator does in one go.
+/// One addition to a scenario: a fault, some clients, or a sequence of operator commands.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Disturbance {
-    /// What it is.
+    /// The kind of injection.
     pub feature: Feature,
     pub(super) moment: Moment,
-    /// The node that is hit, and its counterpart.
+    /// The target node and its counterpart.
     pub(super) nodes: [NodeId; 2],
     pub(super) steps: Vec<Step>,
 }
 
-/// A step of it. Times are in nanoseconds.
+/// One action of an injection. Times are in nanoseconds.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Step {
-    /// How long after the moment.
+    /// The delay after the injection's start.
     pub(super) later: u64,
-    /// What is done, without its length. For newcomers, their group without name and arrival.
+    /// The action without its duration. For newcomers, their group without name and arrival.
     pub(super) what: Value,
-    /// Whether it has a length, and which.
+    /// The duration and the field that holds it, unless the action is instantaneous.
     pub(super) lasts: Option<(Length, u64)>,
 }
 
 impl Step {
-    /// Something that is over at once.
+    /// Returns an instantaneous action without delay.
     pub(super) fn new(what: Value) -> Step {
         Step {
             later: 0,
@@ -50,23 +50,23 @@ impl Step {
     }
 }
 
-/// About how long a client takes to connect and introduce itself, in nanoseconds.
+/// The approximate time that a client needs to connect and complete its handshake, in nanoseconds.
 const CONNECTING: u64 = 1_000_000;
 
 impl Disturbance {
-    /// Whether it is expected to have begun by then.
+    /// Returns whether the injection is expected to have started by `time`.
     pub fn begins_by(&self, time: Time) -> bool {
         self.moment.at <= time.nanos()
     }
 
-    /// The items of the timeline that it is. All begin before `end`.
+    /// Returns the timeline items. All start before `end`.
     pub(super) fn items(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
             let (mut item, at) = self.moment.item(step.later, end);
             item["do"] = step.what.clone();
             item["may_fail"] = Value::Bool(true);
             if let Some((length, lasts)) = step.lasts {
-                // What begins at a time is over when everything heals.
+                // A timed fault must end before the healing phase.
                 let most = end - at.unwrap_or(0);
                 length.give(&mut item["do"], written(lasts.min(most)));
             }
@@ -74,8 +74,8 @@ impl Disturbance {
         })
     }
 
-    /// The groups of clients that it is, without names. Clients cannot wait for an occasion, so
-    /// they come when it is expected.
+    /// Returns the client groups, without names. Clients cannot wait for a trigger, so they arrive
+    /// when it is expected.
     pub(super) fn groups(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
             let at = (self.moment.at + step.later).saturating_sub(CONNECTING);

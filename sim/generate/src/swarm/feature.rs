@@ -1,11 +1,11 @@
-//! What can be added to a scenario, by kind.
+//! The kinds of injection.
 
 use rebound_sim::scenario::Plan;
 
 use crate::actions::FAULTS;
 
-/// A kind of fault, or of what operators do: a feature, as swarm testing calls what a test may have
-/// or not.
+/// A kind of fault or operator action. Swarm testing calls it a feature, which a test may include
+/// or omit.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Feature {
     /// A fault, as scenarios name it.
@@ -16,13 +16,13 @@ pub enum Feature {
     Newcomers,
     /// `FAILOVER` or `CLUSTER FAILOVER`.
     Failover,
-    /// The same with `FORCE`.
+    /// A failover with `FORCE`.
     Force,
     /// `FAILOVER ABORT`.
     Abort,
     /// One `REPLICAOF`.
     ReplicaOf,
-    /// A replica is made the primary by `REPLICAOF`, and the others its replicas.
+    /// A manual switch-over: `REPLICAOF` promotes a replica and points the other nodes at it.
     SwitchOver,
     /// `CLUSTER FAILOVER TAKEOVER`, in one shard or in all.
     Takeover,
@@ -34,7 +34,7 @@ pub enum Feature {
     ClientPause,
     /// `CLIENT KILL`.
     ClientKill,
-    /// `CONFIG SET`, at one node or at all.
+    /// `CONFIG SET`, on one node or on all.
     ConfigSet,
     /// `SHUTDOWN`, and usually a restart.
     Shutdown,
@@ -47,7 +47,6 @@ pub enum Feature {
 }
 
 impl Feature {
-    /// Every feature.
     pub(super) fn all() -> impl Iterator<Item = Feature> {
         FAULTS.into_iter().map(Feature::Fault).chain([
             Feature::Partition,
@@ -70,7 +69,7 @@ impl Feature {
         ])
     }
 
-    /// What reports and files call it.
+    /// Returns the name that reports and files use.
     pub const fn name(self) -> &'static str {
         match self {
             Feature::Fault(kind) => kind,
@@ -94,7 +93,7 @@ impl Feature {
         }
     }
 
-    /// Whether it is meant to give a primary's role to a replica.
+    /// Returns whether the feature promotes a replica.
     pub(super) const fn is_failover(self) -> bool {
         matches!(
             self,
@@ -106,8 +105,8 @@ impl Feature {
         )
     }
 
-    /// Before when it must begin, in nanoseconds: faults before everything heals, all else while
-    /// there is load.
+    /// Returns the deadline for starting, in nanoseconds: the healing phase for faults, and the end
+    /// of the load for the rest.
     pub(super) fn end(self, plan: &Plan) -> u64 {
         let is_fault = matches!(
             self,
@@ -120,7 +119,7 @@ impl Feature {
         }
     }
 
-    /// Whether a scenario can have it.
+    /// Returns whether the feature applies to `plan`.
     pub(super) fn fits(self, plan: &Plan) -> bool {
         let (several, in_cluster) = (plan.nodes.len() > 1, plan.cluster.is_some());
         let fits = match self {

@@ -1,10 +1,10 @@
-//! What a run of a search adds to a scenario, and where.
+//! Random injections for the fault search.
 //!
-//! A run adds a few things ([`Disturbance`]), each of a kind ([`Feature`]). They are aimed at a
-//! [`Scene`] of an earlier run, or drawn without knowing any run ([`Aim`]).
+//! A run adds a few [`Disturbance`]s, each of one [`Feature`]. They are aimed at a [`Scene`] of an
+//! earlier run, or placed without feedback ([`Aim`]).
 //!
-//! What a run adds are items of the timeline and groups of clients. So each run is a scenario of
-//! its own, which needs nothing of this to be run again.
+//! Injections become ordinary timeline items and client groups, so each run is a self-contained
+//! scenario that can be replayed without this module.
 
 mod disturbance;
 mod feature;
@@ -27,31 +27,31 @@ use crate::draw::Draw;
 use moment::Moment;
 use steps::{NEWCOMERS, Stage};
 
-/// Where things are put if no run is known.
+/// The placement of injections without feedback from earlier runs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum Aim {
-    /// At any time, anywhere.
+    /// At a uniformly random time and node.
     Anywhere,
-    /// On occasions that a failover may have, and near the operator's steps. Each run has about half
-    /// of all features, and so more of each (Groce et al., "Swarm testing", ISSTA 2012).
+    /// On failover triggers and near the operator's steps. Each run enables about half of the
+    /// features, and so gets more of each (Groce et al., "Swarm testing", ISSTA 2012).
     Moments,
 }
 
-/// A scenario to which each seed adds something.
+/// A generator of injections for one base scenario.
 pub struct Swarm {
     plan: Arc<Plan>,
     written: Value,
-    /// When the scenario's own steps are, in nanoseconds.
+    /// The times of the scenario's own steps, in nanoseconds.
     steps: Vec<u64>,
     features: Vec<Feature>,
     budget: usize,
 }
 
-/// Items that a timeline may have.
+/// The maximum length of a timeline.
 const MOST_ITEMS: usize = 1_000;
 
 impl Swarm {
-    /// Adds up to `budget` things to each run of this scenario.
+    /// Creates a generator that adds up to `budget` injections to each run of `plan`.
     pub fn new(plan: &Arc<Plan>, budget: u32) -> Swarm {
         let mut written = Value::Object(plan.written_for_runs());
         if !written["timeline"].is_array() {
@@ -74,7 +74,8 @@ impl Swarm {
         swarm
     }
 
-    /// Whether the scenario stays within its limits of clients, keys and memory, whoever comes.
+    /// Returns whether the scenario stays within its limits of clients, keys and memory with the
+    /// most newcomers possible.
     fn has_room_for_newcomers(&self) -> bool {
         let Some(groups) = self.written["clients"].as_array() else {
             return false;
@@ -90,17 +91,17 @@ impl Swarm {
         parse(&scenario.to_string(), &self.plan.path).is_ok()
     }
 
-    /// How many things a run adds at most.
+    /// Returns the maximum number of injections per run.
     pub fn budget(&self) -> usize {
         self.budget
     }
 
-    /// What can be added, by kind.
+    /// Returns the features that apply to the scenario.
     pub fn features(&self) -> &[Feature] {
         &self.features
     }
 
-    /// As many things as the budget allows, drawn without knowing any run.
+    /// Returns a full budget of injections, placed without feedback.
     pub fn blind(&self, aim: Aim, draw: &mut Draw) -> Vec<Disturbance> {
         let mut features = self.features.clone();
         features.retain(|_| aim == Aim::Anywhere || draw.once_in(2));
@@ -130,16 +131,17 @@ impl Swarm {
         (0..self.budget).map(thing).collect()
     }
 
-    /// A thing of a kind, at one side of a scene of an earlier run.
+    /// Returns an injection of one feature, aimed at one side of a scene of an earlier run.
     pub fn aimed(&self, what: (Feature, Side), scene: &Scene, draw: &mut Draw) -> Disturbance {
         let moment = Moment::within(&self.plan, scene, what.0.end(&self.plan), draw);
         self.thing(what, scene, moment, draw)
     }
 
-    /// What makes a thing in a scene show. Each is drawn or not:
-    /// - if the scene `is_calm`, a failover at the same nodes within a second;
-    /// - newcomers, since a fault that no client meets does no harm;
-    /// - other settings, from the start of the run.
+    /// Returns injections that help `thing` to have a visible effect. Each is added at random:
+    ///
+    /// - if the scene `is_calm`, a failover on the same nodes within a second;
+    /// - newcomers, because a fault that no client meets does no harm;
+    /// - different settings, from the start of the run.
     pub fn company(
         &self,
         thing: &Disturbance,
@@ -196,7 +198,7 @@ impl Swarm {
         }
     }
 
-    /// The scenario with what a run adds.
+    /// Returns the scenario with the `added` injections.
     pub fn scenario(&self, added: &[Disturbance]) -> Value {
         let mut scenario = self.written.clone();
         let end = |one: &Disturbance| one.feature.end(&self.plan);
@@ -211,7 +213,7 @@ impl Swarm {
         scenario
     }
 
-    /// Adds groups, under names that are free: what a search has found can be searched again.
+    /// Adds groups under unused names, so that a search's output can itself be searched.
     fn admit(&self, scenario: &mut Value, groups: impl Iterator<Item = Value>) {
         let is_free = |name: &String| self.plan.groups.iter().all(|group| group.name != *name);
         let names = (1..).map(|n| format!("newcomer-{n}")).filter(is_free);

@@ -1,4 +1,4 @@
-//! When something happens: at a time, or on an occasion.
+//! The start of an injection: a time or a trigger.
 
 use rebound_sim::scenario::{Occasion, Plan, Trigger, TriggerMessage};
 use rebound_sim::sentinel::Note;
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::Scene;
 use crate::draw::Draw;
 
-/// The events of a Sentinel at which something is decided.
+/// The Sentinel events that mark a decision.
 pub const SENTINEL_DECIDES: [Note; 8] = [
     Note::Down,
     Note::ObjectivelyDown,
@@ -20,13 +20,13 @@ pub const SENTINEL_DECIDES: [Note; 8] = [
     Note::ConvertToReplica,
 ];
 
-/// When something happens. Times are in nanoseconds.
+/// The start of an injection. Times are in nanoseconds.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Moment {
-    /// The time; with an occasion, when that is expected.
+    /// The time. With a trigger, this is only the expected time.
     pub(super) at: u64,
-    /// An item that waits for the occasion, and how long after it this is. It still hits when other
-    /// things, another seed or real servers move the failover.
+    /// A timeline item that waits for the trigger, and the delay after it. Unlike a fixed time, it
+    /// still hits when other injections, another seed or real servers move the failover.
     occasion: Option<(Value, u64)>,
 }
 
@@ -42,7 +42,7 @@ impl Moment {
         }
     }
 
-    /// A little before or after a step.
+    /// Returns a time shortly before or after `step`.
     pub(super) fn near(step: u64, draw: &mut Draw) -> Moment {
         let distance = soon(draw);
         Moment::at(if draw.once_in(4) {
@@ -52,7 +52,8 @@ impl Moment {
         })
     }
 
-    /// On some occasion that a failover may have at a node, `expected` then, or soon after it.
+    /// Returns a start on or shortly after a random failover trigger of `node`, which is `expected`
+    /// at that time.
     pub(super) fn on_occasion(plan: &Plan, node: NodeId, expected: u64, draw: &mut Draw) -> Moment {
         let mut triggers = vec![Trigger::Promoted(node), Trigger::Demoted(node)];
         if plan.cluster.is_none() {
@@ -77,8 +78,8 @@ impl Moment {
         }
     }
 
-    /// In a scene, and before `end` if possible: as it begins, at any time of it, or shortly before
-    /// the next one. A short scene is hit as it begins.
+    /// Returns a start within `scene`, and before `end` if possible: at its beginning, at a random
+    /// time, or shortly before its end. A short scene is always hit at its beginning.
     pub(super) fn within(plan: &Plan, scene: &Scene, end: u64, draw: &mut Draw) -> Moment {
         const MILLISECOND: u64 = 1_000_000;
         let from = scene.from.nanos();
@@ -107,8 +108,8 @@ impl Moment {
         }
     }
 
-    /// An item without its action that happens `later` than this, and before `end`; and when it
-    /// does, if that is known.
+    /// Returns a timeline item without its action, delayed by `later` but before `end`, and its
+    /// time if that is fixed.
     pub(super) fn item(&self, later: u64, end: u64) -> (Value, Option<u64>) {
         let Some((item, after)) = &self.occasion else {
             let at = (self.at + later).min(end - 1);
@@ -123,7 +124,7 @@ impl Moment {
     }
 }
 
-/// A trigger as timelines write it.
+/// Returns a trigger in scenario syntax.
 fn when(plan: &Plan, trigger: Trigger) -> Value {
     let name = |message| match message {
         TriggerMessage::HandshakePing => "handshake-ping",
@@ -145,29 +146,29 @@ fn when(plan: &Plan, trigger: Trigger) -> Value {
     json!({"node": plan.node_name(node), field: value})
 }
 
-/// Usually at once.
+/// Returns a delay that is usually zero.
 fn at_once_or_soon(draw: &mut Draw) -> u64 {
     if draw.once_in(4) { soon(draw) } else { 0 }
 }
 
-/// From 16 µs, which is less than a message takes, to half a second.
+/// Returns a delay from 16 µs, which is less than a network latency, to half a second.
 pub(super) fn soon(draw: &mut Draw) -> u64 {
     doubled(16_000, 14, draw)
 }
 
-/// From 4 ms, after which a client may notice, to 8 s.
+/// Returns a duration from 4 ms, which a client may just notice, to 8 s.
 pub(super) fn long(draw: &mut Draw) -> u64 {
     doubled(4_000_000, 10, draw)
 }
 
-/// At least this, doubled up to so many times: each order of magnitude is as likely as any other.
+/// Returns a roughly log-uniform value: `least`, doubled up to `times` times.
 fn doubled(least: u64, times: u64, draw: &mut Draw) -> u64 {
     let least = least << draw.between(0, times);
-    // Round, for whoever reads the scenario.
+    // Round values keep the scenario readable.
     least / 4 * draw.between(4, 7)
 }
 
-/// A duration as scenarios write it, in the largest unit in which it is a whole number.
+/// Returns a duration in scenario syntax, in the largest unit that keeps it a whole number.
 pub(super) fn written(nanos: u64) -> Value {
     let units = [
         (1_000_000_000, "s"),

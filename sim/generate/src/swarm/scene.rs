@@ -1,4 +1,4 @@
-//! A stretch of a run in which something can be added, and who plays which part in it.
+//! Scenes, the intervals of a run at which injections are aimed, and the choice of target nodes.
 
 use rebound_engine::Time;
 use rebound_sim::scenario::{Occasion, Plan};
@@ -6,37 +6,37 @@ use rebound_sim::valkey::NodeId;
 
 use crate::draw::Draw;
 
-/// A stretch of a run in which no server changes its part.
+/// An interval of a run in which no server changes its role or failover state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scene {
-    /// When it begins.
+    /// The start.
     pub from: Time,
-    /// When the next one does.
+    /// The end, where the next scene starts.
     pub until: Time,
-    /// How a timeline can wait for it.
+    /// The time or trigger by which a timeline can wait for the start.
     pub occasion: Occasion,
-    /// Whom each node replicates; none for a primary.
+    /// The primary of each node, or `None` for a primary.
     pub primaries: Vec<Option<NodeId>>,
-    /// The nodes that it is about, as far as there are any. In a failover: the old primary, and the new.
+    /// The nodes involved, if any. In a failover, these are the old primary and the new one.
     pub about: [Option<NodeId>; 2],
 }
 
-/// Which node of a scene is hit.
+/// The node of a scene that an injection targets.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Side {
-    /// The first that it is about. Paths lead from there to the second.
+    /// The first node involved. Network faults affect the path from it to the second.
     First,
-    /// The second. Paths lead to the first.
+    /// The second node involved. Network faults affect the path from it to the first.
     Second,
 }
 
 impl Side {
-    /// Both.
+    /// Both sides.
     pub const BOTH: [Side; 2] = [Side::First, Side::Second];
 }
 
 impl Scene {
-    /// What is known without a run: the nodes as they start, for as long as there is load.
+    /// Returns the scene that is known without a run: the initial roles, until the load ends.
     pub fn opening(plan: &Plan) -> Scene {
         Scene {
             from: Time::ZERO,
@@ -55,15 +55,15 @@ impl Scene {
         self.primaries[usize::from(node.0)]
     }
 
-    /// The node that this one replicates, unless that is a replica itself.
+    /// Returns the primary of `node`, unless that is itself a replica.
     pub(super) fn above(&self, node: NodeId) -> Option<NodeId> {
         let primary = self.primary_of(node);
         primary.filter(|primary| self.primary_of(*primary).is_none())
     }
 
-    /// The node that is hit, and its counterpart: the same only if there is no other.
+    /// Returns the target node and its counterpart. They are equal only if there is a single node.
     pub(super) fn pair(&self, side: Side, draw: &mut Draw) -> (NodeId, NodeId) {
-        // Bystanders matter too, now and then.
+        // Uninvolved nodes are targeted occasionally, too.
         let [first, second] = self.about.map(|node| node.filter(|_| !draw.once_in(8)));
         let first = first.unwrap_or_else(|| self.any(|_| true, draw).unwrap_or(NodeId(0)));
         let linked =
@@ -79,7 +79,7 @@ impl Scene {
         }
     }
 
-    /// A primary and one of its replicas, `near` a node if possible.
+    /// Returns a primary and one of its replicas, including `near` if possible.
     pub(super) fn shard(&self, near: NodeId, draw: &mut Draw) -> Option<(NodeId, NodeId)> {
         let is_near = |node| {
             self.above(node)
@@ -90,7 +90,7 @@ impl Scene {
         Some((self.above(replica)?, replica))
     }
 
-    /// One of the nodes that fit.
+    /// Returns a random node that `fits`.
     pub(super) fn any(&self, fits: impl Fn(NodeId) -> bool, draw: &mut Draw) -> Option<NodeId> {
         let nodes: Vec<NodeId> = self.nodes().filter(|node| fits(*node)).collect();
         (!nodes.is_empty()).then(|| *draw.entry(&nodes))

@@ -1,4 +1,4 @@
-//! What a thing of each kind consists of.
+//! The actions that make up an injection of each feature.
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{AddressBook, HashSlot, NodeId};
@@ -10,10 +10,10 @@ use super::{Feature, Scene};
 use crate::actions::{Length, fault_of};
 use crate::draw::Draw;
 
-/// The most clients that come as one thing.
+/// The maximum number of clients in one injection.
 pub(super) const NEWCOMERS: usize = 6;
 
-/// Settings that decide a failover, or who is served meanwhile.
+/// Settings that affect failovers, or the clients that are served during one.
 const SETTINGS: [&str; 7] = [
     "min-replicas-to-write 1",
     "min-replicas-to-write 2",
@@ -24,18 +24,18 @@ const SETTINGS: [&str; 7] = [
     "repl-backlog-size 16kb",
 ];
 
-/// Where a thing happens.
+/// The nodes at which an injection is aimed, with their context.
 pub(super) struct Stage<'a> {
     pub(super) plan: &'a Plan,
     pub(super) scene: &'a Scene,
-    /// The node that is hit.
+    /// The target node.
     pub(super) node: NodeId,
     /// Its counterpart.
     pub(super) other: NodeId,
 }
 
 impl Stage<'_> {
-    /// One thing of a kind.
+    /// Returns the actions of one injection.
     pub(super) fn steps(&self, feature: Feature, draw: &mut Draw) -> Vec<Step> {
         let here = |command: &str| vec![self.run(self.node, command)];
         match feature {
@@ -55,7 +55,7 @@ impl Stage<'_> {
             Feature::Resharding => self.resharding(draw),
             Feature::Membership => self.membership(draw),
             Feature::ClientPause => {
-                // Also beyond the end of all faults: whoever pauses clients may forget it.
+                // The pause may outlast all faults, as when an operator forgets to lift it.
                 let ms = 2 * self.length(draw) / 1_000_000;
                 let whom = draw.one_of(&["WRITE", "ALL"]);
                 here(&format!("CLIENT PAUSE {ms} {whom}"))
@@ -94,7 +94,7 @@ impl Stage<'_> {
         self.plan.node_name(node)
     }
 
-    /// Host and port, as commands take them.
+    /// Returns the host and port as command arguments.
     fn address(&self, node: NodeId) -> String {
         let entry = self.plan.addresses.entry(AddressBook::of(node));
         format!("{} {}", entry.host, entry.port)
@@ -113,7 +113,7 @@ impl Stage<'_> {
         nodes.map(|node| self.run(node, command)).collect()
     }
 
-    /// A primary and a replica that can take over from it.
+    /// Returns a primary and a replica that can take over from it.
     fn shard(&self, draw: &mut Draw) -> (NodeId, NodeId) {
         if self.scene.above(self.other) == Some(self.node) {
             return (self.node, self.other);
@@ -122,8 +122,8 @@ impl Stage<'_> {
         shard.unwrap_or((self.node, self.other))
     }
 
-    /// How long something lasts. Half of the lengths are on the scale of the scenario, so that they
-    /// outlast its time-outs, whatever these are.
+    /// Returns a duration in nanoseconds. Half of them are on the scale of the scenario, so that
+    /// they outlast its timeouts.
     fn length(&self, draw: &mut Draw) -> u64 {
         let tenths = self.plan.limits.heal_at.nanos() / 100_000_000;
         if tenths > 1 && draw.once_in(2) {
@@ -133,7 +133,7 @@ impl Stage<'_> {
         }
     }
 
-    /// A fault of the node, or of paths: usually of those from the node to its counterpart.
+    /// Returns a fault of the node or of network paths, usually those to its counterpart.
     fn fault(&self, kind: &str, draw: &mut Draw) -> Step {
         let (node, other) = (self.name(self.node), self.name(self.other));
         let is_replicated = self.scene.above(self.other) == Some(self.node);
@@ -142,7 +142,8 @@ impl Stage<'_> {
             _ if node == other => ("all", node),
             1 => ("all", node),
             2 => ("nodes", "nodes"),
-            // A replica opens the link. Its primary connects to it only to hand over.
+            // The replica opens the replication link. A primary dials its replica only to hand
+            // over.
             3..7 if is_replicated => (other, node),
             _ => (node, other),
         };
@@ -166,7 +167,8 @@ impl Stage<'_> {
         Step::new(json!({"cut": cut})).lasting(Length::Field("lasts"), self.length(draw))
     }
 
-    /// Clients as the scenario has them, for a few commands, at the node or where their group starts.
+    /// Returns copies of the scenario's clients that issue a few commands, starting at the node or
+    /// at their group's address.
     fn newcomers(&self, draw: &mut Draw) -> Vec<Step> {
         let groups = &self.plan.groups;
         let first = draw.between(0, groups.len() as u64 - 1) as usize;
@@ -180,7 +182,7 @@ impl Stage<'_> {
             if groups[place].policy.sentinel.is_none() && !draw.once_in(4) {
                 group["start"] = json!(self.name(self.node));
             }
-            // Some hit a window of a millisecond, others stay for seconds.
+            // Fast clients hit a window of a millisecond, and slow ones stay for seconds.
             let think = if draw.once_in(2) {
                 100_000
             } else {
@@ -211,12 +213,13 @@ impl Stage<'_> {
         self.run(old, &command)
     }
 
-    /// The replica is promoted first, or the primary demoted.
+    /// Promotes the replica and demotes the primary, in either order.
     fn switch_over(&self, draw: &mut Draw) -> Vec<Step> {
         let (old, new) = self.shard(draw);
         let follows = format!("REPLICAOF {}", self.address(new));
         let demotes = if draw.once_in(3) {
-            // A careful operator waits for the replicas first. `WAIT` is about one's own writes.
+            // A careful operator waits for the replicas first. `WAIT` covers only the connection's
+            // own writes, hence the `SET`.
             let wait = format!("WAIT {} 5000", self.plan.nodes.len() - 1);
             commands(self.name(old), &["SET 999 x", &wait, &follows])
         } else {
@@ -247,7 +250,7 @@ impl Stage<'_> {
         primary.is_some() && nodes.find(|one| self.scene.primary_of(*one) == primary) == Some(node)
     }
 
-    /// By `MIGRATESLOTS`, or by `SETSLOT` with its last two steps in either order.
+    /// Moves a slot by `MIGRATESLOTS`, or by `SETSLOT` with its last two steps in either order.
     fn resharding(&self, draw: &mut Draw) -> Vec<Step> {
         let Some(cluster) = &self.plan.cluster else {
             return Vec::new();
@@ -297,7 +300,7 @@ impl Stage<'_> {
         vec![self.run(self.node, &command)]
     }
 
-    /// One or two settings, usually at all nodes.
+    /// Changes one or two settings, usually on all nodes.
     fn config_set(&self, draw: &mut Draw) -> Vec<Step> {
         let settings = [(); 2].map(|()| format!("CONFIG SET {}", draw.one_of(&SETTINGS)));
         let mut run: Vec<&str> = settings.iter().map(String::as_str).collect();
@@ -327,7 +330,7 @@ fn commands(node: &str, run: &[&str]) -> Step {
     Step::new(json!({"command": {"node": node, "run": run}}))
 }
 
-/// One after the other, as fast as a script or as slowly as a person.
+/// Spaces the actions out, as fast as a script or as slowly as a person.
 fn in_turn(mut steps: Vec<Step>, draw: &mut Draw) -> Vec<Step> {
     let mut later = 0;
     for step in &mut steps {

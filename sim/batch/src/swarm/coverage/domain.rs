@@ -1,4 +1,4 @@
-//! To which points the runs of a scenario can come in principle.
+//! The coverage points that a scenario can reach in principle.
 
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::FaultKind;
@@ -8,12 +8,12 @@ use strum::VariantArray;
 use super::Point;
 use super::point::{Carried, InFlight, Outcome, Phase, Purpose, Receiver, Seen};
 
-/// What the servers of a scenario are, as far as that rules something out.
+/// The properties of a scenario that rule out coverage points.
 pub(crate) struct Domain {
-    /// That of the run, and those of nodes that have one of their own.
+    /// The run's behaviour and those of individual nodes.
     behaviours: Vec<&'static Behaviour>,
     primaries: usize,
-    /// Whether one node can replicate another.
+    /// True if one node can replicate another.
     several_nodes: bool,
     cluster: bool,
     sentinels: bool,
@@ -22,7 +22,6 @@ pub(crate) struct Domain {
 }
 
 impl Domain {
-    /// Of runs of this plan under a behaviour.
     pub(crate) fn new(plan: &Plan, behaviour: &'static Behaviour) -> Domain {
         let own = plan.nodes.iter().filter_map(|node| node.behaviour);
         Domain {
@@ -38,7 +37,7 @@ impl Domain {
         }
     }
 
-    /// The phases that there can be.
+    /// Returns the possible phases.
     pub(crate) fn phases(&self) -> impl Iterator<Item = Phase> {
         let can_be = |phase: &&Phase| match phase {
             Phase::Usual | Phase::TooFewPrimaries => true,
@@ -49,7 +48,7 @@ impl Domain {
         Phase::VARIANTS.iter().filter(can_be).copied()
     }
 
-    /// What can be on its way.
+    /// Returns the possible kinds of message in flight.
     pub(crate) fn in_flight(&self) -> impl Iterator<Item = InFlight> {
         let can_be = |in_flight: &&InFlight| match in_flight {
             InFlight::Nothing => true,
@@ -60,7 +59,7 @@ impl Domain {
         InFlight::VARIANTS.iter().filter(can_be).copied()
     }
 
-    /// The points to which runs can come.
+    /// Returns the reachable coverage points.
     pub(crate) fn points(&self) -> impl Iterator<Item = Point> {
         let moments = self.phases().flat_map(|phase| {
             let in_flight = self.in_flight();
@@ -74,7 +73,7 @@ impl Domain {
         })
     }
 
-    /// What can happen.
+    /// Returns the possible events.
     pub(crate) fn seen(&self) -> impl Iterator<Item = Seen> {
         Seen::all().filter(|seen| match *seen {
             Seen::Decided(_, None, _) => true,
@@ -84,13 +83,14 @@ impl Domain {
                     && self.stops(gate, outcome, role, purpose)
             }
             Seen::Arrived(receiver, carried) => self.arrives(receiver, carried),
-            // A shutdown is told as a crash.
+            // The trace records a shutdown as a crash.
             Seen::Began(kind) => kind != FaultKind::Shutdown,
             Seen::Changed => true,
         })
     }
 
-    /// Whether this can happen in a phase: without a primary, nothing does at one.
+    /// Returns whether `seen` can occur in `phase`. Nothing occurs at a primary while there is
+    /// none.
     pub(crate) fn can_be(&self, seen: Seen, phase: Phase) -> bool {
         let at_primary = matches!(
             seen,
@@ -99,7 +99,7 @@ impl Domain {
         phase != Phase::TooFewPrimaries || !at_primary || self.primaries > 1
     }
 
-    /// Whether a gate can do this to such a command at such a node.
+    /// Returns whether `gate` can have this outcome for such a command on a node in this role.
     fn stops(&self, gate: Gate, outcome: Outcome, role: Role, purpose: Purpose) -> bool {
         let rejects = outcome == Outcome::Rejects;
         let is_replica = role == Role::Replica;
@@ -123,7 +123,7 @@ impl Domain {
         }
     }
 
-    /// Whether such a message can reach such a receiver.
+    /// Returns whether such a message can reach such a receiver.
     fn arrives(&self, receiver: Receiver, carried: Carried) -> bool {
         let is_node = matches!(receiver, Receiver::Primary | Receiver::Replica);
         match carried {
@@ -147,7 +147,7 @@ impl Domain {
         }
     }
 
-    /// Whether a primary hands over before it demotes itself.
+    /// Returns whether a primary connects to its target before it demotes itself.
     fn dials_first(&self) -> bool {
         let mut behaviours = self.behaviours.iter();
         behaviours.any(|one| one.demotion == Demotion::WhenConnected)

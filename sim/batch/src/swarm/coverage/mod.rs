@@ -1,4 +1,5 @@
-//! Where runs come, and where none has come yet.
+//! Coverage of a fault search. A coverage point is a triple: kind of event, failover phase, and
+//! kind of message in flight.
 
 mod domain;
 mod point;
@@ -14,7 +15,7 @@ pub(crate) use watch::Watch;
 
 use point::{InFlight, POINTS, Phase, Seen};
 
-/// A place to which a run can come, by its number.
+/// The index of a coverage point.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Point(usize);
 
@@ -25,13 +26,13 @@ impl Point {
     }
 }
 
-/// Where one run came.
+/// The coverage points and abstract states of one run.
 pub(crate) struct Visited {
     pub points: Coverage,
     pub route: Route,
 }
 
-/// The points to which one run or several came, a bit each.
+/// A bit set of coverage points.
 #[derive(Clone, Debug)]
 pub(crate) struct Coverage(Vec<u64>);
 
@@ -51,7 +52,7 @@ impl Coverage {
         self.0[point.0 / 64] & (1 << (point.0 % 64)) != 0
     }
 
-    /// Takes in the points of a run, and returns whether any is new.
+    /// Adds the points of a run, and returns whether any is new.
     pub(crate) fn add(&mut self, run: &Coverage) -> bool {
         let before = self.visited();
         for (own, other) in self.0.iter_mut().zip(&run.0) {
@@ -60,7 +61,7 @@ impl Coverage {
         self.visited() > before
     }
 
-    /// How many points there are.
+    /// Returns the number of points in the set.
     fn visited(&self) -> u64 {
         self.0.iter().map(|bits| u64::from(bits.count_ones())).sum()
     }

@@ -1,35 +1,33 @@
-//! Where a run can come: what happens, in which phase, while what is on its way.
-//!
-//! Each point has a number, so that a set of them is a row of bits.
+//! The three dimensions of a coverage point, and their dense numbering for the bit set.
 
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{Gate, Role};
 use strum::{EnumCount, VariantArray};
 
-/// What all servers together are about.
+/// The failover phase of the whole deployment.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
 #[repr(u8)]
 pub(crate) enum Phase {
     /// No failover, and as many primaries as at the start.
     #[default]
     Usual,
-    /// A primary waits until its target has caught up.
+    /// A primary waits for its target to catch up.
     WaitingForSync,
-    /// It has demoted itself, and hands over.
+    /// A primary has demoted itself and is handing over.
     InProgress,
     /// Nodes or Sentinels ask for votes.
     Election,
     /// No failover, and fewer primaries than at the start.
     TooFewPrimaries,
-    /// No failover, and more.
+    /// No failover, and more primaries than at the start.
     TooManyPrimaries,
 }
 
-/// What is on its way between servers: the most delicate of it.
+/// The most failover-critical message in flight between servers, in ascending order of priority.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, EnumCount, VariantArray)]
 #[repr(u8)]
 pub(crate) enum InFlight {
-    /// Nothing of the following.
+    /// None of the following.
     #[default]
     Nothing,
     /// A snapshot.
@@ -42,7 +40,7 @@ pub(crate) enum InFlight {
     HandOver,
 }
 
-/// Who receives something.
+/// The role of a message's receiver.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
 pub(crate) enum Receiver {
@@ -56,28 +54,28 @@ pub(crate) enum Receiver {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
 pub(crate) enum Carried {
-    /// What an application asks for.
+    /// An application's command.
     Command,
     /// Any other request.
     Request,
     ReplConf,
     Psync,
     HandOver,
-    /// An answer that is none of the following.
+    /// A reply that is none of the following.
     Answer,
     Redirect,
     Error,
     SyncReply,
     Stream,
     Snapshot,
-    /// On the cluster bus.
+    /// This variant and the following ones are cluster bus messages.
     Gossip,
     Vote,
     Failed,
     Update,
 }
 
-/// What a gate makes of a command.
+/// The action of a gate that stops a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
 pub(crate) enum Outcome {
@@ -86,7 +84,7 @@ pub(crate) enum Outcome {
     Rejects,
 }
 
-/// What a command is for.
+/// The access class of a command.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray)]
 #[repr(u8)]
 pub(crate) enum Purpose {
@@ -95,31 +93,31 @@ pub(crate) enum Purpose {
     Otherwise,
 }
 
-/// Something that happens.
+/// A kind of event.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Seen {
-    /// A node decides about a command: a gate stops it, or none does.
+    /// A node handles a command, which a gate may stop.
     Decided(Role, Option<(Gate, Outcome)>, Purpose),
     /// A message arrives.
     Arrived(Receiver, Carried),
     /// A fault begins.
     Began(FaultKind),
-    /// The phase is another, or what is on its way.
+    /// The phase or the message in flight changes.
     Changed,
 }
 
 const ROLES: [Role; 2] = [Role::Primary, Role::Replica];
-/// What can become of a command.
+/// The number of gate results, including a pass.
 const ENDS: usize = 1 + Gate::COUNT * Outcome::COUNT;
 const DECIDED: usize = ROLES.len() * ENDS * Purpose::COUNT;
 const ARRIVED: usize = Receiver::COUNT * Carried::COUNT;
-/// How many things can happen.
+/// The number of kinds of event.
 const SEEN: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
-/// How many points there are.
+/// The number of coverage points.
 pub(crate) const POINTS: usize = Phase::COUNT * InFlight::COUNT * SEEN;
 
 impl Seen {
-    /// Everything that can happen, in the order of numbers.
+    /// Returns all kinds of event, in the order of their numbers.
     pub(crate) fn all() -> impl Iterator<Item = Seen> {
         let gates = Gate::ALL.into_iter().flat_map(|gate| {
             let outcomes = Outcome::VARIANTS.iter();
@@ -157,7 +155,7 @@ impl Seen {
         }
     }
 
-    /// The number of the point at which it happens in this phase, with that in flight.
+    /// Returns the index of the point for this event, phase and message in flight.
     #[inline]
     pub(crate) fn point(self, phase: Phase, in_flight: InFlight) -> usize {
         (phase as usize * InFlight::COUNT + in_flight as usize) * SEEN + self.number()

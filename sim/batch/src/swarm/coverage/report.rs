@@ -1,4 +1,4 @@
-//! Coverage in words: how much there is, and what has never been seen.
+//! The coverage report: totals, and the events that never occurred.
 
 use std::collections::BTreeMap;
 
@@ -10,37 +10,37 @@ use serde::{Deserialize, Serialize};
 use super::point::{Carried, Outcome, Phase, Receiver, Seen};
 use super::{Coverage, Domain, Point};
 
-/// Where the runs of a search came.
+/// The coverage of a fault search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CoverageReport {
-    /// Points at which a run came: something happened, in a phase, while something was on its way.
+    /// The number of coverage points reached. A point is a triple: kind of event, failover phase,
+    /// and kind of message in flight.
     pub visited: u64,
-    /// Points to which runs of this scenario can come in principle. Some of them exclude each
-    /// other in ways that nobody has worked out.
+    /// An upper bound on the number of points that this scenario can reach.
     pub known: u64,
-    /// How many seeds lie behind the last that came to a new point, or had a new kind of finding.
+    /// The number of seeds since the last one that reached a new point or a new kind of finding.
     pub seeds_without_new: u64,
-    /// What was never seen, by phase. What was seen in no phase at all comes first, and is not
-    /// repeated.
+    /// The events that never occurred, by phase. Those that occurred in no phase come first and are
+    /// not repeated.
     pub never: Vec<Unvisited>,
 }
 
-/// What was never seen in a phase.
+/// The events that never occurred in one phase.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Unvisited {
     /// The phase, such as `while waiting-for-sync`.
     pub phase: String,
-    /// What, such as `StandaloneRedirect redirects at a replica`.
+    /// The events, such as `StandaloneRedirect redirects at a replica`.
     pub what: Vec<String>,
 }
 
 impl Coverage {
-    /// In words, for the runs of a scenario with this domain.
+    /// Returns the report for a scenario with this domain.
     pub(crate) fn report(&self, domain: &Domain, seeds_without_new: u64) -> CoverageReport {
         let in_flight: Vec<_> = domain.in_flight().collect();
-        // What can happen, in words, and for each phase in which it can whether it did.
+        // For each event's description, and each phase in which it is possible: did it occur?
         let mut rows: BTreeMap<String, BTreeMap<Phase, bool>> = BTreeMap::new();
         for seen in domain.seen() {
             let row = rows.entry(in_words(seen)).or_default();
@@ -85,7 +85,7 @@ fn phase_in_words(phase: Phase) -> &'static str {
     }
 }
 
-/// What a command was for is left out.
+/// Describes an event, ignoring the command's access class.
 fn in_words(seen: Seen) -> String {
     match seen {
         Seen::Decided(role, None, _) => format!("a command passes at a {}", role.name()),

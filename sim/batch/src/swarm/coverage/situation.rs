@@ -1,4 +1,4 @@
-//! What the servers of a run are at each instant, without their names, data and clocks.
+//! Abstract states: the servers' roles and failover progress, without names, data or clocks.
 
 use rebound_engine::Time;
 use rebound_generate::swarm::{SENTINEL_DECIDES, Scene};
@@ -9,19 +9,19 @@ use rebound_sim::valkey::{ClusterEvent, FailoverState, LinkState, NodeId, Note, 
 
 use super::point::{InFlight, Phase};
 
-/// What matters of a node.
+/// The abstract state of one node.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Part {
     is_dead: bool,
     role: Role,
-    /// Whether it began in the other role.
+    /// True if the node started in the other role.
     has_changed: bool,
     link: LinkState,
     failover: FailoverState,
     candidacy: Candidacy,
 }
 
-/// How far a replica in a cluster has come in replacing its primary.
+/// The progress of a cluster replica in replacing its primary.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Candidacy {
     #[default]
@@ -30,21 +30,21 @@ enum Candidacy {
     AsksForVotes,
 }
 
-/// What the servers are. Two scenes with the same situation are taken to offer the same chances.
+/// The abstract state of all servers. The search treats scenes with equal states as equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Situation {
-    /// Sorted: it does not matter which node plays which.
+    /// Sorted, so that states which differ only by a permutation of nodes are equal.
     parts: Vec<Part>,
     in_flight: InFlight,
-    /// What a Sentinel has decided last.
+    /// The latest decision of a Sentinel.
     decided: Option<SentinelNote>,
-    /// Whether a fault holds up a server, or what servers say to each other.
+    /// True while a fault affects a server or a link between servers.
     is_hindered: bool,
     phase: Phase,
 }
 
 impl Situation {
-    /// Whether a failover or an election is under way.
+    /// Returns whether a failover or an election is in progress.
     pub(crate) fn is_delicate(&self) -> bool {
         match self.phase {
             Phase::WaitingForSync | Phase::InProgress | Phase::Election => true,
@@ -56,23 +56,23 @@ impl Situation {
     }
 }
 
-/// The scenes of a run, in their order.
+/// The scenes of a run, in order.
 pub(crate) type Route = Vec<(Situation, Scene)>;
 
-/// A run with more scenes than this goes round in circles.
+/// A run with more scenes than this is repeating itself.
 const MOST_SCENES: usize = 100;
 
-/// Follows the servers through a run.
+/// The tracker of a run's abstract state.
 pub(super) struct Servers<'p> {
     plan: &'p Plan,
     parts: Vec<Part>,
-    /// The scene that would begin now, but for its times.
+    /// The template for the next scene.
     scene: Scene,
-    /// Which Sentinels try to fail over.
+    /// A bit for each Sentinel that is attempting a failover.
     trying: u64,
     decided: Option<SentinelNote>,
     hindrances: u32,
-    /// When each trigger fired last.
+    /// The latest firing of each trigger.
     fired: Vec<(Trigger, Time)>,
     pub(super) phase: Phase,
     pub(super) in_flight: InFlight,
@@ -109,7 +109,7 @@ impl<'p> Servers<'p> {
         self.parts[usize::from(node.0)].role
     }
 
-    /// A node says something.
+    /// Applies a node's trace note.
     pub(super) fn node(&mut self, at: Time, id: NodeId, note: &Note) {
         let place = usize::from(id.0);
         let part = &mut self.parts[place];
@@ -170,7 +170,7 @@ impl<'p> Servers<'p> {
         self.scene.about = [self.scene.primaries[place], Some(node)];
     }
 
-    /// A fault begins or ends at a node, or between two.
+    /// Applies the start or end of a fault at one node or between two.
     pub(super) fn fault(&mut self, at: Time, kind: FaultKind, [from, to]: [NodeId; 2]) {
         match kind {
             FaultKind::Crash | FaultKind::Shutdown | FaultKind::HostDown => {
@@ -198,7 +198,7 @@ impl<'p> Servers<'p> {
         self.changed(at, None);
     }
 
-    /// A Sentinel says something.
+    /// Applies a Sentinel's event.
     pub(super) fn sentinel(&mut self, at: Time, by: SentinelId, what: SentinelNote, about: Party) {
         let bit = 1_u64 << (by.0 % 64);
         let over = [
@@ -223,14 +223,14 @@ impl<'p> Servers<'p> {
         self.changed(at, decides.then_some(Trigger::Says(None, what)));
     }
 
-    /// Begins a scene, if the situation is another. A timeline could wait for that by `trigger`.
+    /// Starts a scene if the abstract state has changed. A timeline can wait for it with `trigger`.
     pub(super) fn changed(&mut self, at: Time, trigger: Option<Trigger>) {
         self.phase = self.phase_now();
         let mut occasion = trigger.map(|trigger| self.fires(trigger, at));
         if at >= self.scene.until || self.route.len() >= MOST_SCENES {
             return;
         }
-        // Nothing fits between two things at one instant.
+        // No injection fits between two changes at the same instant, so they form one scene.
         if let Some((_, last)) = self.route.pop_if(|(_, last)| last.from >= at)
             && let Occasion::When { .. } = last.occasion
         {
@@ -261,7 +261,7 @@ impl<'p> Servers<'p> {
         self.route.push((situation, scene));
     }
 
-    /// The occasion that waits for this firing of a trigger, and for no earlier one.
+    /// Returns the condition that waits for this firing of `trigger` and for no earlier one.
     fn fires(&mut self, trigger: Trigger, at: Time) -> Occasion {
         let not_before = match self.fired.iter_mut().find(|(one, _)| *one == trigger) {
             Some((_, last)) => just_after(std::mem::replace(last, at)).min(at),
@@ -295,7 +295,7 @@ impl<'p> Servers<'p> {
     }
 }
 
-/// The next whole microsecond: an item of the timeline would come before what happens at its time.
+/// Returns the next whole microsecond. A timeline item runs before other events at its instant.
 fn just_after(time: Time) -> Time {
     match time.nanos() {
         0 => time,

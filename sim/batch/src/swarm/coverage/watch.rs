@@ -1,4 +1,4 @@
-//! Watches a run, and notes at which points it comes.
+//! The trace sink that records a run's coverage.
 
 use rebound_engine::Time;
 use rebound_net::{ConnId, Note as NetNote};
@@ -12,19 +12,17 @@ use super::point::{Carried, InFlight, Outcome, Purpose, Receiver, Seen};
 use super::situation::Servers;
 use super::{Coverage, Point, Visited};
 
-/// A sink for one run.
 pub(crate) struct Watch<'p> {
     plan: &'p Plan,
     servers: Servers<'p>,
     on_their_way: Vec<(ConnId, InFlight)>,
     points: Coverage,
-    /// The time of the latest record. A message belongs to the turn that sends it, though it leaves
-    /// a little later.
+    /// The time of the latest record. A message counts as in flight from the turn that sends it,
+    /// although it leaves slightly later.
     now: Time,
 }
 
 impl<'p> Watch<'p> {
-    /// Of a run of this plan.
     pub(crate) fn new(plan: &'p Plan) -> Watch<'p> {
         Watch {
             plan,
@@ -35,7 +33,6 @@ impl<'p> Watch<'p> {
         }
     }
 
-    /// Where the run came.
     pub(crate) fn visited(self) -> Visited {
         Visited {
             points: self.points,
@@ -49,7 +46,7 @@ impl<'p> Watch<'p> {
         self.points.insert(point);
     }
 
-    /// Something else is on its way.
+    /// Updates the abstract state after the set of messages in flight has changed.
     fn changed(&mut self, at: Time, trigger: Option<Trigger>) {
         let most = self.on_their_way.iter().map(|(_, what)| *what).max();
         self.servers.in_flight = most.unwrap_or_default();
@@ -70,7 +67,8 @@ impl<'p> Watch<'p> {
                     HostRole::Client(_) | HostRole::Operator => Receiver::Client,
                     HostRole::Sentinel(_) => Receiver::Sentinel,
                 };
-                // It is on its way until now: whatever happens at this instant hits it.
+                // The message still counts as in flight, because a fault at this instant would hit
+                // it.
                 self.sees(Seen::Arrived(receiver, carried(message)));
                 let mut ways = self.on_their_way.iter();
                 let is_it = |(way, what): &(_, _)| way == conn && Some(*what) == delicate(message);
@@ -153,7 +151,7 @@ fn purpose(command: CommandKind) -> Purpose {
     }
 }
 
-/// What of that matters while it is on its way.
+/// Classifies a message that is critical to a failover while it is in flight.
 fn delicate(message: &Message) -> Option<InFlight> {
     match carried(message) {
         Carried::HandOver => Some(InFlight::HandOver),
