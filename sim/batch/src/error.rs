@@ -1,59 +1,46 @@
-//! Why a batch of runs ends without a result.
-
-use std::fmt;
+//! The error type of batch jobs.
 
 use rebound_sim::scenario::ScenarioError;
 
 use crate::files::FileError;
-use crate::guard::Panic;
 
-/// Why a batch of runs ends without a result. [`fmt::Display`] gives one message for a person.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The reason that a job ended without a result. It displays as one message for the user.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// A scenario has a mistake.
+    /// A scenario is invalid.
+    #[error("{0}")]
     Scenario(Box<ScenarioError>),
-    /// The options, or a file other than a scenario, have a mistake.
+    /// The options, or a file other than a scenario, are invalid.
+    #[error("{0}")]
     Input(String),
     /// A file cannot be read or written.
-    File(FileError),
-    /// The saved state belongs to other work, or to another model version.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// A checkpoint is damaged, or belongs to another job or model version.
+    #[error("{0}")]
     Resume(String),
-    /// The same run gave two different results: a defect of the model.
+    /// The same run gave two different results, which is a bug in the model.
+    #[error("{0}")]
     Nondeterminism(String),
-    /// The model panicked: a defect, too.
+    /// The model panicked.
+    #[error("internal error {what}: {panic}. This is a bug in Rebound; please report it.")]
     Panicked {
-        /// What was under way, such as "while running seed 5 of a.json under 8.0.1".
+        /// The context, such as "while running seed 5 of a.json under 8.0.1".
         what: String,
         /// The panic.
         panic: Panic,
     },
-    /// The observer stopped the work before there was a result.
+    /// The observer stopped the job before there was a result.
+    #[error("stopped before the end")]
     Stopped,
 }
 
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Error::Scenario(error) => error.fmt(f),
-            Error::Input(message) | Error::Resume(message) | Error::Nondeterminism(message) => {
-                f.write_str(message)
-            }
-            Error::File(error) => error.fmt(f),
-            Error::Panicked { what, panic } => write!(
-                f,
-                "internal error {what}: {panic}. This is a bug in Rebound; please report it."
-            ),
-            Error::Stopped => f.write_str("stopped before the end"),
-        }
-    }
-}
-
-impl std::error::Error for Error {}
-
-impl From<FileError> for Error {
-    fn from(error: FileError) -> Error {
-        Error::File(error)
-    }
+/// A panic that was caught.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct Panic {
+    /// The panic's message, with its source location if [`crate::panics::install_hook`] was called.
+    pub message: String,
 }
 
 impl From<ScenarioError> for Error {

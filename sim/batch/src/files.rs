@@ -10,7 +10,8 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// A file that cannot be read or written. The message names the file.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct FileError(String);
 
 impl FileError {
@@ -38,14 +39,6 @@ impl FileError {
         FileError(format!("cannot read {}: {why}", path.display()))
     }
 }
-
-impl fmt::Display for FileError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for FileError {}
 
 fn folder(path: &Path) -> PathBuf {
     match path.parent() {

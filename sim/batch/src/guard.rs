@@ -1,8 +1,8 @@
-//! Panics: a defect of Rebound is one message, not a wall of addresses.
+//! Conversion of panics into errors, so that a bug gives one message instead of a backtrace.
 
 use std::any::Any;
 use std::cell::RefCell;
-use std::fmt;
+
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 
 use rebound_sim::real::ServerError;
@@ -10,17 +10,11 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
 use crate::error::Error;
+pub use crate::error::Panic;
 
 thread_local! {
-    /// What this thread's last panic said, and where.
+    /// The message and source location of this thread's latest panic.
     static LAST: RefCell<Option<String>> = const { RefCell::new(None) };
-}
-
-/// A panic that was caught.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Panic {
-    /// What it said and, if [`note_panics`] was called, where.
-    pub message: String,
 }
 
 impl Panic {
@@ -33,14 +27,8 @@ impl Panic {
     }
 }
 
-impl fmt::Display for Panic {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-/// From here on, panics of the whole process are noted with their place instead of printed;
-/// with `also_print`, they are printed as well.
+/// Installs a process-wide panic hook that records each panic's source location. Panics are printed
+/// only if `also_print` is set.
 pub fn note_panics(also_print: bool) {
     let usual = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -65,16 +53,16 @@ fn message(payload: &(dyn Any + Send)) -> &str {
         .unwrap_or("no message")
 }
 
-/// Does `work`.
+/// Runs `work` and catches its panic.
 ///
 /// # Errors
 /// If `work` panics.
 pub fn guard<T>(work: impl FnOnce() -> T) -> Result<T, Panic> {
-    // Whatever a panic leaves half-done is never looked at: callers drop it.
+    // Unwind safety holds because callers drop whatever a panic leaves half-done.
     catch_unwind(AssertUnwindSafe(work)).map_err(|payload| Panic::caught(&*payload))
 }
 
-/// Makes a run; if it panics, the error names its scenario, behaviour and seed.
+/// Executes `run`, naming its scenario, behaviour and seed in any error.
 ///
 /// # Errors
 /// If the model panics, or a real server cannot continue.
@@ -98,7 +86,7 @@ pub(crate) fn guard_seed<T>(
     })
 }
 
-/// Does `work`, which `what` describes for the message of a panic.
+/// Runs `work`. If it panics, `what` supplies the context for the message.
 ///
 /// # Errors
 /// [`Error::Input`] if a real server cannot continue, and [`Error::Panicked`] for a panic.

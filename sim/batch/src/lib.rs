@@ -34,8 +34,9 @@ pub mod mutate;
 mod observer;
 pub mod pool;
 mod ranges;
+#[doc(hidden)]
 pub mod rediscover;
-mod resume;
+
 mod room;
 pub mod schedule;
 mod seeds;

@@ -6,15 +6,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rebound_sim::results::SweepReport;
-use rebound_sim::scenario::{self, Plan, quoted};
+use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::Behaviour;
 
-use crate::checkpoint::{Header, State};
-use crate::compare::{self, CompareReport, SavedComparisons};
+pub use crate::checkpoint::ScenarioRef;
+use crate::checkpoint::{Checkpoint, CheckpointFile, Header, SavedWork};
+use crate::compare::{CompareReport, SavedComparisons};
 use crate::error::Error;
 use crate::files;
 use crate::seeds::Seeds;
-use crate::sweep::{self, SavedSweep};
+use crate::sweep::SavedSweep;
 
 const EXPECTED: &str = "the result of a sweep or a comparison (--resume)";
 
@@ -44,44 +45,6 @@ pub struct StoredSweep {
     pub(crate) detail: bool,
 }
 
-/// The scenario that a checkpoint refers to.
-#[derive(Copy, Clone, Debug)]
-#[non_exhaustive]
-pub struct ScenarioRef<'a> {
-    /// The scenario's name.
-    pub name: &'a str,
-    /// The path as the command line gave it. It is empty in format version 1.
-    pub path: &'a str,
-    /// The hash of the file, 32 hexadecimal digits.
-    pub hash: &'a str,
-}
-
-impl ScenarioRef<'_> {
-    /// Returns whether `plan` is this scenario, byte for byte.
-    pub fn matches(&self, plan: &Plan) -> bool {
-        format!("{:032x}", plan.hash) == self.hash
-    }
-
-    /// Loads the scenario from its path.
-    ///
-    /// # Errors
-    /// If the file cannot be loaded or has changed.
-    pub fn load(&self) -> Result<Arc<Plan>, Error> {
-        let plan = scenario::load(Path::new(self.path)).map_err(|error| {
-            Error::Resume(format!(
-                "{error} (paths are relative to the directory in which the seeds were run)"
-            ))
-        })?;
-        if !self.matches(&plan) {
-            return Err(Error::Resume(format!(
-                "{} has changed: its hash was {} and is {:032x}",
-                self.path, self.hash, plan.hash
-            )));
-        }
-        Ok(Arc::new(plan))
-    }
-}
-
 /// Looks up a checkpoint's scenario. `Ok(None)` gives a report without `not_compared`, the one
 /// field that needs the scenario.
 pub type FindScenario<'a> = &'a dyn Fn(ScenarioRef<'_>) -> Result<Option<Arc<Plan>>, Error>;
@@ -98,11 +61,18 @@ pub fn is_checkpoint(path: &Path) -> bool {
 /// # Errors
 /// If the file is not a checkpoint or is damaged, or `find` fails.
 pub fn inspect(path: &Path, find: FindScenario<'_>) -> Result<Stored, Error> {
-    Ok(if is_sweep(path)? {
-        Stored::Sweep(Box::new(sweep::inspect(path, find)?))
-    } else {
-        Stored::Comparison(Box::new(compare::inspect(path, find)?))
-    })
+    let file = CheckpointFile::to_report(path);
+    if is_sweep(path)? {
+        return report_sweep(&file.load()?, find);
+    }
+    let mut checkpoint = file.load::<SavedComparisons>()?;
+    // Scenarios run one after the other, so the last ones may not have begun.
+    let scenarios = &mut checkpoint.state.scenarios;
+    scenarios.retain(|one| one.figures.seeds() > 0);
+    if scenarios.is_empty() {
+        return Err(checkpoint.file.refusal("it has no finished seed"));
+    }
+    report_comparison(&checkpoint, find)
 }
 
 /// Merges finished checkpoints, given in any order, and writes their sum to `out`, if given.
@@ -121,11 +91,67 @@ pub fn combine(
     if let Some(out) = out {
         files::probe(out)?;
     }
-    Ok(if is_sweep(first)? {
-        Stored::Sweep(Box::new(sweep::merge(files, out, find)?))
+    if is_sweep(first)? {
+        merge_and_report(files, out, |sum| report_sweep(sum, find))
     } else {
-        Stored::Comparison(Box::new(compare::merge(files, out, find)?))
-    })
+        merge_and_report(files, out, |sum| report_comparison(sum, find))
+    }
+}
+
+fn merge_and_report<T: SavedWork>(
+    files: &[PathBuf],
+    out: Option<&Path>,
+    report: impl FnOnce(&Checkpoint<T>) -> Result<Stored, Error>,
+) -> Result<Stored, Error> {
+    let sum = Checkpoint::merge(files)?;
+    // The report can still fail, and then `out` must stay as it was.
+    let stored = report(&sum)?;
+    out.map(|out| sum.write(out)).transpose()?;
+    Ok(stored)
+}
+
+fn report_sweep(saved: &Checkpoint<SavedSweep>, find: FindScenario<'_>) -> Result<Stored, Error> {
+    let Checkpoint {
+        file,
+        origin,
+        state,
+    } = saved;
+    let behaviour = Behaviour::of_results(&state.behaviour).map_err(|why| file.refusal(&why))?;
+    let plan = find(state.scenario()).map_err(|error| file.refusal(&error.to_string()))?;
+    Ok(Stored::Sweep(Box::new(StoredSweep {
+        report: state.report(&origin.model, behaviour, plan.as_deref()),
+        plan,
+        behaviour,
+        seeds: state.seeds.clone(),
+        verify: state.verify,
+        detail: state.detail,
+    })))
+}
+
+fn report_comparison(
+    saved: &Checkpoint<SavedComparisons>,
+    find: FindScenario<'_>,
+) -> Result<Stored, Error> {
+    let Checkpoint {
+        file,
+        origin,
+        state,
+    } = saved;
+    let behaviours = state
+        .behaviours
+        .iter()
+        .map(|name| Behaviour::of_results(name));
+    let behaviours = behaviours.collect::<Result<Vec<_>, _>>();
+    let behaviours = behaviours.map_err(|why| file.refusal(&why))?;
+    let plans = state.scenarios.iter().map(|one| find(one.reference()));
+    let plans = plans.collect::<Result<Vec<_>, _>>();
+    let plans = plans.map_err(|error| file.refusal(&error.to_string()))?;
+    let report = state.report(
+        &origin.model,
+        &behaviours,
+        plans.iter().map(Option::as_deref),
+    );
+    Ok(Stored::Comparison(Box::new(report)))
 }
 
 /// Tells the checkpoint of a sweep from that of a comparison, and refuses any other file.

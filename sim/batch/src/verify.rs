@@ -109,7 +109,7 @@ impl Case {
     fn reproduce_within(&self, memory: u64) -> impl FnOnce(&RunReport) -> Result<(), Error> {
         // The memory estimate does not include the transcript of real clients.
         let is_small = self.plan.memory_at_work() <= memory && self.plan.visit.is_none();
-        let ahead = (is_small && crate::available_threads() > 1).then(|| {
+        let ahead = (is_small && crate::pool::available_threads() > 1).then(|| {
             let mut case = self.clone();
             let limits = &mut Arc::make_mut(&mut case.plan).limits;
             limits.max_memory = limits.max_memory.min(memory);

@@ -7,7 +7,6 @@ mod items;
 mod judge;
 mod location;
 
-use std::fmt;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
@@ -78,7 +77,8 @@ pub struct Checks {
 }
 
 /// An error that prevented a report.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{error}")]
 pub struct CheckError {
     /// The first error.
     pub error: Error,
@@ -87,14 +87,6 @@ pub struct CheckError {
     /// The result of every task, if one of them could not be run.
     pub items: Vec<(Item, Result<Judged, Error>)>,
 }
-
-impl fmt::Display for CheckError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.error.fmt(f)
-    }
-}
-
-impl std::error::Error for CheckError {}
 
 impl<E: Into<Error>> From<E> for CheckError {
     fn from(error: E) -> CheckError {

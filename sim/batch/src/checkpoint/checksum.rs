@@ -3,7 +3,7 @@
 use serde::Serialize;
 use xxhash_rust::xxh3::Xxh3Default;
 
-use super::Origin;
+use super::origin::Origin;
 
 /// Returns the checksum of `content`. Format version 4 has no origin.
 pub(super) fn of_value(origin: Option<&Origin>, content: &impl Serialize) -> String {

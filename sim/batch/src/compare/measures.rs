@@ -28,7 +28,7 @@ pub enum Metric {
     FlaggedClients,
     /// Redirects that were followed.
     Hops,
-    /// Redirects that led back to a node that the command had already visited.
+    /// Redirects to a node that had already redirected the command, or from a node to itself.
     Bounces,
     /// The longest chain of redirects.
     LongestChain,

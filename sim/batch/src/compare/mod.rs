@@ -1,16 +1,16 @@
-//! Behaviours side by side: the same seeds under each, what each run cost its clients, and how far
-//! behaviours differ.
+//! Paired comparison of behaviours: the same seeds under each, with metrics and confidence
+//! intervals.
 //!
-//! Each behaviour meets the same arrivals, delays, losses and faults, as far as it asks the same
-//! questions of chance: streams are named after what they decide, and a seed answers them alike
-//! under every behaviour. So runs are compared in pairs, seed by seed.
+//! Random streams are named after what they decide, so one seed gives every behaviour the same
+//! arrivals, delays, losses and faults, as long as it draws the same choices. Runs are therefore
+//! compared in pairs, seed by seed.
 
 mod bootstrap;
 mod found;
 mod hand_over;
 mod load;
 mod measures;
-mod merge;
+
 mod postponed;
 mod report;
 mod run;
@@ -19,10 +19,10 @@ mod state;
 mod table;
 mod work;
 
-pub(crate) use bootstrap::RESAMPLES;
+use bootstrap::RESAMPLES;
 pub use found::CheckFound;
 pub use measures::{Measures, Metric, RunMeasures, Unit};
-pub(crate) use merge::{inspect, merge};
+
 pub use report::{
     BehaviourColumn, CompareReport, Difference, IntervalMethod, ScenarioComparison, Spread,
 };

@@ -1,18 +1,22 @@
-//! The state of a comparison on disk, from which it can go on.
+//! The checkpointed state of a comparison.
 
+use rebound_sim::results::SeedSpan;
+use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::CompareOptions;
-use super::table::{Comparison, SavedComparison};
-use crate::checkpoint::{CheckpointFile, Origin, State};
+use super::report::{CompareReport, IntervalMethod};
+use super::table::SavedComparison;
+use crate::checkpoint::{CheckpointFile, SavedWork, ScenarioRef};
 use crate::error::Error;
-use crate::resume::Store;
 use crate::seeds::Seeds;
-use crate::stored::ScenarioRef;
 
-/// What a comparison has done so far, and of what.
+/// The maximum number of runs in one comparison, which holds all their metrics in memory.
+const MAX_RUNS: u64 = 5_000_000;
+
+/// The options of a comparison and its results so far.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SavedComparisons {
@@ -21,21 +25,21 @@ pub(crate) struct SavedComparisons {
     /// The whole range, if these seeds are one shard of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part_of: Option<Seeds>,
-    pub scenarios: Vec<Scenario>,
+    pub scenarios: Vec<SavedScenario>,
 }
 
-/// One scenario's part: the seeds from the first on, without gaps.
+/// The results of one scenario. They cover a prefix of the seeds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Scenario {
+pub(crate) struct SavedScenario {
     scenario: String,
-    /// The scenario's file, as the command line named it.
+    /// The path as given on the command line.
     pub scenario_path: String,
     pub scenario_hash: String,
     pub figures: SavedComparison,
 }
 
-impl Scenario {
+impl SavedScenario {
     /// Returns the scenario that was compared.
     pub fn reference(&self) -> ScenarioRef<'_> {
         ScenarioRef {
@@ -46,7 +50,7 @@ impl Scenario {
     }
 }
 
-impl State for SavedComparisons {
+impl SavedWork for SavedComparisons {
     const KIND: &str = "rebound.compare-state";
     const JOB: &str = "comparison";
 
@@ -57,17 +61,83 @@ impl State for SavedComparisons {
             scenario.insert("scenario_path".to_owned(), Value::from(""));
         }
     }
+
+    fn seeds(&self) -> &Seeds {
+        &self.seeds
+    }
+
+    fn part_of(&self) -> Option<&Seeds> {
+        self.part_of.as_ref()
+    }
+
+    fn finished_count(&self) -> u64 {
+        self.seeds_done().min().unwrap_or(0)
+    }
+
+    fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
+        let [theirs, ours] = [self, expected].map(|state| {
+            let all = state.scenarios.iter();
+            let pairs = all.map(|one| (&*one.scenario, &*one.scenario_hash));
+            let (names, hashes): (Vec<&str>, Vec<&str>) = pairs.unzip();
+            [
+                names.join(","),
+                hashes.join(","),
+                state.behaviours.join(","),
+            ]
+        });
+        file.agree([
+            ("scenarios", &*theirs[0], &*ours[0]),
+            ("scenario hashes", &theirs[1], &ours[1]),
+            ("behaviours", &theirs[2], &ours[2]),
+        ])?;
+        let mut pairs = self.scenarios.iter().zip(&expected.scenarios);
+        if pairs.any(|(theirs, ours)| !theirs.figures.has_figures_of(&ours.figures)) {
+            return Err(file.refusal("it has other figures"));
+        }
+        Ok(())
+    }
+
+    fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error> {
+        let mut scenarios = self.scenarios.iter();
+        let checked = scenarios.try_for_each(|one| one.figures.check(self.behaviours.len()));
+        checked.map_err(|why| file.refusal(&why))
+    }
+
+    fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error> {
+        if saved.seeds.0.start != self.seeds.0.start
+            || saved.seeds_done().any(|done| done > self.seeds.count())
+        {
+            file.check_seeds(&saved.seeds, &self.seeds)?;
+        }
+        for (ours, theirs) in self.scenarios.iter_mut().zip(saved.scenarios) {
+            ours.figures = theirs.figures;
+        }
+        Ok(())
+    }
+
+    fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
+        // Metrics are stored in the order of their seeds.
+        shards.sort_by_key(|shard| shard.seeds.0.start);
+        let mut sum = shards.remove(0);
+        count_runs(&seeds, sum.behaviours.len() * sum.scenarios.len())?;
+        for later in shards {
+            for (sum, more) in sum.scenarios.iter_mut().zip(later.scenarios) {
+                sum.figures.append(more.figures);
+            }
+        }
+        (sum.seeds, sum.part_of) = (seeds, None);
+        Ok(sum)
+    }
 }
 
 impl SavedComparisons {
-    /// What there is of a comparison.
-    pub fn new(options: &CompareOptions, comparisons: &[Comparison]) -> SavedComparisons {
-        let scenarios = options.plans.iter().zip(comparisons);
-        let scenarios = scenarios.map(|(plan, comparison)| Scenario {
+    /// Returns the state before the first seed.
+    pub fn new(options: &CompareOptions) -> SavedComparisons {
+        let scenarios = options.plans.iter().map(|plan| SavedScenario {
             scenario: plan.name.clone(),
             scenario_path: plan.path.clone(),
             scenario_hash: format!("{:032x}", plan.hash),
-            figures: comparison.saved(),
+            figures: SavedComparison::new(options.behaviours.len()),
         });
         let names = options.behaviours.iter().map(|one| one.name.to_owned());
         SavedComparisons {
@@ -78,127 +148,51 @@ impl SavedComparisons {
         }
     }
 
-    /// Makes sure that this is of the same runs as `other`, but for their seeds.
-    ///
-    /// # Errors
-    /// What differs.
-    pub fn is_alike(&self, other: &SavedComparisons, kept: &CheckpointFile) -> Result<(), Error> {
-        let scenarios = |state: &SavedComparisons| {
-            let all = state.scenarios.iter();
-            let pairs = all.map(|one| (&*one.scenario, &*one.scenario_hash));
-            let (names, hashes): (Vec<&str>, Vec<&str>) = pairs.unzip();
-            (names.join(","), hashes.join(","))
-        };
-        let (theirs, ours) = (scenarios(self), scenarios(other));
-        let behaviours = [self, other].map(|state| state.behaviours.join(","));
-        kept.agree([
-            ("scenarios", &*theirs.0, &*ours.0),
-            ("scenario hashes", &theirs.1, &ours.1),
-            ("behaviours", &behaviours[0], &behaviours[1]),
-        ])?;
-        let mut pairs = self.scenarios.iter().zip(&other.scenarios);
-        if pairs.any(|(theirs, ours)| !theirs.figures.has_figures_of(&ours.figures)) {
-            return Err(kept.refusal("it has other figures"));
-        }
-        Ok(())
-    }
-
-    /// Checks that every scenario has one value for each seed, figure and behaviour.
-    ///
-    /// # Errors
-    /// If one has not.
-    pub(crate) fn check_sums(&self, kept: &CheckpointFile) -> Result<(), Error> {
-        let mut scenarios = self.scenarios.iter();
-        let checked = scenarios.try_for_each(|one| one.figures.check(self.behaviours.len()));
-        checked.map_err(|why| kept.refusal(&why))
-    }
-
     /// Returns the number of finished seeds of each scenario.
-    pub fn seeds_done(&self) -> impl Iterator<Item = u64> {
+    fn seeds_done(&self) -> impl Iterator<Item = u64> {
         self.scenarios.iter().map(|one| one.figures.seeds())
     }
 
-    /// What it has of each scenario.
-    ///
-    /// # Errors
-    /// If that does not add up.
-    pub(crate) fn comparisons(
-        self,
-        behaviours: &[&'static Behaviour],
-        kept: &CheckpointFile,
-    ) -> Result<Vec<Comparison>, Error> {
-        let scenarios = self.scenarios.into_iter();
-        let comparisons = scenarios.map(|one| Comparison::resumed(behaviours, one.figures));
-        let comparisons = comparisons.collect::<Result<Vec<Comparison>, String>>();
-        comparisons.map_err(|why| kept.refusal(&why))
-    }
-}
-
-/// A comparison in progress, scenario by scenario, and the file where it is kept, if it is kept.
-pub(crate) struct Keeper<'a> {
-    /// What there is of each scenario.
-    pub comparisons: Vec<Comparison>,
-    options: &'a CompareOptions,
-    store: Store,
-}
-
-impl Keeper<'_> {
-    /// Begins a comparison, or goes on with what its file holds. It may go on to more seeds than it
-    /// was begun with.
-    ///
-    /// # Errors
-    /// If the file is of another comparison, or could never be written.
-    pub fn open(options: &CompareOptions) -> Result<Keeper<'_>, Error> {
-        let store = Store::open(
-            options.resume.as_deref(),
-            SavedComparisons::JOB,
-            Origin::current(),
-        )?;
-        let begun = |_| Comparison::new(&options.behaviours);
-        let mut comparisons: Vec<Comparison> = options.plans.iter().map(begun).collect();
-        if let Some((kept, saved)) = store.read::<SavedComparisons>()? {
-            saved.is_alike(&SavedComparisons::new(options, &comparisons), kept)?;
-            let theirs = saved.seeds.clone();
-            let done = saved.comparisons(&options.behaviours, kept)?;
-            let most = done.iter().map(Comparison::seeds).max().unwrap_or(0);
-            let seeds = &options.seeds;
-            if theirs.0.start != seeds.0.start || most > seeds.count() {
-                kept.agree([("seeds", &*theirs.to_string(), &*seeds.to_string())])?;
-            }
-            comparisons = done;
-        }
-        Ok(Keeper {
-            comparisons,
-            options,
-            store,
-        })
-    }
-
-    /// Runs that were made.
+    /// Returns the number of finished runs.
     pub fn runs(&self) -> u64 {
-        let seeds: u64 = self.comparisons.iter().map(Comparison::seeds).sum();
-        seeds * self.options.behaviours.len() as u64
+        self.seeds_done().sum::<u64>() * self.behaviours.len() as u64
     }
 
-    /// Whether it is time to write the state.
-    pub(crate) fn is_due(&self) -> bool {
-        self.store.is_due()
-    }
-
-    /// Writes the state; see [`Store::save`].
-    pub(crate) fn save(&mut self) -> Option<String> {
-        if !self.store.keeps() {
-            return None;
+    /// Returns the report. `plans` has one item for each scenario.
+    pub fn report<'p>(
+        &self,
+        model: &str,
+        behaviours: &[&'static Behaviour],
+        plans: impl Iterator<Item = Option<&'p Plan>>,
+    ) -> CompareReport {
+        let scenarios = self.scenarios.iter().zip(plans);
+        CompareReport {
+            schema: CompareReport::SCHEMA.to_owned(),
+            model: model.to_owned(),
+            seeds: SeedSpan {
+                from: self.seeds.0.start.to_string(),
+                to: self.seeds.0.end.to_string(),
+                // A scenario that was interrupted has fewer, as its verdicts show.
+                done: self.seeds_done().max().unwrap_or(self.seeds.count()),
+            },
+            intervals: IntervalMethod::default(),
+            scenarios: scenarios
+                .map(|(one, plan)| one.figures.report(behaviours, one.reference(), plan))
+                .collect(),
         }
-        let state = SavedComparisons::new(self.options, &self.comparisons);
-        self.store.save(&state)
     }
+}
 
-    /// Whether the last state is on disk.
-    ///
-    /// # Errors
-    /// If it is not: a message to end with.
-    pub fn kept(self) -> Result<(), Error> {
-        self.store.kept()
+/// Returns the number of runs of a comparison.
+///
+/// # Errors
+/// If there are too many.
+pub(super) fn count_runs(seeds: &Seeds, runs_per_seed: usize) -> Result<u64, Error> {
+    let runs = seeds.count().saturating_mul(runs_per_seed as u64);
+    if runs > MAX_RUNS {
+        return Err(Error::Input(format!(
+            "{runs} runs (seeds × behaviours × scenarios): expected at most {MAX_RUNS}"
+        )));
     }
+    Ok(runs)
 }

@@ -9,7 +9,7 @@ use super::found::FoundTally;
 use super::measures::{Metric, RunMeasures};
 use super::report::{BehaviourColumn, Difference, ScenarioComparison, Spread};
 use super::series::Series;
-use crate::stored::ScenarioRef;
+use crate::checkpoint::ScenarioRef;
 use rebound_sim::results::{GroupTally, RunReport, SeedList, StepSummary, Verdict, Verdicts};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -107,16 +107,9 @@ pub struct Comparison {
 impl Comparison {
     /// Creates an empty comparison. The first behaviour is the baseline.
     pub fn new(behaviours: &[&'static Behaviour]) -> Comparison {
-        let column = || Column {
-            values: vec![Vec::new(); Metric::ALL.len()],
-            ..Column::default()
-        };
         Comparison {
             behaviours: behaviours.to_vec(),
-            saved: SavedComparison {
-                figures: Metric::ALL.map(|metric| metric.name().to_owned()).to_vec(),
-                columns: behaviours.iter().map(|_| column()).collect(),
-            },
+            saved: SavedComparison::new(behaviours.len()),
         }
     }
 
@@ -155,7 +148,36 @@ impl Comparison {
     /// # Panics
     /// If there is not exactly one run for each behaviour.
     pub fn add(&mut self, seed: u64, runs: &[(RunReport, RunMeasures)]) {
-        let columns = &mut self.saved.columns;
+        self.saved.add(seed, runs);
+    }
+
+    /// Returns the report.
+    pub fn report(&self, plan: &Plan) -> ScenarioComparison {
+        let scenario = ScenarioRef {
+            name: &plan.name,
+            path: &plan.path,
+            hash: &format!("{:032x}", plan.hash),
+        };
+        self.saved.report(&self.behaviours, scenario, Some(plan))
+    }
+}
+
+impl SavedComparison {
+    /// Returns empty results for this number of behaviours.
+    pub(super) fn new(behaviours: usize) -> SavedComparison {
+        let column = Column {
+            values: vec![Vec::new(); Metric::ALL.len()],
+            ..Column::default()
+        };
+        SavedComparison {
+            figures: Metric::ALL.map(|metric| metric.name().to_owned()).to_vec(),
+            columns: vec![column; behaviours],
+        }
+    }
+
+    /// See [`Comparison::add`].
+    pub(super) fn add(&mut self, seed: u64, runs: &[(RunReport, RunMeasures)]) {
+        let columns = &mut self.columns;
         assert_eq!(runs.len(), columns.len(), "one run for each behaviour");
         for (column, (report, measures)) in columns.iter_mut().zip(runs) {
             for (values, metric) in column.values.iter_mut().zip(Metric::ALL) {
@@ -188,18 +210,6 @@ impl Comparison {
         }
     }
 
-    /// The report.
-    pub fn report(&self, plan: &Plan) -> ScenarioComparison {
-        let scenario = ScenarioRef {
-            name: &plan.name,
-            path: &plan.path,
-            hash: &format!("{:032x}", plan.hash),
-        };
-        self.saved.report(&self.behaviours, scenario, Some(plan))
-    }
-}
-
-impl SavedComparison {
     /// Returns the number of finished seeds.
     pub(super) fn seeds(&self) -> u64 {
         let first = self.columns.first();
@@ -243,7 +253,7 @@ impl SavedComparison {
         scenario: ScenarioRef<'_>,
         plan: Option<&Plan>,
     ) -> ScenarioComparison {
-        // Behaviours can be held side by side only if their bins are equally wide.
+        // Time series are comparable only if their bins are equally wide.
         let widths = self.columns.iter().map(|column| column.series.exponent());
         let widest = widths.max().unwrap_or(0);
         let mut differences = self.differences().into_iter();
@@ -286,7 +296,7 @@ impl SavedComparison {
         }
     }
 
-    /// For each behaviour but the first, and each metric: how far it is from the first.
+    /// Returns the difference from the first behaviour, for each other behaviour and each metric.
     fn differences(&self) -> Vec<Difference> {
         let Some((first, others)) = self.columns.split_first() else {
             return Vec::new();
@@ -305,7 +315,7 @@ impl SavedComparison {
     }
 }
 
-/// Figures of a run lie far below 2⁶².
+/// Metrics lie far below 2⁶², so their differences cannot overflow.
 fn signed(value: u64) -> i64 {
     i64::try_from(value).unwrap_or(i64::MAX / 2)
 }

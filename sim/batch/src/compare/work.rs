@@ -1,5 +1,4 @@
-//! What the threads of a comparison do: each takes a seed at a time and runs it under every
-//! behaviour.
+//! The worker side of a comparison. A job is one seed under every behaviour.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,27 +14,25 @@ use crate::error::Error;
 use crate::guard::guard_seed;
 use crate::verify::mismatch;
 
-/// A seed under each behaviour.
+/// The results of one seed, in the order of the behaviours.
 pub type Runs = Vec<(RunReport, RunMeasures)>;
 
-/// How many seeds lie between two that are run again, without being measured, to see that the
-/// same comes of them.
+/// A seed that is a multiple of this is run again without the metrics sink, to check determinism.
 const VERIFIED: u64 = 64;
 
-/// What the threads work on.
+/// The jobs of one scenario.
 pub(crate) struct Work<'a> {
-    /// The scenario.
     pub plan: &'a Arc<Plan>,
-    /// The behaviours of the nodes, in turn.
     pub behaviours: &'a [&'static Behaviour],
-    /// Whether a thread keeps a world for each behaviour; otherwise each run has one of its own.
+    /// Set if each thread has memory for one world per behaviour. Otherwise every run builds its
+    /// own.
     pub keeps_worlds: bool,
-    /// Counts the runs.
+    /// The progress counter, in runs.
     pub ran: &'a AtomicU64,
 }
 
 impl Work<'_> {
-    /// A world for each behaviour, if they are kept.
+    /// Returns a thread's reusable worlds, one slot per behaviour.
     pub fn runners(&self) -> Vec<Option<Runner>> {
         let behaviours = self.behaviours.iter();
         behaviours
@@ -50,7 +47,7 @@ impl Work<'_> {
     /// Runs a seed under every behaviour.
     ///
     /// # Errors
-    /// If the model panicked, or the seed gave two different results.
+    /// If the model panics or the seed is not deterministic.
     pub fn seed(&self, runners: &mut [Option<Runner>], seed: u64) -> Result<Runs, Error> {
         let each = runners.iter_mut().zip(self.behaviours);
         each.map(|(kept, behaviour)| {

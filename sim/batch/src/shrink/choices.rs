@@ -2,39 +2,13 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::ops::Range;
+
 use std::sync::Arc;
 
-use rebound_engine::{Answer, ChoiceName, Schedule};
+use rebound_engine::{Answer, ChoiceName};
 
-use super::edits::{Edit, simpler};
+use super::edits::{Calm, Edit, simpler};
 use super::trial::Candidate;
-
-/// A set of choices to reset to their defaults.
-#[derive(Clone, Debug)]
-pub(super) enum Calm {
-    /// All choices of this kind.
-    What(String),
-    /// All choices about this subject.
-    Subject(String),
-    /// The choices at these indices.
-    Places(Range<usize>),
-}
-
-impl Calm {
-    /// Returns `schedule` without these choices.
-    pub fn without(&self, schedule: &Schedule) -> Schedule {
-        let stays = |place: usize, name: &ChoiceName| match self {
-            Calm::What(what) => name.what != *what,
-            Calm::Subject(subject) => name.subject != *subject,
-            Calm::Places(places) => !places.contains(&place),
-        };
-        let choices = schedule.choices.iter().enumerate();
-        let left = choices.filter(|(place, (name, _))| stays(*place, name));
-        left.map(|(_, (name, answer))| (name.clone(), *answer))
-            .collect()
-    }
-}
 
 /// Resets all choices of one kind, or about one subject. The largest sets come first.
 pub(super) fn kinds(best: &Candidate) -> Vec<Edit> {

@@ -1,13 +1,13 @@
 //! Edits of a scenario: removing parts, making numbers and times smaller or rounder, and replacing
 //! distributions with constants.
 
+use std::ops::Range;
 use std::sync::Arc;
 
-use rebound_engine::{Duration, Schedule};
+use rebound_engine::{ChoiceName, Duration, Schedule};
 use rebound_generate::parts::{Place, Step, at, places, with, without};
 use serde_json::{Map, Value, json};
 
-use super::choices::Calm;
 use super::trial::Candidate;
 
 /// A change to a candidate.
@@ -44,6 +44,32 @@ impl Edit {
             }
         };
         Candidate { scenario, choices }
+    }
+}
+
+/// A set of choices to reset to their defaults.
+#[derive(Clone, Debug)]
+pub(super) enum Calm {
+    /// All choices of this kind.
+    What(String),
+    /// All choices about this subject.
+    Subject(String),
+    /// The choices at these indices.
+    Places(Range<usize>),
+}
+
+impl Calm {
+    /// Returns `schedule` without these choices.
+    pub fn without(&self, schedule: &Schedule) -> Schedule {
+        let stays = |place: usize, name: &ChoiceName| match self {
+            Calm::What(what) => name.what != *what,
+            Calm::Subject(subject) => name.subject != *subject,
+            Calm::Places(places) => !places.contains(&place),
+        };
+        let choices = schedule.choices.iter().enumerate();
+        let left = choices.filter(|(place, (name, _))| stays(*place, name));
+        left.map(|(_, (name, answer))| (name.clone(), *answer))
+            .collect()
     }
 }
 
@@ -126,7 +152,7 @@ pub(super) fn limits(best: &Candidate) -> Vec<Edit> {
             for commands in [1, 2, 5, 20, 100] {
                 let limited = limited(group, commands);
                 edits.push(Edit::With(
-                    vec!["clients".into_step(), Step::Element(index)],
+                    vec![Step::Member("clients".to_owned()), Step::Element(index)],
                     limited,
                 ));
             }
@@ -167,16 +193,6 @@ fn fewer(number: u64) -> impl Iterator<Item = u64> {
     fewer.sort_unstable();
     fewer.dedup();
     fewer.into_iter()
-}
-
-trait IntoStep {
-    fn into_step(self) -> Step;
-}
-
-impl IntoStep for &str {
-    fn into_step(self) -> Step {
-        Step::Member(self.to_owned())
-    }
 }
 
 /// Makes each time shorter or rounder, and replaces each distribution with a constant.

@@ -125,8 +125,8 @@ pub fn shrink(
         by_steps: first.without_steps().shows(&wanted, whole).shown.is_none(),
         same: wanted,
     };
-    let limits = (options.threads, options.max_time);
-    let mut search = Search::new(wanted, (first, report), limits, observer);
+
+    let mut search = Search::new(wanted, first, report, options, observer);
     let scenarios: Vec<&Value> = sure.iter().chain([&scenario]).collect();
     let complete = match reduce(&mut search, &scenarios) {
         Ok(()) => true,

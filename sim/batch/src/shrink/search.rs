@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::edits::Edit;
 use super::trial::{Candidate, Most, Trial, Wanted};
-use super::{ShrinkProgress, size};
+use super::{ShrinkOptions, ShrinkProgress, size};
 use rebound_sim::results::RunReport;
 
 use crate::error::Error;
@@ -51,16 +51,17 @@ pub(super) struct Search<'o> {
 impl<'o> Search<'o> {
     pub fn new(
         wanted: Wanted,
-        (best, report): (Candidate, RunReport),
-        (threads, max_time): (usize, Option<Duration>),
+        best: Candidate,
+        report: RunReport,
+        options: &ShrinkOptions,
         observer: &'o mut dyn Observer<ShrinkProgress>,
     ) -> Search<'o> {
         Search {
             wanted,
             best,
             report,
-            threads,
-            until: max_time.map(|time| Instant::now() + time),
+            threads: options.threads,
+            until: options.max_time.map(|time| Instant::now() + time),
             observer,
             futile: Mutex::default(),
             trials: 0,

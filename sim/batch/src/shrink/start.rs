@@ -13,8 +13,7 @@ use rebound_sim::valkey::Note;
 use rebound_sim::world::{Runner, drawn_faults};
 use serde_json::{Value, json};
 
-use super::choices::Calm;
-use super::edits::{Edit, limited};
+use super::edits::{Calm, Edit, limited};
 
 use super::search::Search;
 use super::trial::Candidate;

@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::SwarmOptions;
-use super::hunt::{Hunt, Trial, Tried, kinds};
+use super::hunt::{Hunt, Tried, kinds};
+use super::trial::Trial;
 use crate::error::Error;
 use crate::pool::Stop;
 use crate::shrink;

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_generate::Draw;
-use rebound_generate::swarm::{Aim, Disturbance, Swarm};
+use rebound_generate::swarm::{Aim, Swarm};
 use rebound_sim::results::{CheckId, RunReport, Same, SweepTally};
 use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::NoTrace;
@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use super::coverage::{Coverage, Visited, Watch};
 use super::leads::Leads;
+use super::trial::Trial;
 use crate::error::Error;
 use crate::guard::guard_seed;
 
@@ -27,36 +28,6 @@ pub enum Guide {
     Moments,
     /// In the abstract states that earlier runs reached, favouring those that led to new coverage.
     Coverage,
-}
-
-/// The input of one run of a search.
-#[derive(Clone, Debug)]
-pub(crate) struct Trial {
-    /// The injections.
-    pub added: Vec<Disturbance>,
-    /// The seed. A trial that returns to a corpus entry reuses that entry's seed.
-    pub seed: u64,
-    /// The index of the corpus entry to which the trial returns.
-    pub lead: Option<usize>,
-}
-
-impl Trial {
-    /// Removes injections while `is_same` holds, until no single one can be removed.
-    pub(super) fn least(mut self, mut is_same: impl FnMut(&Trial) -> bool) -> Trial {
-        let mut left = self.added.len();
-        while let Some(index) = left.checked_sub(1) {
-            let mut fewer = self.clone();
-            fewer.added.remove(index);
-            left = index;
-            if is_same(&fewer) {
-                // An injection that was needed together with the removed one may be unnecessary
-                // without it.
-                self = fewer;
-                left = self.added.len();
-            }
-        }
-        self
-    }
 }
 
 /// An executed trial.

@@ -15,7 +15,7 @@ use rebound_generate::Draw;
 use rebound_generate::swarm::{Disturbance, Feature, Scene, Side, Swarm};
 
 use super::coverage::{Route, Situation};
-use super::hunt::Trial;
+use super::trial::Trial;
 
 /// The maximum number of entries, which bounds the memory of a search.
 const MOST_LEADS: usize = 4_096;

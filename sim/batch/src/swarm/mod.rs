@@ -8,6 +8,7 @@ mod coverage;
 mod find;
 pub(crate) mod hunt;
 mod leads;
+mod trial;
 
 use std::ops::ControlFlow;
 use std::sync::Arc;

@@ -1,24 +1,24 @@
-//! The state of a sweep on disk, from which it can go on.
+//! The checkpointed state of a sweep.
 
 use rebound_sim::real::RealServersReport;
-use rebound_sim::results::{Buckets, SweepTally};
+use rebound_sim::results::{Buckets, SweepOf, SweepReport, SweepTally};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use super::SweepOptions;
-use crate::checkpoint::{CheckpointFile, Origin, State};
+use crate::checkpoint::{CheckpointFile, SavedWork, ScenarioRef};
 use crate::error::Error;
 use crate::ranges::Ranges;
-use crate::resume::Store;
 use crate::seeds::Seeds;
-use crate::stored::ScenarioRef;
 
-/// What a sweep has done so far, and of what.
+/// The options of a sweep and its results so far.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct SavedSweep {
     scenario: String,
-    /// The scenario's file, as the command line named it.
+    /// The path as given on the command line.
     pub scenario_path: String,
     pub scenario_hash: String,
     pub behaviour: String,
@@ -31,9 +31,9 @@ pub(crate) struct SavedSweep {
     pub part_of: Option<Seeds>,
     pub verify: bool,
     pub detail: bool,
-    /// Seeds that were run.
+
     pub finished: Ranges,
-    /// Their sum.
+    /// The sum of the finished seeds.
     pub tally: SweepTally,
     /// Read and write outages of `--detail` in format version 1, whose tally has no client groups
     /// to derive them from.
@@ -41,7 +41,7 @@ pub(crate) struct SavedSweep {
     pub outages: Option<[Buckets; 2]>,
 }
 
-impl State for SavedSweep {
+impl SavedWork for SavedSweep {
     const KIND: &str = "rebound.sweep-state";
     const JOB: &str = "sweep";
 
@@ -59,11 +59,77 @@ impl State for SavedSweep {
             ("outages".to_owned(), json!(outages)),
         ]);
     }
+
+    fn seeds(&self) -> &Seeds {
+        &self.seeds
+    }
+
+    fn part_of(&self) -> Option<&Seeds> {
+        self.part_of.as_ref()
+    }
+
+    fn finished_count(&self) -> u64 {
+        self.finished.count()
+    }
+
+    fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
+        file.agree([
+            ("scenario", &*self.scenario, &*expected.scenario),
+            (
+                "scenario hash",
+                &self.scenario_hash,
+                &expected.scenario_hash,
+            ),
+            ("behaviour", &self.behaviour, &expected.behaviour),
+        ])?;
+        for (flag, theirs, ours) in [
+            ("--verify", self.verify, expected.verify),
+            ("--detail", self.detail, expected.detail),
+        ] {
+            if theirs != ours {
+                let with = if theirs { "with" } else { "without" };
+                return Err(file.refusal(&format!("it was begun {with} {flag}")));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error> {
+        if !self.finished.in_order() || self.finished.count() != self.tally.verdicts().total() {
+            return Err(file.refusal("its seeds and its sums do not agree"));
+        }
+        Ok(())
+    }
+
+    fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error> {
+        if let Some(span) = saved.finished.span()
+            && (span.start < self.seeds.0.start || self.seeds.0.end < span.end)
+        {
+            file.check_seeds(&saved.seeds, &self.seeds)?;
+        }
+        (self.finished, self.tally) = (saved.finished, saved.tally);
+        Ok(())
+    }
+
+    fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
+        let mut sum = shards.remove(0);
+        for shard in shards {
+            sum.tally.merge(shard.tally);
+            if let (Some(ours), Some(theirs)) = (&mut sum.outages, &shard.outages) {
+                for (ours, theirs) in ours.iter_mut().zip(theirs) {
+                    ours.merge(theirs);
+                }
+            }
+        }
+        sum.finished.add(seeds.0.clone());
+        (sum.seeds, sum.part_of) = (seeds, None);
+        Ok(sum)
+    }
 }
 
 impl SavedSweep {
-    /// A sweep that has not begun.
-    fn new(options: &SweepOptions) -> SavedSweep {
+    /// Returns the state before the first seed.
+    pub fn new(options: &SweepOptions) -> SavedSweep {
         SavedSweep {
             scenario: options.plan.name.clone(),
             scenario_path: options.plan.path.clone(),
@@ -89,94 +155,22 @@ impl SavedSweep {
         }
     }
 
-    /// Reads the state that is kept, if there is one, and makes sure that it is of the sweep that
-    /// `self` is of. A sweep may go on to more seeds than it was begun with.
-    fn resumed(self, store: &Store) -> Result<SavedSweep, Error> {
-        let Some((kept, saved)) = store.read::<SavedSweep>()? else {
-            return Ok(self);
-        };
-        saved.is_alike(&self, kept)?;
-        let within = saved
-            .finished
-            .span()
-            .is_none_or(|span| self.seeds.0.start <= span.start && span.end <= self.seeds.0.end);
-        if !within {
-            let (theirs, ours) = (saved.seeds.to_string(), self.seeds.to_string());
-            kept.agree([("seeds", &*theirs, &*ours)])?;
+    /// Returns the report. Without `plan` it lacks `not_compared`.
+    pub fn report(&self, model: &str, behaviour: &Behaviour, plan: Option<&Plan>) -> SweepReport {
+        let mut report = self.tally.report(SweepOf {
+            scenario: &self.scenario,
+            scenario_path: plan.map_or(&self.scenario_path, |plan| &plan.path),
+            scenario_hash: self.scenario_hash.clone(),
+            behaviour: behaviour.name,
+            not_compared: plan.and_then(|plan| plan.not_compared(behaviour)),
+            seeds: self.seeds.0.clone(),
+        });
+        report.real_servers.clone_from(&self.real_servers);
+        model.clone_into(&mut report.model);
+        if let (Some(detail), Some([reads, writes])) = (&mut report.detail, &self.outages) {
+            detail.read_outages_ns = reads.report();
+            detail.write_outages_ns = writes.report();
         }
-        Ok(SavedSweep {
-            finished: saved.finished,
-            tally: saved.tally,
-            ..self
-        })
-    }
-
-    /// Makes sure that this is of the same runs as `other`, but for their seeds, and adds up.
-    ///
-    /// # Errors
-    /// What differs.
-    pub fn is_alike(&self, other: &SavedSweep, kept: &CheckpointFile) -> Result<(), Error> {
-        kept.agree([
-            ("scenario", &*self.scenario, &*other.scenario),
-            ("scenario hash", &self.scenario_hash, &other.scenario_hash),
-            ("behaviour", &self.behaviour, &other.behaviour),
-        ])?;
-        kept.check_flags([
-            ("--verify", self.verify, other.verify),
-            ("--detail", self.detail, other.detail),
-        ])?;
-        self.check_sums(kept)
-    }
-
-    /// Checks that the tally counts as many runs as there are finished seeds.
-    ///
-    /// # Errors
-    /// If it does not.
-    pub(crate) fn check_sums(&self, kept: &CheckpointFile) -> Result<(), Error> {
-        if !self.finished.in_order() || self.finished.count() != self.tally.verdicts().total() {
-            return Err(kept.refusal("its seeds and its sums do not agree"));
-        }
-        Ok(())
-    }
-}
-
-/// A state and the file where it is kept, if it is kept.
-pub(crate) struct Keeper {
-    /// The state.
-    pub state: SavedSweep,
-    store: Store,
-}
-
-impl Keeper {
-    /// Begins a sweep, or goes on with what its file holds.
-    ///
-    /// # Errors
-    /// If the file is of another sweep, or could never be written.
-    pub fn open(options: &SweepOptions) -> Result<Keeper, Error> {
-        let store = Store::open(
-            options.resume.as_deref(),
-            SavedSweep::JOB,
-            Origin::current(),
-        )?;
-        let state = SavedSweep::new(options).resumed(&store)?;
-        Ok(Keeper { state, store })
-    }
-
-    /// Whether it is time to write the state.
-    pub(crate) fn is_due(&self) -> bool {
-        self.store.is_due()
-    }
-
-    /// Writes the state; see [`Store::save`].
-    pub(crate) fn save(&mut self) -> Option<String> {
-        self.store.save(&self.state)
-    }
-
-    /// Whether the last state is on disk.
-    ///
-    /// # Errors
-    /// If it is not: a message to end with.
-    pub fn kept(self) -> Result<(), Error> {
-        self.store.kept()
+        report
     }
 }

@@ -1,69 +1,48 @@
-//! What the threads of a sweep do. They share nothing but the queue of seeds and a few counters.
+//! The worker side of a sweep. Workers share only the queue of seeds and a few counters.
 
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::detail::DetailSink;
 use rebound_sim::results::{RunReport, SweepTally, Verdict};
-use rebound_sim::scenario::Plan;
+
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::Behaviour;
+
 use rebound_sim::world::Runner;
 
 use super::SweepOptions;
+use super::detail::DetailSink;
 use crate::error::Error;
 use crate::guard::guard_seed;
 use crate::pool::{Outcome, Stop};
 use crate::verify::mismatch;
 
-/// How many seeds lie between two flagged ones that are run again even if not all are.
+/// Without `--verify`, a flagged seed is run twice if it is a multiple of this.
 const VERIFIED: u64 = 64;
 
-/// What the threads work on.
-pub(crate) struct Work {
-    plan: Arc<Plan>,
-    behaviour: &'static Behaviour,
-    verify: bool,
-    detail: bool,
-}
+/// The jobs of a sweep.
+pub(crate) struct Work<'a>(pub &'a SweepOptions);
 
-/// What is visible from outside while the threads work.
+/// The progress counters that workers update.
 #[derive(Default)]
 pub(crate) struct Counters {
-    /// Seeds run.
     pub seeds: AtomicU64,
-    /// Events that happened.
     pub events: AtomicU64,
-    /// Seeds flagged.
     pub flagged: AtomicU64,
 }
 
-/// Seeds that were run, and their sum.
-pub struct Part {
-    /// The seeds.
+/// The result of one job: the seeds that it ran, and their sum.
+pub(crate) struct Part {
     pub seeds: Range<u64>,
-    /// Their sum.
     pub tally: SweepTally,
 }
 
-impl Work {
-    /// The work of a sweep.
-    pub fn new(options: &SweepOptions) -> Work {
-        Work {
-            plan: Arc::clone(&options.plan),
-            behaviour: options.behaviour,
-            verify: options.verify,
-            detail: options.detail,
-        }
-    }
-
-    /// A world to run seeds in.
+impl Work<'_> {
     pub fn runner(&self) -> Runner {
-        Runner::new(Arc::clone(&self.plan), self.behaviour)
+        Runner::new(Arc::clone(&self.0.plan), self.0.behaviour)
     }
 
-    /// Runs the seeds of `chunk`, or those before the first that fails or that `stop` forbids.
+    /// Runs the seeds of `chunk`, until one fails or `stop` is set.
     pub(crate) fn chunk(
         &self,
         runner: &mut Runner,
@@ -85,7 +64,7 @@ impl Work {
     }
 
     fn run(&self, runner: &mut Runner, seed: u64) -> Result<RunReport, Error> {
-        guard_seed(&self.plan, self.behaviour, seed, || {
+        guard_seed(&self.0.plan, self.0.behaviour, seed, || {
             runner.run(seed, &mut NoTrace)
         })
     }
@@ -97,9 +76,9 @@ impl Work {
         tally: &mut SweepTally,
         counters: &Counters,
     ) -> Result<(), Error> {
-        let report = if self.detail {
-            guard_seed(&self.plan, self.behaviour, seed, || {
-                let mut sink = DetailSink::new(&self.plan);
+        let report = if self.0.detail {
+            guard_seed(&self.0.plan, self.0.behaviour, seed, || {
+                let mut sink = DetailSink::new(&self.0.plan);
                 let report = runner.run(seed, &mut sink);
                 sink.finish(seed, &report, runner, tally.detail_mut());
                 report
@@ -108,7 +87,7 @@ impl Work {
             self.run(runner, seed)?
         };
         let flagged = report.verdict == Verdict::Flagged;
-        if self.verify || (flagged && seed.is_multiple_of(VERIFIED)) {
+        if self.0.verify || (flagged && seed.is_multiple_of(VERIFIED)) {
             let again = self.run(runner, seed)?;
             if again != report {
                 let text = mismatch(seed, &report.trace_hash, &again.trace_hash);
@@ -125,10 +104,10 @@ impl Work {
         Ok(())
     }
 
-    /// Runs `seed` in a world of its own and compares its trace with what the sweep saw.
+    /// Runs `seed` in a fresh world and compares its trace hash with `trace_hash`.
     ///
     /// # Errors
-    /// If it differs.
+    /// If they differ.
     pub fn reproduce(&self, seed: u64, trace_hash: &str) -> Result<(), Error> {
         let mut runner = self.runner();
         let again = self.run(&mut runner, seed)?;

@@ -2,7 +2,7 @@
 
 mod chunks;
 mod detail;
-mod merge;
+
 mod state;
 mod work;
 
@@ -12,22 +12,22 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{SweepOf, SweepReport};
+use rebound_sim::results::{MODEL, SweepOf, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
+use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::observer::Observer;
 use crate::pool::{Collector, Order, Pool, available_threads};
 use crate::room;
 use crate::seeds::Seeds;
 use chunks::Chunks;
-pub(crate) use merge::{inspect, merge};
-use state::Keeper;
+
 pub(crate) use state::SavedSweep;
 use work::{Counters, Part, Work};
 
-/// What to sweep, and how.
+/// The options of [`sweep`].
 #[derive(Clone, Debug)]
 pub struct SweepOptions {
     /// The scenario.
@@ -38,20 +38,21 @@ pub struct SweepOptions {
     pub seeds: Seeds,
     /// The whole range, if these seeds are one shard of it.
     pub part_of: Option<Seeds>,
-    /// How many threads run seeds.
+    /// The number of worker threads.
     pub threads: usize,
-    /// Where the sweep's state is kept. A file that exists is gone on from.
+    /// The checkpoint file. If it exists, the sweep resumes from it.
     pub resume: Option<PathBuf>,
-    /// Whether every seed is run twice and compared; otherwise, some flagged ones are.
+    /// Runs every seed twice and compares the reports. Otherwise only a sample of flagged seeds is
+    /// verified.
     pub verify: bool,
-    /// Whether the distributions of chains, outages and redirects are kept.
+    /// Collects the distributions of chains, outages and redirects.
     pub detail: bool,
-    /// After how much time the sweep stops, as if the observer had stopped it.
+    /// The wall-clock time after which the sweep stops, as if the observer had stopped it.
     pub max_time: Option<Duration>,
 }
 
 impl SweepOptions {
-    /// A plain sweep under the scenario's own behaviour, on all of the machine's threads.
+    /// Returns the default options: the scenario's own behaviour and all available threads.
     pub fn new(plan: Arc<Plan>, seeds: Seeds) -> SweepOptions {
         SweepOptions {
             behaviour: plan.behaviour,
@@ -67,78 +68,78 @@ impl SweepOptions {
     }
 }
 
-/// How far a sweep is.
+/// The progress of a sweep or a fault search.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub struct SweepProgress {
-    /// Seeds that were finished before, in the state that the sweep goes on from.
+    /// The number of seeds that the checkpoint had already finished.
     pub resumed: u64,
-    /// Seeds that were run since.
+    /// The number of seeds run since then.
     pub seeds: u64,
-    /// Events of these.
+    /// The number of events in those runs.
     pub events: u64,
-    /// How many of these were flagged.
+    /// The number of those runs that were flagged.
     pub flagged: u64,
-    /// How long that took.
+    /// The wall-clock time of those runs.
     pub elapsed: Duration,
 }
 
-/// A sweep that is over, or was stopped.
+/// The result of [`sweep`].
 #[derive(Debug)]
 pub struct Swept {
-    /// What it found. If it was stopped, fewer seeds are done than were wanted.
+    /// The report. If the sweep was stopped, it covers only the finished seeds.
     pub report: SweepReport,
-    /// What was done since the state from which it went on, and how long that took.
+    /// The final progress.
     pub progress: SweepProgress,
-    /// Whether the sweep can be resumed: an error if the last state could not be written.
+    /// An error if the final checkpoint could not be written.
     pub saved: Result<(), Error>,
 }
 
-/// Runs the seeds that are not finished yet, then once more those that the report names.
+/// Runs the unfinished seeds, then verifies the seeds that the report names.
 ///
 /// # Errors
-/// If the state cannot be gone on from, a seed gave two different results or the model panicked.
-/// What was finished before is in the state all the same.
+/// If the checkpoint cannot be resumed, a seed is not deterministic, or the model panics. Seeds
+/// that finished before the error are still saved.
 pub fn sweep(
     options: &SweepOptions,
     observer: &mut impl Observer<SweepProgress>,
 ) -> Result<Swept, Error> {
-    let keeper = Keeper::open(options)?;
+    let checkpointer = Checkpointer::open(options.resume.as_deref(), SavedSweep::new(options))?;
     let threads = options.threads.min(room::worlds(&options.plan));
-    let chunks = Chunks::new(keeper.state.finished.gaps(&options.seeds.0), threads);
-    let work = Work::new(options);
-    let mut course = Course {
+    let chunks = Chunks::new(checkpointer.state.finished.gaps(&options.seeds.0), threads);
+    let work = Work(options);
+    let mut collector = SweepCollector {
         counters: &Counters::default(),
         began: Instant::now(),
         max_time: options.max_time,
-        done_before: keeper.state.finished.count(),
-        keeper,
+        done_before: checkpointer.state.finished.count(),
+        checkpointer,
         observer,
     };
-    let counters = course.counters;
-    let worked = match course.show() {
+    let counters = collector.counters;
+    let result = match collector.report_progress() {
         ControlFlow::Break(()) => Ok(()),
         ControlFlow::Continue(()) => Pool::new(threads, Order::AsDone).run(
             chunks,
             || work.runner(),
             |runner, chunk, stop| work.chunk(runner, chunk, stop, counters),
-            &mut course,
+            &mut collector,
         ),
     };
-    course.save();
-    let progress = course.progress();
-    let keeper = course.keeper;
-    worked?;
-    reproduce(&work, &keeper, threads)?;
+    collector.checkpointer.save(collector.observer);
+    let progress = collector.progress();
+    let checkpointer = collector.checkpointer;
+    result?;
+    reproduce(&work, &checkpointer.state.tally, threads)?;
     Ok(Swept {
-        report: report(options, &keeper.state),
+        report: (checkpointer.state).report(MODEL, options.behaviour, Some(&options.plan)),
         progress,
-        saved: keeper.kept(),
+        saved: checkpointer.finish(),
     })
 }
 
-/// A sweep under way.
-struct Course<'a, O> {
-    keeper: Keeper,
+/// The collector of a running sweep.
+struct SweepCollector<'a, O> {
+    checkpointer: Checkpointer<SavedSweep>,
     counters: &'a Counters,
     began: Instant,
     max_time: Option<Duration>,
@@ -146,7 +147,7 @@ struct Course<'a, O> {
     observer: &'a mut O,
 }
 
-impl<O: Observer<SweepProgress>> Course<'_, O> {
+impl<O: Observer<SweepProgress>> SweepCollector<'_, O> {
     fn progress(&self) -> SweepProgress {
         let count = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
         SweepProgress {
@@ -158,41 +159,32 @@ impl<O: Observer<SweepProgress>> Course<'_, O> {
         }
     }
 
-    fn show(&mut self) -> ControlFlow<()> {
+    fn report_progress(&mut self) -> ControlFlow<()> {
         let progress = self.progress();
         self.observer.progress(&progress)
     }
-
-    fn save(&mut self) {
-        if let Some(warning) = self.keeper.save() {
-            self.observer.warn(&warning);
-        }
-    }
 }
 
-impl<O: Observer<SweepProgress>> Collector<Part> for Course<'_, O> {
+impl<O: Observer<SweepProgress>> Collector<Part> for SweepCollector<'_, O> {
     fn done(&mut self, _: usize, part: Part) {
-        let state = &mut self.keeper.state;
+        let state = &mut self.checkpointer.state;
         state.finished.add(part.seeds);
         state.tally.merge(part.tally);
     }
 
     fn tick(&mut self) -> ControlFlow<()> {
-        let asked = self.show();
-        if self.keeper.is_due() {
-            self.save();
-        }
+        let flow = self.report_progress();
+        self.checkpointer.save_if_due(self.observer);
         match self.max_time {
-            Some(most) if self.began.elapsed() >= most => ControlFlow::Break(()),
-            Some(_) | None => asked,
+            Some(limit) if self.began.elapsed() >= limit => ControlFlow::Break(()),
+            Some(_) | None => flow,
         }
     }
 }
 
-/// Runs the seeds that the report names once more, in worlds of their own: nothing is published
-/// that does not reproduce.
-fn reproduce(work: &Work, keeper: &Keeper, threads: usize) -> Result<(), Error> {
-    let tally = &keeper.state.tally;
+/// Repeats the seeds that the report names, each in a fresh world, so that the report never names a
+/// seed that does not reproduce.
+fn reproduce(work: &Work<'_>, tally: &SweepTally, threads: usize) -> Result<(), Error> {
     let worst = tally.worst().iter().map(|ranked| &ranked.mark);
     let mut marks: Vec<_> = tally.flagged().iter().chain(worst).collect();
     marks.sort_unstable();
@@ -205,15 +197,7 @@ fn reproduce(work: &Work, keeper: &Keeper, threads: usize) -> Result<(), Error> 
     Ok(())
 }
 
-fn report(options: &SweepOptions, state: &SavedSweep) -> SweepReport {
-    let of = sweep_of(&options.plan, options.behaviour, &options.seeds);
-    SweepReport {
-        real_servers: state.real_servers.clone(),
-        ..state.tally.report(of)
-    }
-}
-
-/// What a sweep of a scenario is over.
+/// Returns the identity of a sweep for its report.
 pub(crate) fn sweep_of<'a>(plan: &'a Plan, behaviour: &'a Behaviour, seeds: &Seeds) -> SweepOf<'a> {
     SweepOf {
         scenario: &plan.name,

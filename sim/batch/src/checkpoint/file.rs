@@ -1,0 +1,275 @@
+//! The checkpoint file format, in every released version.
+
+use std::path::{Path, PathBuf};
+
+use rebound_sim::scenario::{cut, phrase};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use super::checksum;
+use super::origin::Origin;
+use crate::error::Error;
+use crate::files::{self, FileError};
+use crate::seeds::Seeds;
+
+/// The format version that is written.
+const VERSION: &str = "5";
+
+/// The most characters of a file's text that a message repeats.
+const MAX_QUOTED: usize = 160;
+
+/// The state of one kind of job, as its checkpoints store it.
+pub(crate) trait SavedWork: Serialize + DeserializeOwned {
+    /// The `schema` field without its version.
+    const KIND: &str;
+    /// The kind of job, for messages.
+    const JOB: &str;
+
+    /// Rewrites the fields of format version 1 into the current layout.
+    fn migrate(fields: &mut Map<String, Value>);
+
+    /// Returns the seeds that the job was asked to run.
+    fn seeds(&self) -> &Seeds;
+
+    /// Returns the whole range, if the seeds are one shard of it.
+    fn part_of(&self) -> Option<&Seeds>;
+
+    /// Returns the number of seeds that are completely finished.
+    fn finished_count(&self) -> u64;
+
+    /// Checks that this state, read from `file`, differs from `expected` only in seeds and results.
+    fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error>;
+
+    /// Checks that the results agree with the finished seeds.
+    fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error>;
+
+    /// Takes over the results of `saved`, an earlier state of the same job. The job may have more
+    /// seeds than it had then.
+    fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error>;
+
+    /// Sums at least one finished shard. The shards come in any order and together cover `seeds`.
+    fn sum(shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error>;
+}
+
+/// A checkpoint that has been read and validated.
+pub(crate) struct Checkpoint<T> {
+    /// The file that error messages name. For merged checkpoints it is the first.
+    pub file: CheckpointFile,
+    pub origin: Origin,
+    pub state: T,
+}
+
+impl<T: SavedWork> Checkpoint<T> {
+    /// Writes the checkpoint to `path`, with its origin unchanged.
+    pub fn write(&self, path: &Path) -> Result<(), FileError> {
+        write(path, &self.origin, &self.state)
+    }
+}
+
+/// A checkpoint as it is written.
+#[derive(Serialize)]
+struct Envelope<'a, T> {
+    schema: String,
+    origin: &'a Origin,
+    checksum: String,
+    content: &'a T,
+}
+
+/// The fields of a checkpoint that can be read before its version is known.
+#[derive(Deserialize)]
+pub(crate) struct Header {
+    schema: String,
+    origin: Option<Origin>,
+    #[serde(default)]
+    checksum: String,
+}
+
+impl Header {
+    /// Returns the schema without its version.
+    pub fn kind(&self) -> &str {
+        self.schema.split('/').next().unwrap_or_default()
+    }
+}
+
+#[derive(Deserialize)]
+struct Body<T> {
+    content: T,
+}
+
+/// Writes a checkpoint atomically.
+///
+/// # Errors
+/// A message that names the file.
+pub(super) fn write<T: SavedWork>(
+    path: &Path,
+    origin: &Origin,
+    content: &T,
+) -> Result<(), FileError> {
+    let envelope = Envelope {
+        schema: format!("{}/{VERSION}", T::KIND),
+        origin,
+        checksum: checksum::of_value(Some(origin), content),
+        content,
+    };
+    files::write_json(path, &envelope)
+}
+
+/// The path of a checkpoint, with the context that error messages about it need.
+pub(crate) struct CheckpointFile {
+    pub path: PathBuf,
+    /// The operation that error messages name, such as `merge`.
+    purpose: &'static str,
+    /// The job or file that the checkpoint must match, such as `this sweep`.
+    against: String,
+}
+
+impl CheckpointFile {
+    /// A checkpoint from which a `job` continues.
+    pub(crate) fn to_resume(path: &Path, job: &str) -> CheckpointFile {
+        CheckpointFile {
+            path: path.to_owned(),
+            purpose: "resume from",
+            against: format!("this {job}"),
+        }
+    }
+
+    /// A checkpoint to merge with the one at `first`.
+    pub(crate) fn to_merge(path: &Path, first: &Path) -> CheckpointFile {
+        CheckpointFile {
+            path: path.to_owned(),
+            purpose: "merge",
+            against: first.display().to_string(),
+        }
+    }
+
+    /// A checkpoint whose finished seeds are to be reported.
+    pub(crate) fn to_report(path: &Path) -> CheckpointFile {
+        CheckpointFile {
+            purpose: "report",
+            ..CheckpointFile::to_merge(path, path)
+        }
+    }
+
+    /// Reads and validates the file, whichever release or model version wrote it.
+    ///
+    /// # Errors
+    /// If the file holds something else or is damaged.
+    pub fn load<T: SavedWork>(self) -> Result<Checkpoint<T>, Error> {
+        let (origin, state) = self.read::<T>()?;
+        state.check_totals(&self)?;
+        Ok(Checkpoint {
+            file: self,
+            origin,
+            state,
+        })
+    }
+
+    /// Reads a state whose results can be added to `job`, which has results from `origin`.
+    ///
+    /// # Errors
+    /// If the file is damaged, or belongs to another origin or job.
+    pub(super) fn read_matching<T: SavedWork>(&self, origin: &Origin, job: &T) -> Result<T, Error> {
+        let (theirs, state) = self.read::<T>()?;
+        self.check_origin(&theirs, origin)?;
+        state.check_same_job(job, self)?;
+        state.check_totals(self)?;
+        Ok(state)
+    }
+
+    fn read<T: SavedWork>(&self) -> Result<(Origin, T), Error> {
+        let expected = format!("the state of a {}", T::JOB);
+        let header: Header = files::read_json(&self.path, &expected)?;
+        let version = header.schema.strip_prefix(T::KIND);
+        let version = version.and_then(|rest| rest.strip_prefix('/'));
+        let origin = match (version, &header.origin) {
+            (Some(VERSION), Some(origin)) => origin.clone(),
+            (Some(VERSION), None) => return Err(self.refusal("it has no field \"origin\"")),
+            (Some("4"), _) => Origin::of_release("5b112ed"),
+            (Some("1"), _) => {
+                let content = self.read_version_1(&expected)?;
+                return Ok((Origin::of_release("d236899"), content));
+            }
+            (_, _) => {
+                let ours = format!("not {}/{VERSION}, /4 or /1", T::KIND);
+                return Err(self.mismatch("schema", &header.schema, &ours));
+            }
+        };
+        let Body { content } = files::read_json(&self.path, &expected)?;
+        let covered = (version == Some(VERSION)).then_some(&origin);
+        if checksum::of_value(covered, &content) != header.checksum
+            && checksum::of_text(covered, &files::read_text(&self.path)?) != Some(header.checksum)
+        {
+            return Err(self.refusal(
+                "it was damaged or changed: its checksum is not that of its content; remove it to \
+                 begin again",
+            ));
+        }
+        Ok((origin, content))
+    }
+
+    /// Version 1 has no envelope and no checksum.
+    fn read_version_1<T: SavedWork>(&self, expected: &str) -> Result<T, Error> {
+        let mut fields: Map<String, Value> = files::read_json(&self.path, expected)?;
+        for obsolete in ["schema", "model", "wall_ns", "witness"] {
+            fields.remove(obsolete);
+        }
+        T::migrate(&mut fields);
+        serde_json::from_value(fields.into()).map_err(|error| {
+            self.refusal(&format!("it is damaged: {}", phrase(&error.to_string())))
+        })
+    }
+
+    /// Returns the error that says why the file cannot serve its purpose.
+    pub fn refusal(&self, why: &str) -> Error {
+        let path = self.path.display();
+        Error::Resume(format!("cannot {} {path}: {why}", self.purpose))
+    }
+
+    /// Checks that the file's results, which are from `theirs`, may be added to results from `ours`.
+    ///
+    /// # Errors
+    /// If the origins differ.
+    fn check_origin(&self, theirs: &Origin, ours: &Origin) -> Result<(), Error> {
+        if theirs == ours {
+            return Ok(());
+        }
+        Err(self.refusal(&format!(
+            "it is of {}, {} is of {}, and one result cannot mix the two; `rebound report` still \
+             shows the seeds that it finished",
+            cut(&theirs.to_string(), MAX_QUOTED),
+            self.against,
+            cut(&ours.to_string(), MAX_QUOTED),
+        )))
+    }
+
+    /// Compares `(name, the file's value, the expected value)` triples.
+    ///
+    /// # Errors
+    /// The first that differs.
+    pub fn agree<'a>(
+        &self,
+        pairs: impl IntoIterator<Item = (&'a str, &'a str, &'a str)>,
+    ) -> Result<(), Error> {
+        for (name, theirs, ours) in pairs {
+            if theirs != ours {
+                let ours = format!("{} is of {name} {ours}", self.against);
+                return Err(self.mismatch(name, theirs, &ours));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that the file's `seeds` equal the `expected` ones.
+    ///
+    /// # Errors
+    /// If they differ.
+    pub fn check_seeds(&self, seeds: &Seeds, expected: &Seeds) -> Result<(), Error> {
+        self.agree([("seeds", &*seeds.to_string(), &*expected.to_string())])
+    }
+
+    fn mismatch(&self, name: &str, theirs: &str, ours: &str) -> Error {
+        let theirs = cut(theirs, MAX_QUOTED);
+        self.refusal(&format!("it is of {name} {theirs}, {ours}"))
+    }
+}

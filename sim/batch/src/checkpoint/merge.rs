@@ -1,0 +1,79 @@
+//! Merging of the checkpoints of several shards.
+
+use std::path::PathBuf;
+
+use super::file::{Checkpoint, CheckpointFile, SavedWork};
+use crate::error::Error;
+use crate::seeds::Seeds;
+
+impl<T: SavedWork> Checkpoint<T> {
+    /// Reads the finished checkpoints at `paths`, of which there must be at least one, and sums them.
+    ///
+    /// # Errors
+    /// If they differ in anything but their seeds, or do not cover a range of seeds exactly once.
+    pub fn merge(paths: &[PathBuf]) -> Result<Self, Error> {
+        let Checkpoint {
+            file,
+            origin,
+            state,
+        } = CheckpointFile::to_merge(&paths[0], &paths[0]).load::<T>()?;
+        let mut shards = vec![state];
+        for path in &paths[1..] {
+            let other = CheckpointFile::to_merge(path, &paths[0]);
+            shards.push(other.read_matching(&origin, &shards[0])?);
+        }
+        let seeds = covered_seeds(paths.iter().zip(&shards).collect())?;
+        let state = T::sum(shards, seeds)?;
+        Ok(Checkpoint {
+            file,
+            origin,
+            state,
+        })
+    }
+}
+
+/// Returns the range of seeds that the shards cover together.
+///
+/// # Errors
+/// If a shard is unfinished, two overlap, or one is missing.
+fn covered_seeds<T: SavedWork>(mut shards: Vec<(&PathBuf, &T)>) -> Result<Seeds, Error> {
+    shards.sort_by_key(|(_, shard)| shard.seeds().0.start);
+    for (path, shard) in &shards {
+        let (seeds, done) = (shard.seeds(), shard.finished_count());
+        if done < seeds.count() {
+            return Err(Error::Input(format!(
+                "cannot merge {}: it has {done} of its {} seeds ({seeds}); the command that wrote \
+                 it goes on from there",
+                path.display(),
+                seeds.count(),
+            )));
+        }
+    }
+    for ((path, shard), (next_path, next)) in shards.iter().zip(&shards[1..]) {
+        let common = next.seeds().0.start..shard.seeds().0.end.min(next.seeds().0.end);
+        if !common.is_empty() {
+            return Err(Error::Input(format!(
+                "cannot merge {} and {}: both have seeds {}",
+                path.display(),
+                next_path.display(),
+                Seeds(common)
+            )));
+        }
+    }
+    let span = (shards.iter())
+        .map(|(_, shard)| shard.part_of().unwrap_or(shard.seeds()).0.clone())
+        .reduce(|one, other| one.start.min(other.start)..one.end.max(other.end))
+        .unwrap_or_default();
+    let ends = shards.iter().map(|(_, shard)| shard.seeds().0.end);
+    let starts = shards.iter().map(|(_, shard)| shard.seeds().0.start);
+    let mut gaps = std::iter::once(span.start)
+        .chain(ends)
+        .zip(starts.chain([span.end]));
+    match gaps.find(|(from, to)| from < to) {
+        None => Ok(Seeds(span)),
+        Some((from, to)) => Err(Error::Input(format!(
+            "cannot merge: seeds {} are in none of the files",
+            Seeds(from..to)
+        ))),
+    }
+}

@@ -1,0 +1,33 @@
+//! Trials and their minimisation.
+
+use rebound_generate::swarm::Disturbance;
+
+/// The input of one run of a search.
+#[derive(Clone, Debug)]
+pub(crate) struct Trial {
+    /// The injections.
+    pub added: Vec<Disturbance>,
+    /// The seed. A trial that returns to a corpus entry reuses that entry's seed.
+    pub seed: u64,
+    /// The index of the corpus entry to which the trial returns.
+    pub lead: Option<usize>,
+}
+
+impl Trial {
+    /// Removes injections while `is_same` holds, until no single one can be removed.
+    pub(super) fn least(mut self, mut is_same: impl FnMut(&Trial) -> bool) -> Trial {
+        let mut left = self.added.len();
+        while let Some(index) = left.checked_sub(1) {
+            let mut fewer = self.clone();
+            fewer.added.remove(index);
+            left = index;
+            if is_same(&fewer) {
+                // An injection that was needed together with the removed one may be unnecessary
+                // without it.
+                self = fewer;
+                left = self.added.len();
+            }
+        }
+        self
+    }
+}
